@@ -1,7 +1,6 @@
 /* What a replicated group and its user have in common: the state machine that it drives, and what enters it. The group
  * knows nothing of mail: an entry is a type and bytes. */
-#ifndef REPLICATION_GROUP_H
-#define REPLICATION_GROUP_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -89,5 +88,3 @@ struct repl_received {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_GROUP_H */

@@ -2,8 +2,7 @@
  *
  * The *digest* of a state is the sum of row_digest over its rows (log/row_checksum.h). Each write keeps it up, so it
  * says what the rows should be. It is stored, and counted when it is not, with the replica's bytes (log/usage.h). */
-#ifndef REPLICATION_GROUP_HEALTH_H
-#define REPLICATION_GROUP_HEALTH_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "replication/group.h"
@@ -103,5 +102,3 @@ struct group_health {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_GROUP_HEALTH_H */

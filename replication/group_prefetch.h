@@ -3,8 +3,7 @@
  * transaction that changes nothing, and the volume does it when that has ended.
  *
  * A dry run is only advice. Whether it runs, fails or sees an older state changes no result. */
-#ifndef REPLICATION_GROUP_PREFETCH_H
-#define REPLICATION_GROUP_PREFETCH_H
+#pragma once
 
 #include "replication/group.h"
 
@@ -54,5 +53,3 @@ void prefetch_gate_fini(struct prefetch_gate *gate);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_GROUP_PREFETCH_H */

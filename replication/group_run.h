@@ -9,8 +9,7 @@
  *         group_peers_collect, group_peers_write    several: what raft decided is written, what is committed applied
  *         group_cleanup                              the log is trimmed, dead bodies are deleted
  *         group_committed or group_aborted          what became of that transaction */
-#ifndef REPLICATION_GROUP_RUN_H
-#define REPLICATION_GROUP_RUN_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "replication/group.h"
@@ -409,5 +408,3 @@ void group_check_purge(struct group *g, uint64_t wall_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_GROUP_RUN_H */

@@ -6,8 +6,7 @@
  * Two further conditions only make it rare that the snapshot lacks a later write: the replica has heard its leader
  * within a second, and has applied all that it was sent. They prove nothing, since a process that was stopped hears
  * old messages when it goes on. Any thread. */
-#ifndef REPLICATION_REPLICA_READ_H
-#define REPLICATION_REPLICA_READ_H
+#pragma once
 
 #include "replication/volume.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err replica_read_begin(struct volume *v, const struct replica_re
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_REPLICA_READ_H */

@@ -23,8 +23,7 @@
  * reserve_bytes / 4 written. While there is less, proposals with `grows` are refused with ERR_FULL before they are
  * logged. A corrupt row (ERR_CORRUPT) stops its shard with a log line: ERR_UNAVAILABLE from then on. ERR_IO, which only
  * the simulated store returns, is the death of the machine: nobody is answered any more. */
-#ifndef REPLICATION_VOLUME_H
-#define REPLICATION_VOLUME_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
@@ -215,5 +214,3 @@ void volume_stats(const struct volume *v, struct volume_stats *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_VOLUME_H */

@@ -1,6 +1,5 @@
 /* Whether volume_replica_bytes can be relied on. */
-#ifndef REPLICATION_VOLUME_COUNTED_H
-#define REPLICATION_VOLUME_COUNTED_H
+#pragma once
 
 #include "replication/volume.h"
 
@@ -14,5 +13,3 @@ bool volume_replica_counted(struct volume *v, struct shard_id shard);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_VOLUME_COUNTED_H */

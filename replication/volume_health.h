@@ -1,7 +1,6 @@
 /* How a volume on a kv_checked finds damage and heals it, as seen from outside (replication/README.md, Damage). On any
  * other store these calls find nothing. Any thread, unless a function says otherwise. */
-#ifndef REPLICATION_VOLUME_HEALTH_H
-#define REPLICATION_VOLUME_HEALTH_H
+#pragma once
 
 #include "replication/volume.h"
 
@@ -120,5 +119,3 @@ MUST_CHECK enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_VOLUME_HEALTH_H */

@@ -1,6 +1,5 @@
 /* What the files of a volume that deal with damage share (volume_run.h has their order). */
-#ifndef REPLICATION_VOLUME_HEALTH_RUN_H
-#define REPLICATION_VOLUME_HEALTH_RUN_H
+#pragma once
 
 #include "replication/group_run.h"
 #include "replication/volume_health.h"
@@ -105,5 +104,3 @@ bool volume_health_received(struct volume *v, struct group *g, const struct repl
 /* Between transactions. */
 void volume_health_turn(struct volume *v, uint64_t now_ms);
 uint64_t volume_health_wait_ms(const struct volume *v, uint64_t now_ms);
-
-#endif /* REPLICATION_VOLUME_HEALTH_RUN_H */

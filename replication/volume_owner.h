@@ -1,7 +1,6 @@
 /* The owner of a volume: the cluster's id and the node's, in a row of the volume's own (0 'I'). Written once, before
  * the volume has replicas or by the first start that knows of the row; compared at every start (storage/node). */
-#ifndef REPLICATION_VOLUME_OWNER_H
-#define REPLICATION_VOLUME_OWNER_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
@@ -27,5 +26,3 @@ MUST_CHECK enum err volume_replicas_stored(struct kv_txn *t, uint32_t *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_VOLUME_OWNER_H */

@@ -1,8 +1,7 @@
 /* What the replicas of a group tell each other about damage, and an operator's orders to one of them: the rest of a
  * REPL_MESSAGE_HEALTH. Bytes, little-endian: kind(1) flags(1) id(8) first(8) index(8) last index(8) node(8) change(4)
  * digest(4) rows. */
-#ifndef REPLICATION_VOLUME_PEERS_H
-#define REPLICATION_VOLUME_PEERS_H
+#pragma once
 
 #include "replication/raft/message.h"
 
@@ -59,5 +58,3 @@ MUST_CHECK enum err health_message_get(const struct repl_message *outer, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_VOLUME_PEERS_H */

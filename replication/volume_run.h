@@ -22,8 +22,7 @@
  *   volume_space.c     the watermark, and what gives way before it
  *   volume_turn.c     the turn: what arrives, timers
  *   volume_control.c  calls between turns */
-#ifndef REPLICATION_VOLUME_RUN_H
-#define REPLICATION_VOLUME_RUN_H
+#pragma once
 
 #include "replication/copy/copy.h"
 #include "replication/group_run.h"
@@ -232,5 +231,3 @@ void volume_leave_stale(struct volume *v, struct group *g);
 void volume_space_check(struct volume *v, const struct turn *turn);
 /* Until it wants to be called though nothing is written. */
 uint64_t volume_space_wait_ms(const struct volume *v, const struct turn *turn);
-
-#endif /* REPLICATION_VOLUME_RUN_H */

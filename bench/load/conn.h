@@ -1,6 +1,5 @@
 /* One client: runs steps against a socket. Everything it needs is allocated when it is made. */
-#ifndef BENCH_LOAD_CONN_H
-#define BENCH_LOAD_CONN_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -64,5 +63,3 @@ void conn_on_event(struct conn *c, uint32_t events, uint64_t now_us);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_CONN_H */

@@ -1,6 +1,5 @@
 /* Counts the mail that has arrived. A relaying server's 250 does not mean that the mail is delivered. */
-#ifndef BENCH_LOAD_DELIVERED_H
-#define BENCH_LOAD_DELIVERED_H
+#pragma once
 
 #include <stdint.h>
 
@@ -18,5 +17,3 @@ void delivered_wait(const struct options *o, uint64_t want);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DELIVERED_H */

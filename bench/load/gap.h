@@ -1,6 +1,5 @@
 /* The longest time in which no operation was completed. */
-#ifndef BENCH_LOAD_GAP_H
-#define BENCH_LOAD_GAP_H
+#pragma once
 
 #include <stdint.h>
 
@@ -20,5 +19,3 @@ void gap_end(struct gap *g, uint64_t now_us);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_GAP_H */

@@ -1,6 +1,5 @@
 /* A histogram of microseconds: 64 buckets for each power of two, so that a percentile is at most 1.6 % off. */
-#ifndef BENCH_LOAD_HIST_H
-#define BENCH_LOAD_HIST_H
+#pragma once
 
 #include <stdint.h>
 
@@ -23,5 +22,3 @@ double hist_ms(const struct hist *h, uint32_t permille);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_HIST_H */

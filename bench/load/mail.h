@@ -1,8 +1,7 @@
 /* A message as people get them: trace and signature headers, multipart/alternative with a text and an HTML part, and an
  * attachment when there is room. Made once; before each use its counters (Message-ID, Subject, Date, sender, a line of
  * each part) are overwritten in place. No line starts with a dot, so that SMTP and IMAP send the same bytes. */
-#ifndef BENCH_LOAD_MAIL_H
-#define BENCH_LOAD_MAIL_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -34,5 +33,3 @@ void mail_vary(struct mail *m, uint64_t number);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_MAIL_H */

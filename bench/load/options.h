@@ -1,6 +1,5 @@
 /* The program's options; --help prints the table. */
-#ifndef BENCH_LOAD_OPTIONS_H
-#define BENCH_LOAD_OPTIONS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -53,5 +52,3 @@ void options_parse(struct options *o, int argc, char **argv);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_OPTIONS_H */

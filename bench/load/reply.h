@@ -1,7 +1,6 @@
 /* Finds the end of a server's answer with little work: nothing is parsed, and only the last bytes are kept. The last
  * line is enough, since only one answer is outstanding at a time, or a known number with SMTP. */
-#ifndef BENCH_LOAD_REPLY_H
-#define BENCH_LOAD_REPLY_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -44,5 +43,3 @@ enum reply_state reply_feed(struct reply *r, const char *p, size_t n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_REPLY_H */

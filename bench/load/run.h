@@ -1,6 +1,5 @@
 /* A run: phases, clock, counters. One thread, one epoll. */
-#ifndef BENCH_LOAD_RUN_H
-#define BENCH_LOAD_RUN_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -68,5 +67,3 @@ void run_noticed(struct run *r, const struct conn *c, uint64_t now_us);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_RUN_H */

@@ -4,8 +4,7 @@
  * in it, also those that came and went between two looks (Dovecot's login processes). Without one it is the tree below
  * a process id: user and system time of all living processes and of the children that they have waited for. Other
  * children that have ended are missed. */
-#ifndef BENCH_LOAD_SERVER_STAT_H
-#define BENCH_LOAD_SERVER_STAT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -47,5 +46,3 @@ struct server_memory server_stat_memory(const char *cgroup);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_SERVER_STAT_H */

@@ -1,6 +1,5 @@
 /* Client sockets on loopback. Each function ends the program when the system refuses. */
-#ifndef BENCH_LOAD_SOCKET_H
-#define BENCH_LOAD_SOCKET_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,5 +18,3 @@ void socket_want_out(int epoll, int fd, bool on, void *owner);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_SOCKET_H */

@@ -10,8 +10,7 @@
  *   $l  bytes of the message, $d a date, $k a number below 100
  *   $$  a dollar
  * and the message follows it when `message` says how it ends. */
-#ifndef BENCH_LOAD_WORK_H
-#define BENCH_LOAD_WORK_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -67,5 +66,3 @@ extern const struct step steps_mail_out[];
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_WORK_H */

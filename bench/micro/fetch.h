@@ -1,6 +1,5 @@
 /* The IMAP frontend's half of FETCH: a page of storage, decoded and written as responses. */
-#ifndef BENCH_MICRO_FETCH_H
-#define BENCH_MICRO_FETCH_H
+#pragma once
 
 #include <stdint.h>
 
@@ -16,5 +15,3 @@ void fetch_close(void *state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_FETCH_H */

@@ -1,6 +1,5 @@
 /* The messages that the benchmarks parse and store: made, always the same. */
-#ifndef BENCH_MICRO_MAIL_H
-#define BENCH_MICRO_MAIL_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -29,5 +28,3 @@ void mail_packed_fini(struct mail_packed *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_MAIL_H */

@@ -1,8 +1,7 @@
 /* Micro-benchmarks of the hot paths: run/<name>.c each, described by a struct micro_bench, found by the build. Their
  * data are made before the measurement. They run in one thread without sockets and with seeded randomness, so that each
  * run has the same instructions. */
-#ifndef BENCH_MICRO_MICRO_H
-#define BENCH_MICRO_MICRO_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,5 +36,3 @@ void micro_must_at(bool holds, const char *file, int line);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_MICRO_H */

@@ -1,6 +1,5 @@
 /* Parsing of one message, fed in the pieces that a connection gives. */
-#ifndef BENCH_MICRO_MIME_H
-#define BENCH_MICRO_MIME_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -15,5 +14,3 @@ void mime_close(void *state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_MIME_H */

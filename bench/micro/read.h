@@ -1,6 +1,5 @@
 /* Reads of an INBOX of READ_MESSAGES messages, as storage answers them and as the IMAP frontend shows them. */
-#ifndef BENCH_MICRO_READ_H
-#define BENCH_MICRO_READ_H
+#pragma once
 
 #include "bench/micro/shard.h"
 
@@ -29,5 +28,3 @@ void read_close(void *state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_READ_H */

@@ -1,7 +1,6 @@
 /* One shard of a mail store with one account: volume, log and state machine as a node has them, without its threads.
  * The clock stands still but for a millisecond a turn, randomness is seeded. */
-#ifndef BENCH_MICRO_SHARD_H
-#define BENCH_MICRO_SHARD_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -44,5 +43,3 @@ ProtobufCBinaryData shard_uids(uint32_t first, uint32_t last, struct buf *memory
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_SHARD_H */

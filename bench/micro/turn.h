@@ -1,6 +1,5 @@
 /* Turns of a volume with SHARD_BATCH writes each: entries made, logged, applied, committed and answered. */
-#ifndef BENCH_MICRO_TURN_H
-#define BENCH_MICRO_TURN_H
+#pragma once
 
 #include "bench/micro/shard.h"
 
@@ -18,5 +17,3 @@ void turn_close(void *state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_TURN_H */

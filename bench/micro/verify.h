@@ -1,7 +1,6 @@
 /* SPF, DKIM, ARC and DMARC of a message of 50 KiB that passes them all. Signatures are RSA-2048 and relaxed/relaxed.
  * DNS answers are copied from a table, as the resolver copies them from its cache. */
-#ifndef BENCH_MICRO_VERIFY_H
-#define BENCH_MICRO_VERIFY_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,5 +22,3 @@ void verify_close(void *state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_MICRO_VERIFY_H */

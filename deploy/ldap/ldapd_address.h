@@ -1,6 +1,5 @@
 /* The addresses of the host in an LDAP URL. */
-#ifndef DEPLOY_LDAP_LDAPD_ADDRESS_H
-#define DEPLOY_LDAP_LDAPD_ADDRESS_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -35,5 +34,3 @@ bool ldapd_address_same(const struct ldapd_address *a, const struct ldapd_addres
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_ADDRESS_H */

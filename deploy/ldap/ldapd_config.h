@@ -1,6 +1,5 @@
 /* The configuration file of pillarbox-ldap (deploy/docs/operating/ldap.md): a YAML mapping of keys to texts. */
-#ifndef DEPLOY_LDAP_LDAPD_CONFIG_H
-#define DEPLOY_LDAP_LDAPD_CONFIG_H
+#pragma once
 
 #include <sys/socket.h>
 
@@ -42,5 +41,3 @@ bool ldapd_config_has_domain_of(const struct ldapd_config *c, const char *user);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_CONFIG_H */

@@ -1,6 +1,5 @@
 /* A connection to one address of an LDAP server, with its time limits and its TLS. */
-#ifndef DEPLOY_LDAP_LDAPD_CONNECTION_H
-#define DEPLOY_LDAP_LDAPD_CONNECTION_H
+#pragma once
 
 #include <ldap.h>
 
@@ -44,5 +43,3 @@ static inline void ldapd_text_drop(char **text)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_CONNECTION_H */

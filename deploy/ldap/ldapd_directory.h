@@ -1,6 +1,5 @@
 /* Asks one server of the LDAP directory whether a password is right. */
-#ifndef DEPLOY_LDAP_LDAPD_DIRECTORY_H
-#define DEPLOY_LDAP_LDAPD_DIRECTORY_H
+#pragma once
 
 #include "deploy/ldap/ldapd_address.h"
 #include "deploy/ldap/ldapd_config.h"
@@ -24,5 +23,3 @@ MUST_CHECK enum err ldapd_directory_probe(const struct ldapd_config *c, const ch
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_DIRECTORY_H */

@@ -1,7 +1,6 @@
 /* Chooses among the directory's servers. One that has failed is asked last, until it has answered a probe and then one
  * login: a server may answer searches and hang in users' binds, and one login at a time can wait for that. */
-#ifndef DEPLOY_LDAP_LDAPD_FAILOVER_H
-#define DEPLOY_LDAP_LDAPD_FAILOVER_H
+#pragma once
 
 #include "deploy/ldap/ldapd_config.h"
 
@@ -34,5 +33,3 @@ size_t ldapd_failover_down(struct ldapd_failover *f);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_FAILOVER_H */

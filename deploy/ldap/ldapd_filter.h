@@ -1,7 +1,6 @@
 /* The search filter for a user. In its pattern %u stands for the address, %n for its local part, %d for its domain,
  * and %% for a percent sign. Pure. */
-#ifndef DEPLOY_LDAP_LDAPD_FILTER_H
-#define DEPLOY_LDAP_LDAPD_FILTER_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err ldapd_filter_write(const char *pattern, struct slice user, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_FILTER_H */

@@ -1,6 +1,5 @@
 /* The request that a frontend sends to a login URL: a POST (RFC 9112) with a JSON object. Pure. */
-#ifndef DEPLOY_LDAP_LDAPD_REQUEST_H
-#define DEPLOY_LDAP_LDAPD_REQUEST_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -25,5 +24,3 @@ MUST_CHECK enum err ldapd_request_parse(struct slice input, struct arena *arena,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_REQUEST_H */

@@ -1,6 +1,5 @@
 /* The HTTP server of pillarbox-ldap. Each of its threads serves one connection at a time, with one request. */
-#ifndef DEPLOY_LDAP_LDAPD_SERVER_H
-#define DEPLOY_LDAP_LDAPD_SERVER_H
+#pragma once
 
 #include "deploy/ldap/ldapd_failover.h"
 #include "proto/base/job.h"
@@ -26,5 +25,3 @@ void ldapd_server_stop(struct ldapd_server *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_LDAP_LDAPD_SERVER_H */

@@ -1,6 +1,5 @@
 /* Turns the keys abuse.* into a frontend's abuse controls. */
-#ifndef DEPLOY_PROGRAM_ABUSE_H
-#define DEPLOY_PROGRAM_ABUSE_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/abuse/abuse.h"
@@ -9,5 +8,3 @@
 MUST_CHECK enum err abuse_check(const struct config *c, struct buf *why);
 /* *out stays as it is when nothing in the configuration needs abuse controls. */
 MUST_CHECK enum err abuse_open(const struct config *c, struct backend *backend, struct abuse **out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_ABUSE_H */

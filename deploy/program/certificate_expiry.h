@@ -1,7 +1,6 @@
 /* Tells operators when the certificates in use expire: by a metric for those that expire first, and by a warning each
  * day for those whose end is near. Another metric has those that are not valid yet. */
-#ifndef DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H
-#define DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H
+#pragma once
 
 #include "frontend/net/tls.h"
 #include "proto/rpc/tls.h"
@@ -21,5 +20,3 @@ struct certificate_counts {
 struct certificate_counts expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w);
 /* Of the certificate and the CAs between processes. */
 void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w);
-
-#endif /* DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H */

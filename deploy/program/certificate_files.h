@@ -1,6 +1,5 @@
 /* The certificate files that the keys tls.certificate, tls.more and tls.directory name, in this order. */
-#ifndef DEPLOY_PROGRAM_CERTIFICATE_FILES_H
-#define DEPLOY_PROGRAM_CERTIFICATE_FILES_H
+#pragma once
 
 #include "deploy/program/certificate_watch.h"
 #include "frontend/net/tls.h"
@@ -11,5 +10,3 @@ MUST_CHECK enum err certificate_files_load(const struct config *c, struct tls_co
 void certificate_files_stamp(const struct config *c, struct file_stamp *s);
 /* Whether tls.certificate or tls.key names a file that is missing or empty. */
 bool certificate_files_absent(const struct config *c);
-
-#endif /* DEPLOY_PROGRAM_CERTIFICATE_FILES_H */

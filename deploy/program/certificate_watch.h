@@ -1,8 +1,7 @@
 /* Keeps a set of certificates current: a thread reads their files again when these have changed, and tells of their
  * expiry. It compares what stat() says, which follows symbolic links. So it notices a write in place, a rename, and the
  * swap of a link by which Kubernetes updates a secret, on any file system. */
-#ifndef DEPLOY_PROGRAM_CERTIFICATE_WATCH_H
-#define DEPLOY_PROGRAM_CERTIFICATE_WATCH_H
+#pragma once
 
 #include "deploy/program/certificate_expiry.h"
 #include "deploy/program/config.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err certificate_watch_reload(struct certificate_watch *w, const 
 void certificate_watch_wake(struct certificate_watch *w);
 /* NULL is fine. */
 void certificate_watch_stop(struct certificate_watch *w);
-
-#endif /* DEPLOY_PROGRAM_CERTIFICATE_WATCH_H */

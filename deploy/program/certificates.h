@@ -1,7 +1,6 @@
 /* The certificates that a frontend shows its clients, from the keys tls.* and acme.*. Their files are read again when
  * they change. One thread opens, reloads and closes. */
-#ifndef DEPLOY_PROGRAM_CERTIFICATES_H
-#define DEPLOY_PROGRAM_CERTIFICATES_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/acme/acme.h"
@@ -37,5 +36,3 @@ struct acme *certificates_acme(const struct certificates *all);
 void certificates_acme_begin(struct certificates *all);
 /* False while the directory's certificates are still being read after the start. Any thread. */
 bool certificates_ready(const struct certificates *all);
-
-#endif /* DEPLOY_PROGRAM_CERTIFICATES_H */

@@ -1,6 +1,5 @@
 /* A running role's TLS between processes (cluster_tls.h), kept current while its files change. */
-#ifndef DEPLOY_PROGRAM_CLUSTER_CERTIFICATES_H
-#define DEPLOY_PROGRAM_CLUSTER_CERTIFICATES_H
+#pragma once
 
 #include "deploy/program/cluster_tls.h"
 
@@ -19,5 +18,3 @@ struct cluster_certificates {
 MUST_CHECK enum err cluster_certificates_open(struct cluster_certificates *all, const struct config *c, bool node,
                                               struct buf *why);
 void cluster_certificates_close(struct cluster_certificates *all);
-
-#endif /* DEPLOY_PROGRAM_CLUSTER_CERTIFICATES_H */

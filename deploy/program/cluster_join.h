@@ -1,8 +1,7 @@
 /* How a data directory gets its identity when cluster.start = wait (deploy/docs/CLUSTER.md, Nodes): an operator makes
  * it the first node of a cluster, or it finds its peer address in the node table of a seed and claims the row.
  * join/join.h does without the operator. */
-#ifndef DEPLOY_PROGRAM_CLUSTER_JOIN_H
-#define DEPLOY_PROGRAM_CLUSTER_JOIN_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err cluster_adopt(const struct config *c, const struct node_iden
  * the links to the seeds, may be NULL. Blocks; logs what it waits for, and each new reason why the cluster refuses
  * it. */
 MUST_CHECK enum err cluster_wait(const struct config *c, const struct rpc_tls *tls, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_CLUSTER_JOIN_H */

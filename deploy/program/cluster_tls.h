@@ -1,7 +1,6 @@
 /* The mutual TLS of a cluster's connections (deploy/docs/CLUSTER.md, "Links") from the keys cluster.certificate, key,
  * node_ca, frontend_ca, operator_ca and api_ca. */
-#ifndef DEPLOY_PROGRAM_CLUSTER_TLS_H
-#define DEPLOY_PROGRAM_CLUSTER_TLS_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "proto/base/buf.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err cluster_tls_reload(const struct config *c, enum cluster_side
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_CLUSTER_TLS_H */

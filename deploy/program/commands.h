@@ -1,7 +1,6 @@
 /* The table of what follows `pillarbox` on the command line. The usage, the manual and the completion are made from
  * it. */
-#ifndef DEPLOY_PROGRAM_COMMANDS_H
-#define DEPLOY_PROGRAM_COMMANDS_H
+#pragma once
 
 #include "deploy/program/service/service.h"
 
@@ -22,5 +21,3 @@ struct command {
 extern const struct command commands[];
 /* NULL: there is none. */
 const struct command *command_find(const char *name);
-
-#endif /* DEPLOY_PROGRAM_COMMANDS_H */

@@ -6,8 +6,7 @@
  * Later sources win: defaults < file < environment < --set. Unknown keys and bad values are refused with where they
  * came from (file and line) and what is allowed. The struct and its strings live until config_fini. Not thread-safe;
  * read-only after config_load. */
-#ifndef DEPLOY_PROGRAM_CONFIG_H
-#define DEPLOY_PROGRAM_CONFIG_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -308,5 +307,3 @@ MUST_CHECK enum err config_print(const struct config *c, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_CONFIG_H */

@@ -1,6 +1,5 @@
 /* Changes one key in the text of a configuration file, and leaves every other octet as it is. */
-#ifndef DEPLOY_PROGRAM_CONFIG_EDIT_H
-#define DEPLOY_PROGRAM_CONFIG_EDIT_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err config_edit(struct buf *io_text, const char *key, const char
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_CONFIG_EDIT_H */

@@ -1,6 +1,5 @@
 /* The table of configuration keys: the one place where a key, its default, range and documentation stand. */
-#ifndef DEPLOY_PROGRAM_CONFIG_KEYS_H
-#define DEPLOY_PROGRAM_CONFIG_KEYS_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -46,5 +45,3 @@ void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MA
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_CONFIG_KEYS_H */

@@ -1,7 +1,6 @@
 /* Shared by the readers of a configuration: config.c reads values, config_file.c the file, and config_load.c
  * the environment and --set. */
-#ifndef DEPLOY_PROGRAM_CONFIG_LOAD_H
-#define DEPLOY_PROGRAM_CONFIG_LOAD_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/config_keys.h"
@@ -33,5 +32,3 @@ void config_effect_check(struct config_loader *l, const struct config *defaults)
 MUST_CHECK enum err config_text_print(const char *text, struct buf *out);
 
 MUST_CHECK enum err config_file_load(struct config_loader *l, const char *file);
-
-#endif /* DEPLOY_PROGRAM_CONFIG_LOAD_H */

@@ -1,6 +1,5 @@
 /* What a frontend needs to verify and to filter mail from other servers. */
-#ifndef DEPLOY_PROGRAM_INCOMING_H
-#define DEPLOY_PROGRAM_INCOMING_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/filter/filter.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err incoming_rspamd_learn_open(const struct config *c, struct in
 /* The same checks for mail that scripts redirect to our own users. After incoming_open. */
 struct local_dmarc_config incoming_local_dmarc(const struct config *c, const struct incoming *in);
 void incoming_close(struct incoming *in);
-
-#endif /* DEPLOY_PROGRAM_INCOMING_H */

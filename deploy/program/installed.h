@@ -4,8 +4,7 @@
  * 2. a node that is named otherwise: --data, --node, --set data_dir=DIR, PILLARBOX_DATA_DIR;
  * 3. ./pillarbox-data, if it exists;
  * 4. /etc/pillarbox/pillarbox.yaml, if it exists. PILLARBOX_ETC names another folder than /etc/pillarbox. */
-#ifndef DEPLOY_PROGRAM_INSTALLED_H
-#define DEPLOY_PROGRAM_INSTALLED_H
+#pragma once
 
 #include "deploy/program/server_config.h"
 
@@ -18,5 +17,3 @@ const char *installed_path(void);
 const char *installed_find(const struct config_options *o);
 /* If this user lacks the permission (R_OK, W_OK) for the path, tells them to use sudo and returns true. */
 bool installed_denied(const char *command, const char *path, int permission);
-
-#endif /* DEPLOY_PROGRAM_INSTALLED_H */

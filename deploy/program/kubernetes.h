@@ -1,7 +1,6 @@
 /* What a storage pod asks the API server, and what it knows of its StatefulSet (cluster.statefulset): how many pods it
  * should have, and their addresses. */
-#ifndef DEPLOY_PROGRAM_KUBERNETES_H
-#define DEPLOY_PROGRAM_KUBERNETES_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -60,5 +59,3 @@ MUST_CHECK enum err kubernetes_address(const struct config *c, const char *addre
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_KUBERNETES_H */

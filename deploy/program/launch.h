@@ -1,6 +1,5 @@
 /* The commands that load a configuration and run with it: the roles, `config` and `ctl`. Rows of commands.h. */
-#ifndef DEPLOY_PROGRAM_LAUNCH_H
-#define DEPLOY_PROGRAM_LAUNCH_H
+#pragma once
 
 #include "deploy/program/commands.h"
 
@@ -10,5 +9,3 @@ int launch_ctl(const struct command *self, int argc, char **argv);
 /* For a command that has only --config and --set left. 0: out needs config_fini. Otherwise the command's result; the
  * reason was printed. */
 int launch_config_load(const struct command *self, int argc, char **argv, struct config *out);
-
-#endif /* DEPLOY_PROGRAM_LAUNCH_H */

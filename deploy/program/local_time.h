@@ -1,6 +1,5 @@
 /* Points in time as an operator types and reads them. */
-#ifndef DEPLOY_PROGRAM_LOCAL_TIME_H
-#define DEPLOY_PROGRAM_LOCAL_TIME_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,5 +21,3 @@ void local_time_format(int64_t s, char out[32]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_LOCAL_TIME_H */

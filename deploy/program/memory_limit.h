@@ -1,6 +1,5 @@
 /* How much memory this process may use. */
-#ifndef DEPLOY_PROGRAM_MEMORY_LIMIT_H
-#define DEPLOY_PROGRAM_MEMORY_LIMIT_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -17,5 +16,3 @@ uint64_t memory_limit_of_cgroups(struct slice membership, const char *mount);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MEMORY_LIMIT_H */

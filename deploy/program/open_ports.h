@@ -1,6 +1,5 @@
 /* Warnings about ports that anybody who reaches them can use. */
-#ifndef DEPLOY_PROGRAM_OPEN_PORTS_H
-#define DEPLOY_PROGRAM_OPEN_PORTS_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -25,5 +24,3 @@ void open_ports_frontend(const struct config *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_OPEN_PORTS_H */

@@ -1,8 +1,7 @@
 /* The thread by which a frontend, a relay or the API tells the storage nodes every few seconds that it runs, and at
  * last that it ends. `ctl health` reads that there. A report that fails is not repeated or logged: the next one comes
  * soon, and an older node takes none. */
-#ifndef DEPLOY_PROGRAM_PROCESS_REPORTER_H
-#define DEPLOY_PROGRAM_PROCESS_REPORTER_H
+#pragma once
 
 #include "proto/base/job.h"
 #include "proto/schema/health.pb-c.h"
@@ -29,5 +28,3 @@ MUST_CHECK enum err process_reporter_start(struct process_reporter *r);
 void process_reporter_end(struct process_reporter *r);
 /* The same, and waits. It need not have been started. */
 void process_reporter_stop(struct process_reporter *r);
-
-#endif /* DEPLOY_PROGRAM_PROCESS_REPORTER_H */

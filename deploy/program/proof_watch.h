@@ -1,8 +1,7 @@
 /* The job of a storage node that looks for the proofs of pending domains (verbs/tenants/proofs.h). It works while the
  * node leads the directory and there are such domains, through the node's own socket, as ctl would. Frontends could
  * not do this: they may change no domain. */
-#ifndef DEPLOY_PROGRAM_PROOF_WATCH_H
-#define DEPLOY_PROGRAM_PROOF_WATCH_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -13,5 +12,3 @@ struct proof_watch;
 MUST_CHECK enum err proof_watch_start(const struct config *c, const struct node *node, struct proof_watch **out);
 /* Ends the calls that are under way. NULL is fine. */
 void proof_watch_stop(struct proof_watch *w);
-
-#endif /* DEPLOY_PROGRAM_PROOF_WATCH_H */

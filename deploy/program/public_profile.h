@@ -1,7 +1,6 @@
 /* A frontend writes its keys public.* to the directory, so that `ctl domain dns` knows them wherever it runs.
  * It reads the profile back for what it tells mail programs. */
-#ifndef DEPLOY_PROGRAM_PUBLIC_PROFILE_H
-#define DEPLOY_PROGRAM_PUBLIC_PROFILE_H
+#pragma once
 
 #include "deploy/program/public_site.h"
 #include "frontend/backend/backend.h"
@@ -25,5 +24,3 @@ void public_profile_stop(struct public_profile *p);
 /* Blocks the fiber, and fails as settings_get does. A change in the directory shows within seconds. */
 MUST_CHECK enum err public_profile_settings(const struct config *c, struct backend *backend, struct arena *arena,
                                             struct autoconfig_settings *out);
-
-#endif /* DEPLOY_PROGRAM_PUBLIC_PROFILE_H */

@@ -1,7 +1,6 @@
 /* How the Internet reaches the cluster: host name, ports, MX hosts and the MTA-STS policy. Frontends tell it to mail
  * programs, and `domain dns` makes records of it; both get it here, so that they agree. Pure. */
-#ifndef DEPLOY_PROGRAM_PUBLIC_SITE_H
-#define DEPLOY_PROGRAM_PUBLIC_SITE_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/zone/zone_public.h"
@@ -40,5 +39,3 @@ MUST_CHECK enum err public_sts_policy(const struct public_values *values, const 
 /* What mail programs are told. A server that has only loopback listeners, or no full host name, names these. */
 MUST_CHECK enum err public_settings(const struct public_values *values, const struct config *c, struct arena *arena,
                                     struct autoconfig_settings *out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_PUBLIC_SITE_H */

@@ -1,7 +1,6 @@
 /* A frontend writes its key smtp.recipient_delimiter to the directory, where all processes read it. It does so once, so
  * the frontend that has started last decides: in a rolling update that one has the new key. */
-#ifndef DEPLOY_PROGRAM_RECIPIENT_DELIMITER_H
-#define DEPLOY_PROGRAM_RECIPIENT_DELIMITER_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/backend/backend.h"
@@ -25,5 +24,3 @@ void recipient_delimiter_stop(struct recipient_delimiter *r);
 /* False until the first try has ended. It cannot wait for a success: a rolling upgrade needs ready frontends before the
  * level rises. Mail that needs the delimiters is deferred until they are stored. */
 bool recipient_delimiter_ready(const struct recipient_delimiter *r);
-
-#endif /* DEPLOY_PROGRAM_RECIPIENT_DELIMITER_H */

@@ -1,11 +1,8 @@
 /* Tells a storage node whether the pod of a silent relay is dead, by asking the API server (cluster.watch_pods). */
-#ifndef DEPLOY_PROGRAM_RELAY_PODS_H
-#define DEPLOY_PROGRAM_RELAY_PODS_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "storage/node/node_config.h"
 
 /* The configuration outlives the node. */
 struct node_pods relay_pods_of(const struct config *c);
-
-#endif /* DEPLOY_PROGRAM_RELAY_PODS_H */

@@ -1,6 +1,5 @@
 /* DMARC and TLS reports, as the configuration asks for them. */
-#ifndef DEPLOY_PROGRAM_REPORTS_H
-#define DEPLOY_PROGRAM_REPORTS_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/smtp/smtp.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err reports_check(const struct config *c, struct buf *why);
 MUST_CHECK enum err reports_open(const struct config *c, struct reports *r, struct smtp_server_config *smtp,
                                  struct buf *why);
 void reports_close(struct reports *r);
-
-#endif /* DEPLOY_PROGRAM_REPORTS_H */

@@ -1,7 +1,6 @@
 /* The roles of the one executable (deploy/docs/ARCHITECTURE.md, section 2). Each starts with the
  * service's configuration, serves (service/service.h), drains, and returns the exit status. */
-#ifndef DEPLOY_PROGRAM_ROLES_H
-#define DEPLOY_PROGRAM_ROLES_H
+#pragma once
 
 #include "deploy/program/cluster_certificates.h"
 #include "deploy/program/service/service.h"
@@ -103,5 +102,3 @@ int signals_open(void);
 /* Does not wait. */
 enum signals_seen { SIGNAL_NONE, SIGNAL_RELOAD, SIGNAL_STOP };
 enum signals_seen signals_take(void);
-
-#endif /* DEPLOY_PROGRAM_ROLES_H */

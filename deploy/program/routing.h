@@ -1,6 +1,5 @@
 /* The DNS client and the router, made from the configuration. */
-#ifndef DEPLOY_PROGRAM_ROUTING_H
-#define DEPLOY_PROGRAM_ROUTING_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/route/router.h"
@@ -10,5 +9,3 @@ struct dns_config routing_dns_config(const struct config *c);
 MUST_CHECK enum err routing_check(const struct config *c, struct buf *why);
 /* As router_new. */
 MUST_CHECK enum err routing_open(const struct config *c, struct backend *backend, struct router **out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_ROUTING_H */

@@ -1,7 +1,6 @@
 /* A running server saves its configuration in its data directory, so that ctl knows its host name, ports and smarthost
  * however these were given to it. The server never reads that file. */
-#ifndef DEPLOY_PROGRAM_SERVER_CONFIG_H
-#define DEPLOY_PROGRAM_SERVER_CONFIG_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -27,5 +26,3 @@ void server_config_note(const struct config *c);
  * installed one. data_dir may be NULL. */
 MUST_CHECK enum err server_config_load(const struct config_options *o, const char *data_dir, struct config *out,
                                        struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_SERVER_CONFIG_H */

@@ -1,7 +1,6 @@
 /* A thread of a storage node in Kubernetes that reads its machine's zone (cluster.zone_from_node), and gives it to the
  * node. While the Node object cannot be read, the zone stays as it is. */
-#ifndef DEPLOY_PROGRAM_ZONE_WATCH_H
-#define DEPLOY_PROGRAM_ZONE_WATCH_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -14,5 +13,3 @@ bool zone_watch_is_wanted(const struct config *c);
 MUST_CHECK enum err zone_watch_start(const struct config *c, struct node *n, struct zone_watch **out);
 /* Takes NULL. */
 void zone_watch_stop(struct zone_watch *w);
-
-#endif /* DEPLOY_PROGRAM_ZONE_WATCH_H */

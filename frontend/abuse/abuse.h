@@ -1,7 +1,6 @@
 /* Abuse control for incoming mail: the automatic allowlist, greylisting, DNSBLs and FCrDNS, and the limits of clients.
  * All frontends share this state, but no function here calls storage. Thread-safe. */
-#ifndef FRONTEND_ABUSE_ABUSE_H
-#define FRONTEND_ABUSE_ABUSE_H
+#pragma once
 
 #include "frontend/abuse/dnsbl.h"
 #include "frontend/backend/backend.h"
@@ -77,5 +76,3 @@ void abuse_recheck(struct abuse *g, const struct network_address *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ABUSE_ABUSE_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of frontend/abuse only. */
-#ifndef FRONTEND_ABUSE_ABUSE_INTERNAL_H
-#define FRONTEND_ABUSE_ABUSE_INTERNAL_H
+#pragma once
 
 #include "frontend/abuse/abuse.h"
 #include "frontend/abuse/client_records_sync.h"
@@ -30,5 +29,3 @@ uint32_t abuse_event_count(struct abuse *g, enum abuse_topic topic, struct slice
 void abuse_allowlist_remove(struct abuse *g, const struct network_address *a, const char *why);
 /* A round of the rechecker. */
 void abuse_recheck_round(struct abuse *g);
-
-#endif /* FRONTEND_ABUSE_ABUSE_INTERNAL_H */

@@ -3,8 +3,7 @@
  *
  * Each kind has a fixed table of 16 MiB, twice what storage keeps, of which only the used pages take memory. Times are
  * the cluster's, since the epoch. Thread-safe. */
-#ifndef FRONTEND_ABUSE_CLIENT_RECORDS_H
-#define FRONTEND_ABUSE_CLIENT_RECORDS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -52,5 +51,3 @@ void client_records_sent(struct client_records *n, enum client_record_kind kind,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ABUSE_CLIENT_RECORDS_H */

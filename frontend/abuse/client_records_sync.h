@@ -1,8 +1,7 @@
 /* Synchronises a frontend's client records with storage: once a second a thread writes a batch of new records, and
  * reads what all frontends have written since. At the start it reads everything. While some node runs an older program
  * the records are this frontend's own. */
-#ifndef FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
-#define FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
+#pragma once
 
 #include "frontend/abuse/client_records.h"
 #include "frontend/backend/backend.h"
@@ -22,5 +21,3 @@ void client_records_sync_close(struct client_records_sync *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H */

@@ -1,7 +1,6 @@
 /* DNSBLs and DNSWLs of addresses (RFC 5782, also called RBLs) with weights: parses their configuration and interprets
  * their answers. Pure. */
-#ifndef FRONTEND_ABUSE_DNSBL_H
-#define FRONTEND_ABUSE_DNSBL_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 #include "frontend/limits/networks.h"
@@ -39,5 +38,3 @@ enum dnsbl_listing dnsbl_read(const struct dnsbl *l, const struct dns_answer *an
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ABUSE_DNSBL_H */

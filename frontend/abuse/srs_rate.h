@@ -1,8 +1,7 @@
 /* Anybody who knows an SRS address can make us send mail to the sender behind it, so such mail has a rate limit,
  * against backscatter. It applies across all frontends, also where the limits of abuse.h are off. Nothing here blocks.
  * Thread-safe. */
-#ifndef FRONTEND_ABUSE_SRS_RATE_H
-#define FRONTEND_ABUSE_SRS_RATE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/limits/networks.h"
@@ -25,5 +24,3 @@ bool srs_rate_take(struct srs_rate *r, const struct network_address *client, con
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ABUSE_SRS_RATE_H */

@@ -1,7 +1,6 @@
 /* Certificates from an ACME authority (RFC 8555), for the host name and for names in the hosted domains. Each frontend
  * serves all certificates that lie in the directory and answers all challenges; one of them at a time orders. */
-#ifndef FRONTEND_ACME_ACME_H
-#define FRONTEND_ACME_ACME_H
+#pragma once
 
 #include "frontend/acme/acme_config.h"
 #include "frontend/http/http_server.h"
@@ -31,5 +30,3 @@ MUST_CHECK enum err acme_respond(struct acme *a, struct http_exchange *x);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_H */

@@ -1,6 +1,5 @@
 /* The account's setting: its key, and the pause that holds for all names while the authority has trouble. */
-#ifndef FRONTEND_ACME_ACME_ACCOUNT_H
-#define FRONTEND_ACME_ACME_ACCOUNT_H
+#pragma once
 
 #include "frontend/acme/acme_client.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err acme_account_note(const struct acme_client *c, const char *e
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_ACCOUNT_H */

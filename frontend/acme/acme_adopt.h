@@ -1,7 +1,6 @@
 /* Gives host names and domains their settings. From then on the setting says when a name is tried. Each call does its
  * work only when that is due. */
-#ifndef FRONTEND_ACME_ACME_ADOPT_H
-#define FRONTEND_ACME_ACME_ADOPT_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err acme_adopt_domains(struct acme *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_ADOPT_H */

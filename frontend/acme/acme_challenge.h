@@ -1,6 +1,5 @@
 /* Open challenges. All of them lie in one setting, so that a frontend needs one read to answer any request. */
-#ifndef FRONTEND_ACME_ACME_CHALLENGE_H
-#define FRONTEND_ACME_ACME_CHALLENGE_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -19,5 +18,3 @@ MUST_CHECK enum err acme_name_points_here(struct acme *a, const char *name, stru
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_CHALLENGE_H */

@@ -1,7 +1,6 @@
 /* The requests of one order to the authority, one after the other. Calls block the fiber. When one fails, `why` has the
  * reason, and `failure_scope` and `retry_after_s` say which orders should wait. */
-#ifndef FRONTEND_ACME_ACME_CLIENT_H
-#define FRONTEND_ACME_ACME_CLIENT_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -52,5 +51,3 @@ MUST_CHECK enum err acme_client_url(struct acme_client *c, struct slice text, ch
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_CLIENT_H */

@@ -1,6 +1,5 @@
 /* ACME's configuration. */
-#ifndef FRONTEND_ACME_ACME_CONFIG_H
-#define FRONTEND_ACME_ACME_CONFIG_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/net/conn.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err acme_config_check(const struct acme_config *cfg, struct buf 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_CONFIG_H */

@@ -1,6 +1,5 @@
 /* ACME's requests: to the authority, and to names that may lead here. */
-#ifndef FRONTEND_ACME_ACME_HTTP_H
-#define FRONTEND_ACME_ACME_HTTP_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err acme_http_name(struct acme *a, const char *name, const char 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_HTTP_H */

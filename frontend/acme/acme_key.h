@@ -1,7 +1,6 @@
 /* P-256 keys and what ACME makes with them: signed requests (RFC 7515), key authorizations and certificate requests.
  * Keys are PKCS #8 in PEM. Results are appended. ERR_TLS: the key cannot be read. ERR_NOMEM, ERR_LIMIT. */
-#ifndef FRONTEND_ACME_ACME_KEY_H
-#define FRONTEND_ACME_ACME_KEY_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err acme_certificate_id(struct slice chain, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_KEY_H */

@@ -1,6 +1,5 @@
 /* Which frontend orders. */
-#ifndef FRONTEND_ACME_ACME_LEASE_H
-#define FRONTEND_ACME_ACME_LEASE_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -15,5 +14,3 @@ bool acme_holds_lease(const struct acme *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_LEASE_H */

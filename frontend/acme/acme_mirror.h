@@ -1,7 +1,6 @@
 /* Follows the directory's certificates. It lists settings in the order in which they were written, so a frontend asks
  * only for what is newer than all that it has. A removal leaves no entry there, but shows in the count. */
-#ifndef FRONTEND_ACME_ACME_MIRROR_H
-#define FRONTEND_ACME_ACME_MIRROR_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -18,5 +17,3 @@ void acme_mirror_fini(struct acme_mirror *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_MIRROR_H */

@@ -1,6 +1,5 @@
 /* One order for one name (RFC 8555, 7.4). */
-#ifndef FRONTEND_ACME_ACME_ORDER_H
-#define FRONTEND_ACME_ACME_ORDER_H
+#pragma once
 
 #include "frontend/acme/acme_client.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err acme_order(struct acme_client *c, const char *name, struct s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_ORDER_H */

@@ -1,6 +1,5 @@
 /* What ACME reads from the network: the authority's replies, and requests for challenges. Pure. */
-#ifndef FRONTEND_ACME_ACME_PARSE_H
-#define FRONTEND_ACME_ACME_PARSE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -35,5 +34,3 @@ bool acme_path_token(struct slice path, char out[ACME_TOKEN_BYTES_MAX + 1]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_PARSE_H */

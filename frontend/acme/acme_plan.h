@@ -1,6 +1,5 @@
 /* Which names get a certificate, and when each is tried. Pure. */
-#ifndef FRONTEND_ACME_ACME_PLAN_H
-#define FRONTEND_ACME_ACME_PLAN_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -76,5 +75,3 @@ int64_t acme_renewal_within_s(const struct acme_plan *p, const Pb__AcmeName *nam
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_PLAN_H */

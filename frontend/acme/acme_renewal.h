@@ -1,8 +1,7 @@
 /* The leader asks the authority when to renew each certificate (RFC 9773), and moves the name's next try into that
  * window. So a certificate that is revoked is replaced within a day. When to ask again is kept in memory only: a new
  * leader asks about all, one after the other. */
-#ifndef FRONTEND_ACME_ACME_RENEWAL_H
-#define FRONTEND_ACME_ACME_RENEWAL_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err acme_renewal_start(struct acme *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_RENEWAL_H */

@@ -1,7 +1,6 @@
 /* ACME's state, and its clocks. All of it belongs to ACME's own loop, unless a comment says otherwise.
  * Times in ms are of the monotonic clock. */
-#ifndef FRONTEND_ACME_ACME_STATE_H
-#define FRONTEND_ACME_ACME_STATE_H
+#pragma once
 
 #include "frontend/acme/acme_config.h"
 #include "frontend/acme/acme_plan.h"
@@ -94,5 +93,3 @@ void acme_log_storage_error(struct acme *a, const char *what, enum err e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_STATE_H */

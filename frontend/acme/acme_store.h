@@ -1,7 +1,6 @@
 /* ACME's settings in the directory, without a cache. Calls block the fiber for a few seconds at most, and fail as
  * backend_call does. Results lie in the arena. */
-#ifndef FRONTEND_ACME_ACME_STORE_H
-#define FRONTEND_ACME_ACME_STORE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
@@ -33,5 +32,3 @@ MUST_CHECK enum err acme_store_domains(struct backend *b, const char *after, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_STORE_H */

@@ -1,7 +1,6 @@
 /* One try for one name. The pause that follows a failure is stored before the authority is asked. So it also holds
  * after a crash, and of two frontends that both believe that they lead only one asks. */
-#ifndef FRONTEND_ACME_ACME_TRY_H
-#define FRONTEND_ACME_ACME_TRY_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -17,5 +16,3 @@ void acme_try_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_TRY_H */

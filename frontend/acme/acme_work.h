@@ -1,7 +1,6 @@
 /* Finds the settings that are due, and gives each to a worker. Most of a worker's time goes into waiting for names that
  * do not answer, so there are many of them. */
-#ifndef FRONTEND_ACME_ACME_WORK_H
-#define FRONTEND_ACME_ACME_WORK_H
+#pragma once
 
 #include "frontend/acme/acme_state.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err acme_work_start(struct acme *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ACME_ACME_WORK_H */

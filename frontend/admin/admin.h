@@ -1,7 +1,6 @@
 /* The admin HTTP listener: GET /metrics (Prometheus text), /healthz (the process lives: no quorum in it) and /readyz
  * (storage answers and the process is not draining). */
-#ifndef FRONTEND_ADMIN_ADMIN_H
-#define FRONTEND_ADMIN_ADMIN_H
+#pragma once
 
 #include "frontend/http/http_server.h"
 #include "proto/base/buf.h"
@@ -28,5 +27,3 @@ struct admin_config {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ADMIN_ADMIN_H */

@@ -4,8 +4,7 @@
  * auth_login runs on a fiber. A known login is two RPCs and a keyed hash; others are hashed (Argon2id, or an imported
  * scheme, then upgraded by CREDENTIALS_SET if_version). A wrong password and an unknown user cost the same time. A
  * full queue is ERR_OVERLOAD (a temporary failure in every protocol). Passwords are wiped after use. */
-#ifndef FRONTEND_AUTH_AUTH_H
-#define FRONTEND_AUTH_AUTH_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/base/rng.h"
@@ -91,5 +90,3 @@ MUST_CHECK enum err credentials_verify(const Pb__Credentials *c, struct slice pa
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_H */

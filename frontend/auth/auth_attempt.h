@@ -1,6 +1,5 @@
 /* One login attempt, and the steps that its ways have in common. Only for the files of this folder. On a fiber. */
-#ifndef FRONTEND_AUTH_AUTH_ATTEMPT_H
-#define FRONTEND_AUTH_AUTH_ATTEMPT_H
+#pragma once
 
 #include "frontend/auth/auth_limits.h"
 #include "frontend/auth/auth_pool.h"
@@ -115,5 +114,3 @@ MUST_CHECK enum err auth_master_login(struct attempt *t, const Pb__Setting *mast
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_ATTEMPT_H */

@@ -1,8 +1,7 @@
 /* The addresses that users have logged in from, so that an attacker who guesses a user's password elsewhere does not
  * lock these addresses out. A fixed table of a million pairs, of which only the used pages take memory; the oldest pair
  * goes first. Thread-safe. */
-#ifndef FRONTEND_AUTH_AUTH_KNOWN_H
-#define FRONTEND_AUTH_AUTH_KNOWN_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -24,5 +23,3 @@ bool auth_known_has(struct auth_known *k, struct slice user, struct slice ip, ui
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_KNOWN_H */

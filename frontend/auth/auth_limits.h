@@ -7,8 +7,7 @@
  *   the first two, and brute force against one user the third.
  *
  * Addresses in trusted networks have no limit of their own, nor one of their network. Thread-safe. */
-#ifndef FRONTEND_AUTH_AUTH_LIMITS_H
-#define FRONTEND_AUTH_AUTH_LIMITS_H
+#pragma once
 
 #include "frontend/limits/counters.h"
 #include "frontend/limits/networks.h"
@@ -48,5 +47,3 @@ void auth_limits_passed(struct auth_limits *l, const struct auth_who *w, uint64_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_LIMITS_H */

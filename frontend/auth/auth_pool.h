@@ -1,7 +1,6 @@
 /* The bounded pool of hashing threads, which give way to the event loops. A job is the parked fiber's memory; its fiber
  * is woken in its own loop when the hash is done. */
-#ifndef FRONTEND_AUTH_AUTH_POOL_H
-#define FRONTEND_AUTH_AUTH_POOL_H
+#pragma once
 
 #include "frontend/auth/auth.h"
 
@@ -39,5 +38,3 @@ MUST_CHECK enum err auth_pool_make(struct auth_pool *p, struct slice password, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_POOL_H */

@@ -22,8 +22,7 @@
  *   frontends until auth.cache_lifetime is over, the password is changed, or the key: after a break-in make a new key;
  * - from the key together with a leader's memory: guesses at the speed of HMAC against the users who logged in within
  *   auth.cache_lifetime. That takes both machines: keep the key off storage nodes. */
-#ifndef FRONTEND_AUTH_AUTH_SHARE_H
-#define FRONTEND_AUTH_AUTH_SHARE_H
+#pragma once
 
 #include "frontend/auth/credentials.h"
 #include "frontend/backend/backend.h"
@@ -65,5 +64,3 @@ void auth_resend_close(struct auth_resend *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_AUTH_SHARE_H */

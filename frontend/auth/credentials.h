@@ -1,7 +1,6 @@
 /* What is remembered of a password that was verified: HMAC-SHA-256 over account and password, under the key of this
  * process or of all frontends (auth_share.h). */
-#ifndef FRONTEND_AUTH_CREDENTIALS_H
-#define FRONTEND_AUTH_CREDENTIALS_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
@@ -23,5 +22,3 @@ void credentials_key(struct slice secret, uint8_t out[CREDENTIALS_KEY_BYTES]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_CREDENTIALS_H */

@@ -1,8 +1,7 @@
 /* Application passwords. They have 130 random bits, so nobody can guess one from its SHA-256. Their form tells them
  * from other passwords: 26 of the letters a-z and the digits 2-7, with a "-" after each of the first four groups of
  * five. */
-#ifndef FRONTEND_AUTH_CREDENTIALS_APP_H
-#define FRONTEND_AUTH_CREDENTIALS_APP_H
+#pragma once
 
 #include "proto/base/rng.h"
 #include "proto/rpc/login.h"
@@ -25,5 +24,3 @@ const Pb__AppPassword *app_password_find(Pb__AppPassword *const *list, size_t n,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_CREDENTIALS_APP_H */

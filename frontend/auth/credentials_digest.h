@@ -4,8 +4,7 @@
  * Whoever steals the store can test guesses against the digest. For a text with a salt that means guessing the salt
  * too, which the store no longer has. A clear password or an unsalted hash has no such protection, so its digest needs
  * a key that the cluster never sees, or else one that takes an Argon2id hash for each guess. */
-#ifndef FRONTEND_AUTH_CREDENTIALS_DIGEST_H
-#define FRONTEND_AUTH_CREDENTIALS_DIGEST_H
+#pragma once
 
 #include "frontend/auth/credentials.h"
 #include "proto/base/arena.h"
@@ -42,5 +41,3 @@ enum digest_match credentials_digest_compare(const Pb__ImportDigest *d, const st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_CREDENTIALS_DIGEST_H */

@@ -1,8 +1,7 @@
 /* Password hashes as other servers write them: "{SCHEME}text" of Dovecot and LDAP, crypt(3), and Argon2's PHC strings.
  *
  * A hash is checked by its form alone. Nothing here hashes or allocates, so any thread may call it for many. */
-#ifndef FRONTEND_AUTH_CREDENTIALS_HASH_H
-#define FRONTEND_AUTH_CREDENTIALS_HASH_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -60,5 +59,3 @@ bool hash_crypt_known(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_CREDENTIALS_HASH_H */

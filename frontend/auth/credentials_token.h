@@ -1,6 +1,5 @@
 /* The secrets of the API: tokens, and the codes of TOTP (RFC 6238, with SHA-1, 6 digits and steps of 30 seconds). */
-#ifndef FRONTEND_AUTH_CREDENTIALS_TOKEN_H
-#define FRONTEND_AUTH_CREDENTIALS_TOKEN_H
+#pragma once
 
 #include "proto/base/rng.h"
 #include "proto/base/slice.h"
@@ -40,5 +39,3 @@ uint64_t totp_step_find(struct slice secret, struct slice code, int64_t now_s, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_CREDENTIALS_TOKEN_H */

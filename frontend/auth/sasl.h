@@ -1,7 +1,6 @@
 /* The server's side of SASL: PLAIN (RFC 4616); LOGIN, which asks for the user and then the password; OAUTHBEARER
  * (RFC 7628) and its forerunner XOAUTH2. The protocol carries challenges and responses, and logs in (auth.h). */
-#ifndef FRONTEND_AUTH_SASL_H
-#define FRONTEND_AUTH_SASL_H
+#pragma once
 
 #include "frontend/auth/auth.h"
 #include "proto/base/buf.h"
@@ -70,5 +69,3 @@ bool sasl_is_refused(const struct sasl *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_SASL_H */

@@ -1,6 +1,5 @@
 /* The client's message in the SASL mechanisms that carry an OAuth token. Pure. */
-#ifndef FRONTEND_AUTH_SASL_TOKEN_H
-#define FRONTEND_AUTH_SASL_TOKEN_H
+#pragma once
 
 #include "frontend/auth/auth.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err sasl_xoauth2_parse(struct slice message, struct auth_request
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTH_SASL_TOKEN_H */

@@ -1,7 +1,6 @@
 /* The listener that gives mail programs their settings, and other servers the MTA-STS policy (RFC 8461, 3.3). It needs
  * no login. An answer depends on the domain alone, so it does not tell who has an account. */
-#ifndef FRONTEND_AUTOCONFIG_AUTOCONFIG_H
-#define FRONTEND_AUTOCONFIG_AUTOCONFIG_H
+#pragma once
 
 #include "frontend/autoconfig/autoconfig_document.h"
 #include "frontend/backend/backend.h"
@@ -29,5 +28,3 @@ extern const struct http_server autoconfig_server;
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTOCONFIG_AUTOCONFIG_H */

@@ -1,7 +1,6 @@
 /* The settings for mail programs, in the formats of Thunderbird, Outlook and Apple. Pure. The functions append, and
  * fail as a buf does, or with ERR_INVAL for a text that XML cannot hold. */
-#ifndef FRONTEND_AUTOCONFIG_AUTOCONFIG_DOCUMENT_H
-#define FRONTEND_AUTOCONFIG_AUTOCONFIG_DOCUMENT_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -46,5 +45,3 @@ MUST_CHECK enum err autoconfig_apple(const struct autoconfig_settings *s, const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTOCONFIG_AUTOCONFIG_DOCUMENT_H */

@@ -1,6 +1,5 @@
 /* The little of XML that settings need. Pure. Both functions append, and also fail as a buf does. */
-#ifndef FRONTEND_AUTOCONFIG_AUTOCONFIG_XML_H
-#define FRONTEND_AUTOCONFIG_AUTOCONFIG_XML_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err autoconfig_xml_text(struct slice document, const char *name,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_AUTOCONFIG_AUTOCONFIG_XML_H */

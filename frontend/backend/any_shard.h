@@ -1,6 +1,5 @@
 /* Chooses a shard for mail that belongs to no account. Any shard can queue such mail. */
-#ifndef FRONTEND_BACKEND_ANY_SHARD_H
-#define FRONTEND_BACKEND_ANY_SHARD_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -16,5 +15,3 @@ struct shard_id any_shard_for(const struct backend *b, uint64_t number);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_ANY_SHARD_H */

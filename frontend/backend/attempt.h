@@ -1,7 +1,6 @@
 /* One try of a call at one node. It is sent from a fiber or from a plain thread, and answered on any thread, maybe at
  * once. The fiber parks until then, and the thread blocks. */
-#ifndef FRONTEND_BACKEND_ATTEMPT_H
-#define FRONTEND_BACKEND_ATTEMPT_H
+#pragma once
 
 #include <pthread.h>
 
@@ -45,5 +44,3 @@ MUST_CHECK enum err attempt_wait(struct attempt *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_ATTEMPT_H */

@@ -9,8 +9,7 @@
  * records that came along. The method's own refusals (ERR_NOTFOUND, ERR_QUOTA ...) return at once.
  *
  * Threads: any. A call parks its fiber, or blocks a thread that runs no loop. */
-#ifndef FRONTEND_BACKEND_BACKEND_H
-#define FRONTEND_BACKEND_BACKEND_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -167,5 +166,3 @@ MUST_CHECK enum err backend_session_confirm(struct backend *b, const struct acco
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_BACKEND_H */

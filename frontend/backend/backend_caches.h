@@ -1,6 +1,5 @@
 /* How old a backend's cached addresses may be, and its cache of Sieve programs. */
-#ifndef FRONTEND_BACKEND_BACKEND_CACHES_H
-#define FRONTEND_BACKEND_BACKEND_CACHES_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/backend/reply_cache.h"
@@ -32,5 +31,3 @@ struct reply_cache *backend_programs(const struct backend *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_BACKEND_CACHES_H */

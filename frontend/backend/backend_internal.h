@@ -1,6 +1,5 @@
 /* Shared by the files of the backend client only. */
-#ifndef FRONTEND_BACKEND_BACKEND_INTERNAL_H
-#define FRONTEND_BACKEND_BACKEND_INTERNAL_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/backend/directory_read.h"
@@ -76,5 +75,3 @@ void upload_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_BACKEND_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* Calls that are about one storage node, not about a shard. */
-#ifndef FRONTEND_BACKEND_BACKEND_NODE_H
-#define FRONTEND_BACKEND_BACKEND_NODE_H
+#pragma once
 
 #include "frontend/backend/attempt.h"
 #include "frontend/backend/backend.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_BACKEND_NODE_H */

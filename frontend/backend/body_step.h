@@ -1,7 +1,6 @@
 /* How to cut a long read of a mail into calls. Storage decodes whole frames, so a frame that two calls share is decoded
  * twice. */
-#ifndef FRONTEND_BACKEND_BODY_STEP_H
-#define FRONTEND_BACKEND_BODY_STEP_H
+#pragma once
 
 #include "proto/pack/blob.h"
 #include "proto/rpc/flags.h"
@@ -14,5 +13,3 @@ static inline uint32_t body_step(uint32_t offset, uint32_t left, uint32_t bytes_
     }
     return bytes_max - (offset + bytes_max) % STAGE_CHUNK_BYTES % PACK_FRAME_RAW_MAX;
 }
-
-#endif /* FRONTEND_BACKEND_BODY_STEP_H */

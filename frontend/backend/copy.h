@@ -1,7 +1,6 @@
 /* One step of a COPY or MOVE, within an account or between two. Between two it is a cross copy (deploy/docs/adr/0018):
  * the source's leader carries it out, also if this process dies, and the caller only waits. */
-#ifndef FRONTEND_BACKEND_COPY_H
-#define FRONTEND_BACKEND_COPY_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err copy_undo_call(struct backend *b, const struct copy_request 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_COPY_H */

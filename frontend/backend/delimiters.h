@@ -1,7 +1,6 @@
 /* Where the detail of an address begins, by the cluster's delimiters and names (proto/message/detail.h). Answers are
  * cached for a few seconds. Calls block the fiber, and fail as backend_call does. Local parts are without quotes. */
-#ifndef FRONTEND_BACKEND_DELIMITERS_H
-#define FRONTEND_BACKEND_DELIMITERS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/message/detail.h"
@@ -23,5 +22,3 @@ void backend_delimiters_await(struct backend *b, const struct detail_delimiters 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_DELIMITERS_H */

@@ -3,8 +3,7 @@
  * The leader's answers name an index of the directory's log. For a second after such a read began, calls go to the
  * other replicas in turn, and one that has applied that index answers. What a replica does not answer, the leader is
  * asked. On a fiber, or with a lent backend. */
-#ifndef FRONTEND_BACKEND_DIRECTORY_READ_H
-#define FRONTEND_BACKEND_DIRECTORY_READ_H
+#pragma once
 
 #include <pthread.h>
 
@@ -39,5 +38,3 @@ void directory_written(struct backend *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_DIRECTORY_READ_H */

@@ -1,8 +1,7 @@
 /* Folder names with a level "." or "..". Programs that keep folders as directories skip them, and mbsync ends its whole
  * run at a "..". Users and scripts cannot make such names, and guests are not told of them. Storage takes them, so the
  * folders of earlier releases, imports and restores open. */
-#ifndef FRONTEND_BACKEND_DOT_LEVELS_H
-#define FRONTEND_BACKEND_DOT_LEVELS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -16,5 +15,3 @@ bool dot_level_is_in(const char *name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_DOT_LEVELS_H */

@@ -3,8 +3,7 @@
  *
  * The client refuses a call whose feature the cluster lacks (backend_require), so most callers never ask. One that can
  * do without the feature asks backend_has. */
-#ifndef FRONTEND_BACKEND_FEATURES_H
-#define FRONTEND_BACKEND_FEATURES_H
+#pragma once
 
 #include "proto/rpc/level.h"
 #include "proto/rpc/method.h"
@@ -80,5 +79,3 @@ enum feature feature_of_method(enum method method);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_FEATURES_H */

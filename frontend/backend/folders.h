@@ -1,7 +1,6 @@
 /* Finds a folder of an account that can take mail. Calls block the fiber, and fail as backend_call does. ERR_NOTFOUND:
  * there is no such folder, or no such account. Its stored name lies in the arena. */
-#ifndef FRONTEND_BACKEND_FOLDERS_H
-#define FRONTEND_BACKEND_FOLDERS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -51,5 +50,3 @@ uint32_t folders_use_of(struct slice name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_FOLDERS_H */

@@ -5,8 +5,7 @@
  * - A call that needs a feature waits up to 10 s if the cluster is new, and is about to get it.
  * - The hooks below see each one.
  * There are no uploads, watches or sessions. Calls to one node need backend_gateway_bypass, and pass no hooks. */
-#ifndef FRONTEND_BACKEND_GATEWAY_H
-#define FRONTEND_BACKEND_GATEWAY_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -52,5 +51,3 @@ MUST_CHECK enum err backend_gateway_bypass(struct backend *b, const struct rpc_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_GATEWAY_H */

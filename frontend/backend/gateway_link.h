@@ -1,6 +1,5 @@
 /* The connection to a gateway (gateway.h), and the way of a call through it or past it. Any thread. */
-#ifndef FRONTEND_BACKEND_GATEWAY_LINK_H
-#define FRONTEND_BACKEND_GATEWAY_LINK_H
+#pragma once
 
 #include "frontend/backend/attempt.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err gateway_link_take(struct gateway_link *g, struct attempt *a,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_GATEWAY_LINK_H */

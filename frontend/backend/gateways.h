@@ -1,8 +1,7 @@
 /* Connections to gateways (gateway.h) that outlast the backends which use them, for a process that runs many verbs.
  * Calls go to one node for as long as it answers and knows who leads the directory. Then they go to the next, also
  * those that are under way. While none knows a leader, they go to one that answers. Any thread. */
-#ifndef FRONTEND_BACKEND_GATEWAYS_H
-#define FRONTEND_BACKEND_GATEWAYS_H
+#pragma once
 
 #include "proto/rpc/client.h"
 
@@ -38,5 +37,3 @@ MUST_CHECK enum err gateways_take(struct gateways *g, uint64_t until_ms, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_GATEWAYS_H */

@@ -1,8 +1,7 @@
 /* Elects the one frontend that does a job for the cluster. The lease is a setting of the directory, which its holder
  * rewrites again and again. Another frontend takes it when it has seen the same version for the lease's whole duration,
  * by its own monotonic clock. No clocks are compared. A lease belongs to one thread. */
-#ifndef FRONTEND_BACKEND_LEASE_H
-#define FRONTEND_BACKEND_LEASE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
@@ -32,5 +31,3 @@ void lease_give_up(struct lease *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_LEASE_H */

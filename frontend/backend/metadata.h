@@ -1,7 +1,6 @@
 /* The entries of an account's mailboxes and of its "server" (RFC 5464). Only on a fiber. Calls fail as backend_call
  * does. */
-#ifndef FRONTEND_BACKEND_METADATA_H
-#define FRONTEND_BACKEND_METADATA_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err metadata_get(struct backend *b, struct account_ref *a, struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_METADATA_H */

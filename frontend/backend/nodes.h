@@ -12,8 +12,7 @@
  *
  * Threads: routing from any, without locks. A node's client is closed only when it has left the table and nobody holds
  * it. nodes_close: when no call is under way any more. */
-#ifndef FRONTEND_BACKEND_NODES_H
-#define FRONTEND_BACKEND_NODES_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -120,5 +119,3 @@ bool nodes_lost(const struct nodes *m, const struct node_route *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_NODES_H */

@@ -1,8 +1,7 @@
 /* Shared by the files of the cluster map. Each uses only those before it: slots (nodes.c), routing (nodes_route.c),
  * whose maps count (nodes_choice.c), IP addresses for names (nodes_ip.c), rows and leaders (nodes_map.c), the map as
  * changes (nodes_changes.c), a node's answer (nodes_answer.c), the refresh thread (nodes_refresh.c), nodes_open.c. */
-#ifndef FRONTEND_BACKEND_NODES_INTERNAL_H
-#define FRONTEND_BACKEND_NODES_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -189,5 +188,3 @@ MUST_CHECK enum err nodes_refresh_start(struct nodes *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_NODES_INTERNAL_H */

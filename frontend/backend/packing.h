@@ -1,6 +1,5 @@
 /* Whether mail may be sent to storage compressed, and what compresses it. Only on a fiber. */
-#ifndef FRONTEND_BACKEND_PACKING_H
-#define FRONTEND_BACKEND_PACKING_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/pack/encoder.h"
@@ -19,5 +18,3 @@ MUST_CHECK enum err packing_encoder(struct pack_encoder **out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_PACKING_H */

@@ -1,7 +1,6 @@
 /* Packed replies of the directory by a key, each for a few seconds. When the cache is full, the oldest make room. Any
  * thread. */
-#ifndef FRONTEND_BACKEND_REPLY_CACHE_H
-#define FRONTEND_BACKEND_REPLY_CACHE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
@@ -29,5 +28,3 @@ void reply_cache_forget(struct reply_cache *c, struct slice key);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_REPLY_CACHE_H */

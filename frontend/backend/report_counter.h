@@ -1,8 +1,7 @@
 /* Counts events for reports in memory, and adds the sums to the directory now and then, on a thread of its own. These
  * are DMARC and TLS reports. An event is a protobuf message without its number; equal messages share a sum. A process
  * that crashes loses what it has not stored. */
-#ifndef FRONTEND_BACKEND_REPORT_COUNTER_H
-#define FRONTEND_BACKEND_REPORT_COUNTER_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/base/metrics.h"
@@ -40,5 +39,3 @@ void report_counter_add(struct report_counter *t, const ProtobufCMessage *count)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_REPORT_COUNTER_H */

@@ -1,7 +1,6 @@
 /* What pending domains change in the directory's answers (deploy/docs/operating/pending.md). Results lie in the arena.
  * Calls block the fiber, and fail as backend_call does. */
-#ifndef FRONTEND_BACKEND_RESOLVE_PENDING_H
-#define FRONTEND_BACKEND_RESOLVE_PENDING_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -26,5 +25,3 @@ MUST_CHECK enum err backend_resolve_queued(struct backend *b, const char *addres
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_RESOLVE_PENDING_H */

@@ -1,7 +1,6 @@
 /* Running sessions: who is logged in here (sessions.c), and how storage is told of them: by the changes of all shards
  * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_all.c). The registry's thread. */
-#ifndef FRONTEND_BACKEND_SESSIONS_INTERNAL_H
-#define FRONTEND_BACKEND_SESSIONS_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -88,5 +87,3 @@ void sessions_send_all(struct session_registry *r, struct shard_sessions *shard)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SESSIONS_INTERNAL_H */

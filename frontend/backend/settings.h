@@ -1,7 +1,6 @@
 /* The directory's settings (proto/schema/setting.proto), cached for a few seconds. Calls block the fiber, and fail as
  * backend_call does. Results lie in the arena. Without FEATURE_QUEUE there are no settings. */
-#ifndef FRONTEND_BACKEND_SETTINGS_H
-#define FRONTEND_BACKEND_SETTINGS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
@@ -24,5 +23,3 @@ MUST_CHECK enum err settings_set(struct backend *b, const Pb__OpSettingSet *op);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SETTINGS_H */

@@ -1,7 +1,6 @@
 /* The names by which a user reaches other users' folders: PREFIX/ADDRESS/FOLDER (RFC 2342). The prefix is one level. A
  * folder of the user's own that has such a name goes first, so that none becomes unreachable. */
-#ifndef FRONTEND_BACKEND_SHARE_NAME_H
-#define FRONTEND_BACKEND_SHARE_NAME_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -41,5 +40,3 @@ MUST_CHECK enum err share_name_locate_alias(struct backend *b, const struct acco
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SHARE_NAME_H */

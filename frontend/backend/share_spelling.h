@@ -8,8 +8,7 @@
  * A "^" is doubled, and a dot before ".", "^" or "-" is "^-", so no two names are written alike. A client may also send
  * the plain name, which is known by the dots of its address. Subscriptions, and all else inside, have plain names.
  * No I/O. */
-#ifndef FRONTEND_BACKEND_SHARE_SPELLING_H
-#define FRONTEND_BACKEND_SHARE_SPELLING_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -31,5 +30,3 @@ MUST_CHECK enum err share_spelling_escape(const char *prefix, const char *name, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SHARE_SPELLING_H */

@@ -1,7 +1,6 @@
 /* Folders that users share (RFC 4314): finding their owners, and reading and changing the rights. Calls wait and fail
  * as backend_call does, and results lie in the arena. Without FEATURE_SHARES nobody shares. */
-#ifndef FRONTEND_BACKEND_SHARES_H
-#define FRONTEND_BACKEND_SHARES_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/rpc/rights.h"
@@ -74,5 +73,3 @@ MUST_CHECK enum err shares_get(struct backend *b, struct account_ref *owner, con
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SHARES_H */

@@ -1,6 +1,5 @@
 /* Shared by the files behind shares.h. */
-#ifndef FRONTEND_BACKEND_SHARES_INTERNAL_H
-#define FRONTEND_BACKEND_SHARES_INTERNAL_H
+#pragma once
 
 #include "frontend/backend/shares.h"
 
@@ -49,5 +48,3 @@ MUST_CHECK enum err shares_pointer_drop(struct backend *b, const struct share_gr
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_SHARES_INTERNAL_H */

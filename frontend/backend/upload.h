@@ -6,8 +6,7 @@
  * leader is still below that level gets them plain. All sizes here are octets of the mail.
  *
  * Only on a fiber: all but upload_begin and upload_status call storage. */
-#ifndef FRONTEND_BACKEND_UPLOAD_H
-#define FRONTEND_BACKEND_UPLOAD_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -68,5 +67,3 @@ void upload_abort_staged(struct backend *b, const struct upload_commit_shard *at
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_UPLOAD_H */

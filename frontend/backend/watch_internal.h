@@ -1,6 +1,5 @@
 /* Watched accounts and what was missed of them: hints (watch.c) and the thread that asks (watch_check.c). */
-#ifndef FRONTEND_BACKEND_WATCH_INTERNAL_H
-#define FRONTEND_BACKEND_WATCH_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -94,5 +93,3 @@ void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_WATCH_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* A session that reports changes only in answer to a command need not be woken by them. */
-#ifndef FRONTEND_BACKEND_WATCH_MUTE_H
-#define FRONTEND_BACKEND_WATCH_MUTE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -17,5 +16,3 @@ void backend_watch_mute(struct backend_watch *w, bool muted);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_BACKEND_WATCH_MUTE_H */

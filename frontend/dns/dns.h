@@ -1,7 +1,6 @@
 /* A stub resolver with a cache. It does not validate DNSSEC: it believes the AD bit of a resolver that the operator
  * trusts. One struct dns serves all threads, and sends nothing until it is asked. */
-#ifndef FRONTEND_DNS_DNS_H
-#define FRONTEND_DNS_DNS_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
@@ -48,5 +47,3 @@ void dns_prefetch(struct dns *d, const char *name, enum dns_type type);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_H */

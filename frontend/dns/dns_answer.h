@@ -1,6 +1,5 @@
 /* What DNS says about a name. */
-#ifndef FRONTEND_DNS_DNS_ANSWER_H
-#define FRONTEND_DNS_DNS_ANSWER_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -51,5 +50,3 @@ MUST_CHECK enum err dns_answer_copy(const struct dns_answer *a, struct arena *ar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_ANSWER_H */

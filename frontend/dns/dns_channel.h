@@ -1,7 +1,6 @@
 /* c-ares and its sockets: UDP with retries, TCP for large answers, the next server when one fails. One thread at a time
  * uses a channel; only dns_channel_wake may be called by others. */
-#ifndef FRONTEND_DNS_DNS_CHANNEL_H
-#define FRONTEND_DNS_DNS_CHANNEL_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/dns/lookup_cache.h"
@@ -35,5 +34,3 @@ void dns_channel_wake(struct dns_channel *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_CHANNEL_H */

@@ -1,8 +1,7 @@
 /* Asks the resolvers without c-ares, whose later versions send no name with a "+", a "=" or the like. The macros of SPF
  * make such names. Each question has sockets of its own: UDP to one server after the other, and TCP for a large answer.
  * It belongs to the channel's thread. */
-#ifndef FRONTEND_DNS_DNS_DIRECT_H
-#define FRONTEND_DNS_DNS_DIRECT_H
+#pragma once
 
 #include <sys/socket.h>
 
@@ -38,5 +37,3 @@ void dns_direct_fini(struct dns_direct *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_DIRECT_H */

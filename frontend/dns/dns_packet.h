@@ -1,6 +1,5 @@
 /* DNS messages (RFC 1035, 4). Pure. */
-#ifndef FRONTEND_DNS_DNS_PACKET_H
-#define FRONTEND_DNS_DNS_PACKET_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err dns_packet_parse(struct slice packet, enum dns_type type, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_PACKET_H */

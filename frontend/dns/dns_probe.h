@@ -1,8 +1,7 @@
 /* Finds out whether a failed look-up is the resolver's fault, and then says so in the log. It asks for the root zone,
  * which every working resolver can answer: once as usual, and once without validation (RFC 4035, 3.2.2). The channel
  * sends these two questions; its thread does all. */
-#ifndef FRONTEND_DNS_DNS_PROBE_H
-#define FRONTEND_DNS_DNS_PROBE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -34,5 +33,3 @@ void dns_probe_tick(struct dns_probe *p, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_DNS_PROBE_H */

@@ -1,6 +1,5 @@
 /* Servers as operators write them, and IP addresses. Pure. */
-#ifndef FRONTEND_DNS_ENDPOINT_H
-#define FRONTEND_DNS_ENDPOINT_H
+#pragma once
 
 #include <sys/socket.h>
 
@@ -38,5 +37,3 @@ uint64_t ip_client(const struct ip *ip);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_ENDPOINT_H */

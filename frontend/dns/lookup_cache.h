@@ -1,7 +1,6 @@
 /* A cache of results that take time to get, shared by all threads. The first caller that misses a key makes the value,
  * and the others wait for it. A value never changes, and lives as long as somebody holds its item. */
-#ifndef FRONTEND_DNS_LOOKUP_CACHE_H
-#define FRONTEND_DNS_LOOKUP_CACHE_H
+#pragma once
 
 #include <pthread.h>
 
@@ -71,5 +70,3 @@ uint64_t lookup_cache_left_ms(const struct lookup_cache_item *item);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_LOOKUP_CACHE_H */

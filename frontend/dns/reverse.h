@@ -1,6 +1,5 @@
 /* Reverse DNS: the name of an address in a DNSBL or in arpa, and its forward-confirmed name (FCrDNS). */
-#ifndef FRONTEND_DNS_REVERSE_H
-#define FRONTEND_DNS_REVERSE_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/dns/endpoint.h"
@@ -21,5 +20,3 @@ void dns_fcrdns_name_prefetch(struct dns *d, const struct ip *ip);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_DNS_REVERSE_H */

@@ -1,7 +1,6 @@
 /* A circuit breaker. After some failures in a row it is open: only one call in each pause is tried, until one succeeds.
  * So mail does not wait out the time limit of a filter that is dead. Thread-safe. */
-#ifndef FRONTEND_FILTER_BREAKER_H
-#define FRONTEND_FILTER_BREAKER_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,5 +26,3 @@ enum breaker_change breaker_record(struct breaker *b, bool succeeded, uint64_t n
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_BREAKER_H */

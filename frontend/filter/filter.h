@@ -1,7 +1,6 @@
 /* Other programs that check a message before it is accepted: milters, then Rspamd. One struct filters serves all
  * threads. */
-#ifndef FRONTEND_FILTER_FILTER_H
-#define FRONTEND_FILTER_FILTER_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/mail/spooled_message.h"
@@ -69,5 +68,3 @@ void filters_scan(struct filters *f, const struct filter_mail *mail, struct filt
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_FILTER_H */

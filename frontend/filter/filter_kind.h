@@ -1,7 +1,6 @@
 /* The interface that each kind of filter implements. filter.c connects to the filter, and decides what its failures
  * mean. */
-#ifndef FRONTEND_FILTER_FILTER_KIND_H
-#define FRONTEND_FILTER_FILTER_KIND_H
+#pragma once
 
 #include "frontend/filter/filter.h"
 #include "frontend/net/dial.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err rspamd_scan(const struct filter_call *call, struct filter_ou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_FILTER_KIND_H */

@@ -1,6 +1,5 @@
 /* Where a filter listens, and how to get a connection to it. */
-#ifndef FRONTEND_FILTER_FILTER_SERVER_H
-#define FRONTEND_FILTER_FILTER_SERVER_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/net/dial.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err filter_server_connect(const struct filter_server *server, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_FILTER_SERVER_H */

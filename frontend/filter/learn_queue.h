@@ -1,7 +1,6 @@
 /* The queue of messages that wait for Rspamd to learn them. Accounts are served round robin, and each account's jobs in
  * order. Pure; not thread-safe. */
-#ifndef FRONTEND_FILTER_LEARN_QUEUE_H
-#define FRONTEND_FILTER_LEARN_QUEUE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/base/list.h"
@@ -37,5 +36,3 @@ bool learn_queue_take(struct learn_queue *l, struct account_ref *out_account, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_LEARN_QUEUE_H */

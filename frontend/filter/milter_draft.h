@@ -1,7 +1,6 @@
 /* The changes that a milter makes to a message. They go into a copy, so that the message stays as it was unless the
  * milter accepts it in the end. */
-#ifndef FRONTEND_FILTER_MILTER_DRAFT_H
-#define FRONTEND_FILTER_MILTER_DRAFT_H
+#pragma once
 
 #include "frontend/filter/milter_packet.h"
 
@@ -33,5 +32,3 @@ MUST_CHECK enum err milter_draft_commit(struct milter_draft *d, struct buf *why)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_MILTER_DRAFT_H */

@@ -1,6 +1,5 @@
 /* A connection to a milter: what has been agreed on it, and packets in both directions. Calls block the fiber. */
-#ifndef FRONTEND_FILTER_MILTER_LINK_H
-#define FRONTEND_FILTER_MILTER_LINK_H
+#pragma once
 
 #include "frontend/filter/milter_packet.h"
 
@@ -46,5 +45,3 @@ void milter_link_quit(struct milter_link *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_MILTER_LINK_H */

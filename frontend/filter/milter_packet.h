@@ -1,8 +1,7 @@
 /* The packets that a milter sends (Sendmail's protocol, versions 2 to 6). Pure.
  *
  * A packet is its length in 32 bits, big-endian, then a letter and its data. Strings end in a NUL. */
-#ifndef FRONTEND_FILTER_MILTER_PACKET_H
-#define FRONTEND_FILTER_MILTER_PACKET_H
+#pragma once
 
 #include "frontend/filter/filter_kind.h"
 
@@ -51,5 +50,3 @@ void milter_text_append(char text[FILTER_TEXT_BYTES], struct slice more);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_MILTER_PACKET_H */

@@ -1,6 +1,5 @@
 /* Builds a request to Rspamd, and applies its answer to the message. No I/O. */
-#ifndef FRONTEND_FILTER_RSPAMD_H
-#define FRONTEND_FILTER_RSPAMD_H
+#pragma once
 
 #include "frontend/filter/filter_kind.h"
 
@@ -30,5 +29,3 @@ void rspamd_fields_remove(struct spooled_message *message);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_RSPAMD_H */

@@ -1,8 +1,7 @@
 /* Trains Rspamd's Bayes classifier, through its controller, with the messages that users move into or out of Junk. It
  * has a thread of its own, and sends one message at a time. Learn jobs wait in memory only (learn_queue.h), so those
  * that wait at the end are lost. */
-#ifndef FRONTEND_FILTER_RSPAMD_LEARN_H
-#define FRONTEND_FILTER_RSPAMD_LEARN_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/base/uidset.h"
@@ -34,5 +33,3 @@ void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_FILTER_RSPAMD_LEARN_H */

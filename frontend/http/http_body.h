@@ -1,6 +1,5 @@
 /* The body of a request or a response, by its length or in chunks (RFC 9112, 6 and 7.1). Pure and resumable. */
-#ifndef FRONTEND_HTTP_HTTP_BODY_H
-#define FRONTEND_HTTP_HTTP_BODY_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err http_body_feed(struct http_body *b, struct slice *input, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_BODY_H */

@@ -1,6 +1,5 @@
 /* One HTTP/1.1 request on a connection of its own. No redirect is followed. */
-#ifndef FRONTEND_HTTP_HTTP_CLIENT_H
-#define FRONTEND_HTTP_HTTP_CLIENT_H
+#pragma once
 
 #include "frontend/dns/endpoint.h"
 #include "frontend/http/http_response.h"
@@ -58,5 +57,3 @@ MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_re
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_CLIENT_H */

@@ -1,6 +1,5 @@
 /* Header fields of requests and responses (RFC 9110, 5). Pure. */
-#ifndef FRONTEND_HTTP_HTTP_FIELD_H
-#define FRONTEND_HTTP_HTTP_FIELD_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -25,5 +24,3 @@ bool http_field_lists(struct slice lines, const char *name, const char *word);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_FIELD_H */

@@ -1,6 +1,5 @@
 /* Documents in JSON, as servers answer with them. Pure. */
-#ifndef FRONTEND_HTTP_HTTP_JSON_H
-#define FRONTEND_HTTP_HTTP_JSON_H
+#pragma once
 
 #include <jansson.h>
 
@@ -21,5 +20,3 @@ const char *http_json_text(const json_t *object, const char *member);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_JSON_H */

@@ -2,8 +2,7 @@
  *
  * It is strict, so that it cannot find other requests in a stream than a proxy in front of it has found: lines end in
  * CRLF and are not folded, no space stands before a colon, and a body has one length or is chunked, never both. */
-#ifndef FRONTEND_HTTP_HTTP_REQUEST_H
-#define FRONTEND_HTTP_HTTP_REQUEST_H
+#pragma once
 
 #include "frontend/http/http_body.h"
 
@@ -68,5 +67,3 @@ struct slice http_query_find(struct slice query, const char *name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_REQUEST_H */

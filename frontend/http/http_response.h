@@ -1,6 +1,5 @@
 /* A parser for an answer with a small document (RFC 9112). Pure and resumable. */
-#ifndef FRONTEND_HTTP_HTTP_RESPONSE_H
-#define FRONTEND_HTTP_HTTP_RESPONSE_H
+#pragma once
 
 #include "frontend/http/http_body.h"
 
@@ -38,5 +37,3 @@ struct slice http_response_field(const struct http_response *h, const char *name
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_RESPONSE_H */

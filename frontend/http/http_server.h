@@ -2,8 +2,7 @@
  *
  * It gathers a request without holding a fiber, lets its owner answer on one, and goes on with the next request. When
  * the process drains, a request whose head has come is still answered, and then the connection closes. */
-#ifndef FRONTEND_HTTP_HTTP_SERVER_H
-#define FRONTEND_HTTP_HTTP_SERVER_H
+#pragma once
 
 #include "frontend/http/http_request.h"
 #include "frontend/net/conn.h"
@@ -85,5 +84,3 @@ bool http_is_get(const struct http_exchange *x);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_SERVER_H */

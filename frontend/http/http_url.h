@@ -1,6 +1,5 @@
 /* URLs of HTTP and HTTPS (RFC 9110, 4.2). Pure. */
-#ifndef FRONTEND_HTTP_HTTP_URL_H
-#define FRONTEND_HTTP_HTTP_URL_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err http_url_parse_as(struct slice text, const char *scheme, uin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_HTTP_HTTP_URL_H */

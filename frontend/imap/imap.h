@@ -4,8 +4,7 @@
  * connection's memory; it belongs to the connection's loop. Idle sessions hold no fiber and no buffer: a line that is
  * not finished, the view of the selected mailbox, and the account's reference are all that stays. RFC 3501 and the
  * extensions in deploy/docs/operating/standards.md. */
-#ifndef FRONTEND_IMAP_IMAP_H
-#define FRONTEND_IMAP_IMAP_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -72,5 +71,3 @@ extern const struct conn_proto imap_proto;
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_H */

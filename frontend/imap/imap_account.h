@@ -1,7 +1,6 @@
 /* Which account a command acts on. A shared mailbox stays in its owner's account, and a guest's session calls that
  * account with itself as the actor. Mailbox numbers and MODSEQs are unique only within an account. */
-#ifndef FRONTEND_IMAP_IMAP_ACCOUNT_H
-#define FRONTEND_IMAP_IMAP_ACCOUNT_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/rpc/rights.h"
@@ -65,5 +64,3 @@ bool imap_is_selected(struct imap_session *s, const struct account_ref *account,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_ACCOUNT_H */

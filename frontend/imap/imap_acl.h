@@ -1,6 +1,5 @@
 /* Shared by the commands of ACL (RFC 4314) and by LIST-MYRIGHTS (RFC 8440). */
-#ifndef FRONTEND_IMAP_IMAP_ACL_H
-#define FRONTEND_IMAP_IMAP_ACL_H
+#pragma once
 
 #include "frontend/backend/shares.h"
 #include "frontend/imap/imap_session.h"
@@ -39,5 +38,3 @@ void imap_out_rights_code(struct imap_out *o, uint32_t rights);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_ACL_H */

@@ -1,8 +1,7 @@
 /* Carries out what a script has decided for a message that is in a mailbox (RFC 6785, 3). Copies come first, then
  * redirects and generated messages, and last the message's own flags: a message that is not kept gets \Deleted only
  * when all else has been done. These writes fire no script. */
-#ifndef FRONTEND_IMAP_IMAP_ACTIONS_H
-#define FRONTEND_IMAP_IMAP_ACTIONS_H
+#pragma once
 
 #include "frontend/imap/imap_mail.h"
 #include "frontend/sieve_host/script_host.h"
@@ -31,5 +30,3 @@ MUST_CHECK enum err imap_actions_do(const struct imap_actions *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_ACTIONS_H */

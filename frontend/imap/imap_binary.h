@@ -3,8 +3,7 @@
  *
  * The RFCs have them for the bodies of leaves. Like Dovecot, we take every section that BODY takes. In one that has
  * parts, each of these is decoded (proto/message/section_decoder.h). A section that does not exist is empty. */
-#ifndef FRONTEND_IMAP_IMAP_BINARY_H
-#define FRONTEND_IMAP_IMAP_BINARY_H
+#pragma once
 
 #include "frontend/imap/imap_fetch_item.h"
 
@@ -20,5 +19,3 @@ void imap_binary_format_size(struct imap_fetch_run *run, const struct imap_fetch
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_BINARY_H */

@@ -3,8 +3,7 @@
  * back in a new session. Any thread may call.
  *
  * The marks of 1,024 sections are kept, at most 16 KiB for each. A mark that is missing costs only time. */
-#ifndef FRONTEND_IMAP_IMAP_BINARY_MARKS_H
-#define FRONTEND_IMAP_IMAP_BINARY_MARKS_H
+#pragma once
 
 #include "proto/message/section_decoder.h"
 
@@ -31,5 +30,3 @@ void imap_binary_marks_add(const struct imap_binary_key *key, struct msg_section
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_BINARY_MARKS_H */

@@ -1,6 +1,5 @@
 /* Reading the bytes of a message of the run's view, for FETCH items and for CATENATE. All of it may block. */
-#ifndef FRONTEND_IMAP_IMAP_BODY_H
-#define FRONTEND_IMAP_IMAP_BODY_H
+#pragma once
 
 #include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_section.h"
@@ -35,5 +34,3 @@ void imap_body_end_early(struct imap_fetch_run *run, const struct imap_row *row,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_BODY_H */

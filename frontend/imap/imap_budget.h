@@ -3,8 +3,7 @@
  *
  * A quarter of the budget is for the cache of sort keys, and the rest is for grants. Large grants leave a sixteenth to
  * the small ones, so that a compressed connection does not wait for a SORT. One account gets half of what all get. */
-#ifndef FRONTEND_IMAP_IMAP_BUDGET_H
-#define FRONTEND_IMAP_IMAP_BUDGET_H
+#pragma once
 
 #include "frontend/imap/imap.h"
 
@@ -40,5 +39,3 @@ void imap_budget_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_BUDGET_H */

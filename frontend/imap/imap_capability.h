@@ -1,8 +1,7 @@
 /* What CAPABILITY announces. The words come from the descriptors of commands, FETCH items and STATUS items. A word is
  * left out if the operator hides it, if the cluster's level is too low for it, or if a word that it needs is left out
  * for one of these reasons. The commands of a hidden word still work, for clients that remember an earlier list. */
-#ifndef FRONTEND_IMAP_IMAP_CAPABILITY_H
-#define FRONTEND_IMAP_IMAP_CAPABILITY_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -33,5 +32,3 @@ bool imap_sieve_capable(const struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_CAPABILITY_H */

@@ -4,8 +4,7 @@
  *
  * Parsing is pure: imap_command_parse makes a struct imap_command of a command's text, its arguments in the arena.
  * Running is straight-line code on a fiber. */
-#ifndef FRONTEND_IMAP_IMAP_CMD_H
-#define FRONTEND_IMAP_IMAP_CMD_H
+#pragma once
 
 #include "frontend/imap/imap_error.h"
 #include "frontend/imap/imap_parse.h"
@@ -111,5 +110,3 @@ bool imap_parse_sp_set(struct imap_cursor *c, struct imap_set *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_CMD_H */

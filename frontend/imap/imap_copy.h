@@ -1,6 +1,5 @@
 /* What COPY and MOVE share: a set and a mailbox in, COPYUID out (RFC 4315, RFC 6851). */
-#ifndef FRONTEND_IMAP_IMAP_COPY_H
-#define FRONTEND_IMAP_IMAP_COPY_H
+#pragma once
 
 #include "frontend/backend/copy.h"
 #include "frontend/imap/imap_session.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err imap_copied_code(const struct imap_copied *c, struct arena *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_COPY_H */

@@ -1,8 +1,7 @@
 /* Undoes a COPY in steps that has failed (RFC 9051, 6.4.7). Other sessions have seen its copies, and may rely on them.
  * So the copies stay if one of the originals was expunged or marked \Deleted meanwhile. They also stay if it is unknown
  * what became of the failed step, which storage could still carry out after the undo. */
-#ifndef FRONTEND_IMAP_IMAP_COPY_UNDO_H
-#define FRONTEND_IMAP_IMAP_COPY_UNDO_H
+#pragma once
 
 #include "frontend/imap/imap_copy.h"
 
@@ -24,5 +23,3 @@ MUST_CHECK enum err imap_copy_undo(struct imap_session *s, const struct imap_fai
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_COPY_UNDO_H */

@@ -1,6 +1,5 @@
 /* Dates of the IMAP grammar (RFC 3501, 9): date and date-time in, INTERNALDATE out. UTC inside, Unix seconds. */
-#ifndef FRONTEND_IMAP_IMAP_DATE_H
-#define FRONTEND_IMAP_IMAP_DATE_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
@@ -23,5 +22,3 @@ void imap_out_date_time(struct imap_out *o, int64_t s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_DATE_H */

@@ -2,8 +2,7 @@
  *
  * zlib's state takes 261 KiB, so there is one for each thread and none for a session. It is reset for each piece. A
  * piece refers to no earlier one and ends with Z_SYNC_FLUSH, so the pieces that a client gets are one stream. */
-#ifndef FRONTEND_IMAP_IMAP_DEFLATE_H
-#define FRONTEND_IMAP_IMAP_DEFLATE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err imap_deflate(struct slice plain, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_DEFLATE_H */

@@ -1,7 +1,6 @@
 /* The extensions that a client has turned on, by ENABLE (RFC 5161) or by a command that implies one. They are a set of
  * bits, which only grows until the login ends. */
-#ifndef FRONTEND_IMAP_IMAP_ENABLED_H
-#define FRONTEND_IMAP_IMAP_ENABLED_H
+#pragma once
 
 #define IMAP_ENABLED_CONDSTORE (1u << 0) /* RFC 7162, 3.1 */
 #define IMAP_ENABLED_QRESYNC (1u << 1)   /* RFC 7162, 3.2; always with CONDSTORE */
@@ -13,5 +12,3 @@
 
 /* With one of these, mailbox names and quoted strings are UTF-8, and "&" is an ordinary character. */
 #define IMAP_ENABLED_UNICODE (IMAP_ENABLED_UTF8 | IMAP_ENABLED_REV2)
-
-#endif /* FRONTEND_IMAP_IMAP_ENABLED_H */

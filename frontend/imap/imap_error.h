@@ -1,6 +1,5 @@
 /* enum err -> what IMAP says (ARCHITECTURE, 10; response codes of RFC 5530). */
-#ifndef FRONTEND_IMAP_IMAP_ERROR_H
-#define FRONTEND_IMAP_IMAP_ERROR_H
+#pragma once
 
 #include "proto/base/err.h"
 
@@ -38,5 +37,3 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_ERROR_H */

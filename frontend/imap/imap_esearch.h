@@ -1,7 +1,6 @@
 /* The answer to SEARCH, SORT and ESEARCH: the plain response, or ESEARCH (RFC 4731) with what RETURN asks for, and the
  * saved result "$" (RFC 5182). */
-#ifndef FRONTEND_IMAP_IMAP_ESEARCH_H
-#define FRONTEND_IMAP_IMAP_ESEARCH_H
+#pragma once
 
 #include "frontend/imap/imap_search.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err imap_esearch_sorted(struct imap_session *s, const struct ima
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_ESEARCH_H */

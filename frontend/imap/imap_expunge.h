@@ -1,6 +1,5 @@
 /* Removing messages: EXPUNGE, UID EXPUNGE and CLOSE. */
-#ifndef FRONTEND_IMAP_IMAP_EXPUNGE_H
-#define FRONTEND_IMAP_IMAP_EXPUNGE_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err imap_expunge_now(struct imap_session *s, const struct uidset
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_EXPUNGE_H */

@@ -1,6 +1,5 @@
 /* FETCH: what to fetch, parsed once; rows from storage a page at a time; responses straight into the output block. */
-#ifndef FRONTEND_IMAP_IMAP_FETCH_H
-#define FRONTEND_IMAP_IMAP_FETCH_H
+#pragma once
 
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_flag.h"
@@ -64,5 +63,3 @@ MUST_CHECK enum err imap_fetch_messages(struct imap_fetch_run *run, const struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FETCH_H */

@@ -1,8 +1,7 @@
 /* FETCH items: one file each in fetch/, found by the build (imap_fetch_table). An item says which columns of storage it
  * wants (proto/rpc/fetch_columns.h) and writes its name and value from a row; those with message content read it by
  * ranges and stream it (they may block). */
-#ifndef FRONTEND_IMAP_IMAP_FETCH_ITEM_H
-#define FRONTEND_IMAP_IMAP_FETCH_ITEM_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
@@ -86,5 +85,3 @@ const struct imap_fetch_item *imap_fetch_item_find(struct slice name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FETCH_ITEM_H */

@@ -1,6 +1,5 @@
 /* Flags in responses, and by their names for scripts. */
-#ifndef FRONTEND_IMAP_IMAP_FLAG_H
-#define FRONTEND_IMAP_IMAP_FLAG_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_view.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err imap_flags_text(const struct imap_flags *flags, struct arena
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FLAG_H */

@@ -5,8 +5,7 @@
  * A literal is announced to the caller before its bytes are taken, so that a synchronizing one can be answered ("+
  * OK"), refused, or, for APPEND, streamed past the frame. What is refused or too long is skipped without being kept,
  * literals included, so that no part of it is ever read as a command. */
-#ifndef FRONTEND_IMAP_IMAP_FRAME_H
-#define FRONTEND_IMAP_IMAP_FRAME_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -66,5 +65,3 @@ bool imap_literal_header(struct slice line, uint64_t *out_bytes, bool *out_sync)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FRAME_H */

@@ -5,8 +5,7 @@
  * The process makes a few records at a time, and fewer for one account; the memory of kept records has a limit, too. A
  * session that sends a long text copies it in pieces and finds the record again for each piece, so a slow client does
  * not keep a record in memory. */
-#ifndef FRONTEND_IMAP_IMAP_FULL_RECORD_H
-#define FRONTEND_IMAP_IMAP_FULL_RECORD_H
+#pragma once
 
 #include "frontend/imap/imap_fetch_item.h"
 #include "proto/message/message.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err imap_full_record_prepare(struct imap_fetch_run *run, const s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FULL_RECORD_H */

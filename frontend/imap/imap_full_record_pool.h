@@ -1,7 +1,6 @@
 /* The process-wide state behind imap_full_record.h: the cache of full records, and the limit on how many are made at
  * once. */
-#ifndef FRONTEND_IMAP_IMAP_FULL_RECORD_POOL_H
-#define FRONTEND_IMAP_IMAP_FULL_RECORD_POOL_H
+#pragma once
 
 #include "frontend/imap/imap_full_record.h"
 #include "proto/base/buf.h"
@@ -39,5 +38,3 @@ void imap_full_record_place_give(uint64_t account);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_FULL_RECORD_POOL_H */

@@ -2,8 +2,7 @@
  *
  * After COMPRESS they are inflated, a block at a time and only when the last block was consumed. While the inflater is
  * not suspended, its memory comes from the budget (imap_budget.h). Input that cannot be inflated ends the session. */
-#ifndef FRONTEND_IMAP_IMAP_IN_H
-#define FRONTEND_IMAP_IMAP_IN_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -26,5 +25,3 @@ void imap_compress_free(struct imap_compress *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_IN_H */

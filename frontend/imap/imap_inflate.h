@@ -2,8 +2,7 @@
  *
  * zlib's state takes 39 KiB, which is too much for an idle session. So an inflater is suspended between commands: it
  * then keeps only what the client may refer to, which is the last 32 KiB that it has sent, or less. */
-#ifndef FRONTEND_IMAP_IMAP_INFLATE_H
-#define FRONTEND_IMAP_IMAP_INFLATE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -49,5 +48,3 @@ void imap_inflater_fini(struct imap_inflater *z);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_INFLATE_H */

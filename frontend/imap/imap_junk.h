@@ -1,7 +1,6 @@
 /* Tells imap_server_config.on_junk what users put into the \Junk folder or take out of it. Nothing here can fail a
  * command, and nothing is done without that callback. */
-#ifndef FRONTEND_IMAP_IMAP_JUNK_H
-#define FRONTEND_IMAP_IMAP_JUNK_H
+#pragma once
 
 #include "frontend/imap/imap_copy.h"
 
@@ -18,5 +17,3 @@ void imap_junk_appended(struct imap_session *s, const struct imap_location *to, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_JUNK_H */

@@ -1,6 +1,5 @@
 /* The arguments and responses of LIST and LSUB (RFC 3501, 6.3.8 and 6.3.9; RFC 5258, 5819, 6154, 8440). Pure. */
-#ifndef FRONTEND_IMAP_IMAP_LIST_H
-#define FRONTEND_IMAP_IMAP_LIST_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
@@ -66,5 +65,3 @@ void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const cha
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_LIST_H */

@@ -1,7 +1,6 @@
 /* Which of an account's names the patterns of a LIST or LSUB can need, so that storage reads only those. The patterns
  * are still matched with all that comes. Pure. */
-#ifndef FRONTEND_IMAP_IMAP_LIST_RANGES_H
-#define FRONTEND_IMAP_IMAP_LIST_RANGES_H
+#pragma once
 
 #include "frontend/imap/imap_list.h"
 
@@ -21,5 +20,3 @@ MUST_CHECK enum err imap_list_ranges_shared(const struct imap_list_answer *answe
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_LIST_RANGES_H */

@@ -1,6 +1,5 @@
 /* LIST and LSUB as commands: reads the folders of the session's account, and of those that share with it. */
-#ifndef FRONTEND_IMAP_IMAP_LIST_RUN_H
-#define FRONTEND_IMAP_IMAP_LIST_RUN_H
+#pragma once
 
 #include "frontend/imap/imap_list.h"
 
@@ -14,5 +13,3 @@ MUST_CHECK enum err imap_list_run(struct imap_session *s, const struct imap_list
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_LIST_RUN_H */

@@ -2,8 +2,7 @@
  * owners' folders, the user's subscriptions to them, and folders of the user's own that have such names. The user's
  * entries are held in memory. The owners' are answered page by page, so that no owner can make a guest's list too long.
  * Pure. */
-#ifndef FRONTEND_IMAP_IMAP_LIST_SHARED_H
-#define FRONTEND_IMAP_IMAP_LIST_SHARED_H
+#pragma once
 
 #include "frontend/imap/imap_list.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err imap_list_shared_end(struct imap_list_shared *ls);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_LIST_SHARED_H */

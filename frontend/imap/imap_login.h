@@ -1,6 +1,5 @@
 /* Shared by LOGIN and AUTHENTICATE. */
-#ifndef FRONTEND_IMAP_IMAP_LOGIN_H
-#define FRONTEND_IMAP_IMAP_LOGIN_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -20,5 +19,3 @@ bool imap_login_allowed(const struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_LOGIN_H */

@@ -1,7 +1,6 @@
 /* A stored message as a script sees it. It is read from storage only as far as somebody asks, and what has been read is
  * spooled, in a file if it is large. Calls fail as imap_call and spooled_write do, and with ERR_EXPUNGED. */
-#ifndef FRONTEND_IMAP_IMAP_MAIL_H
-#define FRONTEND_IMAP_IMAP_MAIL_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 #include "frontend/mail/spooled_message.h"
@@ -36,5 +35,3 @@ MUST_CHECK enum err imap_mail_append(struct imap_mail *m, const struct imap_loca
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_MAIL_H */

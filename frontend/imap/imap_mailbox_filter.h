@@ -1,6 +1,5 @@
 /* Which mailboxes a command is about: filter-mailboxes of NOTIFY (RFC 5465, 6) and of ESEARCH (RFC 7377, 2.2). Pure. */
-#ifndef FRONTEND_IMAP_IMAP_MAILBOX_FILTER_H
-#define FRONTEND_IMAP_IMAP_MAILBOX_FILTER_H
+#pragma once
 
 #include "frontend/imap/imap_parse.h"
 
@@ -41,5 +40,3 @@ bool imap_mailbox_filter_meets(const struct imap_mailbox_filter *f, const char *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_MAILBOX_FILTER_H */

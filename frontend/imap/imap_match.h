@@ -1,6 +1,5 @@
 /* LIST patterns (RFC 3501, 6.3.8): "*" matches anything, "%" anything but the separator '/'. */
-#ifndef FRONTEND_IMAP_IMAP_MATCH_H
-#define FRONTEND_IMAP_IMAP_MATCH_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,5 +22,3 @@ bool imap_match(struct slice pattern, struct slice name, uint64_t *io_left);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_MATCH_H */

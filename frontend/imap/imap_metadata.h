@@ -1,6 +1,5 @@
 /* Shared by GETMETADATA and SETMETADATA (RFC 5464). */
-#ifndef FRONTEND_IMAP_IMAP_METADATA_H
-#define FRONTEND_IMAP_IMAP_METADATA_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 #include "proto/rpc/metadata.h"
@@ -24,5 +23,3 @@ bool imap_parse_entry(struct imap_cursor *c, bool (*is_fit)(struct slice name), 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_METADATA_H */

@@ -1,6 +1,5 @@
 /* Latency of commands by name, as histograms of the process. */
-#ifndef FRONTEND_IMAP_IMAP_METRICS_H
-#define FRONTEND_IMAP_IMAP_METRICS_H
+#pragma once
 
 #include "frontend/imap/imap_cmd.h"
 
@@ -18,5 +17,3 @@ void imap_metrics_sort_keys(size_t messages);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_METRICS_H */

@@ -1,7 +1,6 @@
 /* One search in several mailboxes (MULTISEARCH, RFC 7377). They are searched one after another as they are found, so
  * the command keeps one page of a folder list and one mailbox's matches at a time. */
-#ifndef FRONTEND_IMAP_IMAP_MULTISEARCH_H
-#define FRONTEND_IMAP_IMAP_MULTISEARCH_H
+#pragma once
 
 #include "frontend/imap/imap_mailbox_filter.h"
 #include "frontend/imap/imap_search.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err imap_multisearch_run(struct imap_session *s, const struct im
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_MULTISEARCH_H */

@@ -1,6 +1,5 @@
 /* Object ids on the wire (RFC 8474): a letter for the kind and 32 hex digits. */
-#ifndef FRONTEND_IMAP_IMAP_OBJECTID_H
-#define FRONTEND_IMAP_IMAP_OBJECTID_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
@@ -22,5 +21,3 @@ bool imap_parse_objectid(struct imap_cursor *c, char kind, struct u128 *out, boo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_OBJECTID_H */

@@ -1,8 +1,7 @@
 /* The name that a client gives a mailbox, and the one that the mailbox has. IMAP4rev2 wants new names in NFC, and a
  * LIST response with OLDNAME wherever the two differ (RFC 9051, 5.1 and 6.3.9.7). Other sessions keep their octets and
  * get no such response. All names here are those of the client's namespace, in UTF-8. */
-#ifndef FRONTEND_IMAP_IMAP_OLDNAME_H
-#define FRONTEND_IMAP_IMAP_OLDNAME_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -24,5 +23,3 @@ void imap_oldname_selected(struct imap_session *s, const Pb__MailboxInfo *info, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_OLDNAME_H */

@@ -1,8 +1,7 @@
 /* Output of a session: bytes are gathered in one block and handed to a sink (the connection) when it is full or
  * flushed. Errors stick, so that formatting code need not look at each step: after the first one nothing more is
  * written, and the session ends. The block is there only while a command runs. */
-#ifndef FRONTEND_IMAP_IMAP_OUT_H
-#define FRONTEND_IMAP_IMAP_OUT_H
+#pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
@@ -103,5 +102,3 @@ void imap_out_listed(struct imap_out *o, const char *name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_OUT_H */

@@ -1,8 +1,7 @@
 /* Primitives of IMAP's grammar (RFC 3501, 9) over the text of one complete command. Pure: bytes in; values as views of
  * the text or copies in the arena out. Every function returns false after the first failure and leaves the reason,
  * which the client gets with BAD; nothing is logged. The text must stay while the results are used. */
-#ifndef FRONTEND_IMAP_IMAP_PARSE_H
-#define FRONTEND_IMAP_IMAP_PARSE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -122,5 +121,3 @@ static inline bool imap_is_digit(uint8_t b)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_PARSE_H */

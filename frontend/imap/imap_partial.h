@@ -1,6 +1,5 @@
 /* PARTIAL (RFC 9394): a range of positions in a command's results, counted from the first or from the last. Pure. */
-#ifndef FRONTEND_IMAP_IMAP_PARTIAL_H
-#define FRONTEND_IMAP_IMAP_PARTIAL_H
+#pragma once
 
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/uidset.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err imap_partial_keep(const struct imap_partial *p, const struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_PARTIAL_H */

@@ -1,7 +1,6 @@
 /* QUOTA (RFC 9208). An account has one quota root, whose name is empty. All its mailboxes belong to it, unless it has
  * no limit. */
-#ifndef FRONTEND_IMAP_IMAP_QUOTA_H
-#define FRONTEND_IMAP_IMAP_QUOTA_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err imap_quota_measure_deleted(struct imap_session *s, struct ac
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_QUOTA_H */

@@ -1,6 +1,5 @@
 /* QRESYNC (RFC 7162, 3.2): what has changed in the selected mailbox after a MODSEQ that lies before the view. */
-#ifndef FRONTEND_IMAP_IMAP_RESYNC_H
-#define FRONTEND_IMAP_IMAP_RESYNC_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -23,5 +22,3 @@ void imap_resync_tell_modseq(struct imap_session *s, struct imap_command *cmd);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_RESYNC_H */

@@ -1,8 +1,7 @@
 /* SEARCH: the grammar of RFC 3501, 6.4.4 (and the keys of MODSEQ, SAVEDATE, OBJECTID and WITHIN) compiled to
  * Pb.SearchKey, which storage evaluates. Parsing is pure; sequence sets and \Recent wait for the view, ages for the
  * clock. imap_esearch.h writes the answer. */
-#ifndef FRONTEND_IMAP_IMAP_SEARCH_H
-#define FRONTEND_IMAP_IMAP_SEARCH_H
+#pragma once
 
 #include "frontend/imap/imap_partial.h"
 #include "frontend/imap/imap_session.h"
@@ -85,5 +84,3 @@ MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_r
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SEARCH_H */

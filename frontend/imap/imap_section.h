@@ -1,7 +1,6 @@
 /* BODY[section]<partial> (RFC 3501, 6.4.5): parsed once, found in a message's record as a byte range, streamed from
  * storage. */
-#ifndef FRONTEND_IMAP_IMAP_SECTION_H
-#define FRONTEND_IMAP_IMAP_SECTION_H
+#pragma once
 
 #include "frontend/imap/imap_fetch_item.h"
 #include "proto/message/message.h"
@@ -59,5 +58,3 @@ void imap_section_format(struct imap_fetch_run *run, const struct imap_fetch_arg
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SECTION_H */

@@ -1,6 +1,5 @@
 /* Shared by SELECT and EXAMINE (RFC 3501, 6.3.1). */
-#ifndef FRONTEND_IMAP_IMAP_SELECT_H
-#define FRONTEND_IMAP_IMAP_SELECT_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err imap_claim_recent(struct imap_session *s, struct imap_view *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SELECT_H */

@@ -1,7 +1,6 @@
 /* The way from a session's output block (imap_out.h) to its connection. After COMPRESS it leads through the
  * deflater. */
-#ifndef FRONTEND_IMAP_IMAP_SEND_H
-#define FRONTEND_IMAP_IMAP_SEND_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -21,5 +20,3 @@ void imap_send_literal8(struct imap_session *s, struct slice bytes);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SEND_H */

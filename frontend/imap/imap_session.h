@@ -4,8 +4,7 @@
  * A run function writes untagged responses to s->out and returns; the dispatcher then reports changes of the mailbox,
  * where the command allows it, and writes the tagged reply. s->out.err tells that the client is gone: long loops look
  * at it. */
-#ifndef FRONTEND_IMAP_IMAP_SESSION_H
-#define FRONTEND_IMAP_IMAP_SESSION_H
+#pragma once
 
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_account.h"
@@ -139,5 +138,3 @@ static inline bool imap_enabled(const struct imap_session *s, unsigned bits)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SESSION_H */

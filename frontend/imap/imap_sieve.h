@@ -1,8 +1,7 @@
 /* Runs Sieve scripts over messages of one mailbox, for IMAPSIEVE (imap_sieve_event.h) and FILTER. It takes one message
  * at a time, and each needs a call to storage: so memory does not grow with their number, and other connections go on.
  */
-#ifndef FRONTEND_IMAP_IMAP_SIEVE_H
-#define FRONTEND_IMAP_IMAP_SIEVE_H
+#pragma once
 
 #include "frontend/imap/imap_actions.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err imap_sieve_run(const struct imap_sieve *run, const struct ui
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SIEVE_H */

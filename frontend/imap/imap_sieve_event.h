@@ -1,8 +1,7 @@
 /* IMAPSIEVE (RFC 6785): runs the script that the result of a client's write names, before the command's tagged reply.
  * Without such a name nothing is done and storage is not asked. The write stands whatever the script does, so these
  * functions give no error: they log it. */
-#ifndef FRONTEND_IMAP_IMAP_SIEVE_EVENT_H
-#define FRONTEND_IMAP_IMAP_SIEVE_EVENT_H
+#pragma once
 
 #include "frontend/imap/imap_copy.h"
 
@@ -20,5 +19,3 @@ void imap_sieve_event_stored(struct imap_session *s, const Pb__OpStoreResult *st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SIEVE_EVENT_H */

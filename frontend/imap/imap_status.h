@@ -1,6 +1,5 @@
 /* STATUS items: one file each in status/, found by the build (imap_status_table). */
-#ifndef FRONTEND_IMAP_IMAP_STATUS_H
-#define FRONTEND_IMAP_IMAP_STATUS_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
@@ -41,5 +40,3 @@ void imap_out_status(struct imap_out *o, const struct imap_status_items *items, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_STATUS_H */

@@ -1,6 +1,5 @@
 /* Changing flags: one OpStore of at most 1,000 messages, and its result as a look-up by UID. */
-#ifndef FRONTEND_IMAP_IMAP_STORE_H
-#define FRONTEND_IMAP_IMAP_STORE_H
+#pragma once
 
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_session.h"
@@ -37,5 +36,3 @@ void imap_stored_patch(const struct imap_stored *st, struct imap_row *row);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_STORE_H */

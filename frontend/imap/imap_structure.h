@@ -1,6 +1,5 @@
 /* BODY and BODYSTRUCTURE (RFC 3501, 7.4.2) from storage's text to what the client understands. */
-#ifndef FRONTEND_IMAP_IMAP_STRUCTURE_H
-#define FRONTEND_IMAP_IMAP_STRUCTURE_H
+#pragma once
 
 #include "frontend/imap/imap_out.h"
 
@@ -16,5 +15,3 @@ void imap_structure_write(struct imap_out *o, struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_STRUCTURE_H */

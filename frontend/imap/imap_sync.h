@@ -3,8 +3,7 @@
  *
  * Changes that NOTIFY has muted are held in the view. Storage is then asked only when a command needs it, and EXISTS is
  * sent even so, since the command's responses use the new numbers. */
-#ifndef FRONTEND_IMAP_IMAP_SYNC_H
-#define FRONTEND_IMAP_IMAP_SYNC_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -39,5 +38,3 @@ void imap_announce_exists(struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_SYNC_H */

@@ -1,7 +1,6 @@
 /* When a client hears of changes that it has not made: before a tagged reply, during IDLE, and with NOTIFY at any time.
  * imap_sync.h reports those of the selected mailbox, notify/ those of all others. */
-#ifndef FRONTEND_IMAP_IMAP_UPDATES_H
-#define FRONTEND_IMAP_IMAP_UPDATES_H
+#pragma once
 
 #include "frontend/imap/imap_session.h"
 
@@ -19,5 +18,3 @@ void imap_updates_wake(struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_UPDATES_H */

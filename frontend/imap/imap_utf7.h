@@ -1,7 +1,6 @@
 /* Modified UTF-7 of mailbox names (RFC 3501, 5.1.3), at the edge only: inside, names are UTF-8. Strict, so that every
  * name has exactly one encoded form: what another program would encode otherwise is ERR_INVAL. */
-#ifndef FRONTEND_IMAP_IMAP_UTF7_H
-#define FRONTEND_IMAP_IMAP_UTF7_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err imap_utf7_encode(struct slice utf8, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_UTF7_H */

@@ -4,8 +4,7 @@
  *
  * Changes that the session made itself and has reported are remembered by (uid, modseq), so that the next sync does not
  * report them again, and a later change of somebody else is. */
-#ifndef FRONTEND_IMAP_IMAP_VIEW_H
-#define FRONTEND_IMAP_IMAP_VIEW_H
+#pragma once
 
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/id.h"
@@ -150,5 +149,3 @@ MUST_CHECK enum err imap_chunk_next(struct imap_chunks *it, uint32_t max, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_IMAP_VIEW_H */

@@ -1,6 +1,5 @@
 /* Calls to the shards that keep what the cluster knows of clients (proto/rpc/abuse.h), from a thread that may block. */
-#ifndef FRONTEND_LIMITS_ABUSE_CALLS_H
-#define FRONTEND_LIMITS_ABUSE_CALLS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/rpc/abuse.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err abuse_calls_send(struct backend *b, struct shard_id shard, e
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_LIMITS_ABUSE_CALLS_H */

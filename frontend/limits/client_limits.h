@@ -2,8 +2,7 @@
  * refused is not counted, so one address cannot use up the limit of its network. Nothing here blocks. Thread-safe.
  *
  * Each function takes NULL for limits that allow everything. */
-#ifndef FRONTEND_LIMITS_CLIENT_LIMITS_H
-#define FRONTEND_LIMITS_CLIENT_LIMITS_H
+#pragma once
 
 #include "frontend/limits/counters.h"
 #include "frontend/limits/networks.h"
@@ -68,5 +67,3 @@ bool client_near_limit(struct client_limits *l, const struct client *c, enum cli
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_LIMITS_CLIENT_LIMITS_H */

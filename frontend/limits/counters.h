@@ -6,8 +6,7 @@
  *
  * A fixed table of 10 MiB, of which only the used pages take memory. When a key's row is full the smallest count in it
  * is forgotten, so a count may be too low but never too high. Times are monotonic. Thread-safe. */
-#ifndef FRONTEND_LIMITS_COUNTERS_H
-#define FRONTEND_LIMITS_COUNTERS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -56,5 +55,3 @@ void counters_heard(struct counters *c, uint64_t key, uint32_t others, uint64_t 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_LIMITS_COUNTERS_H */

@@ -1,7 +1,6 @@
 /* Shares counts across the cluster: twice a second a thread sends the counts that are due to their shards' leaders,
  * which answer with the sums of the other frontends. Without an answer the counts are this frontend's own. */
-#ifndef FRONTEND_LIMITS_COUNTERS_SHARE_H
-#define FRONTEND_LIMITS_COUNTERS_SHARE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/limits/counters.h"
@@ -20,5 +19,3 @@ void counters_share_close(struct counters_share *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_LIMITS_COUNTERS_SHARE_H */

@@ -1,7 +1,6 @@
 /* A list of networks ("10.0.0.0/8, 2001:db8::/32, 192.0.2.7"), and addresses to look for in it. IPv4 that is mapped
  * into IPv6 is IPv4. */
-#ifndef FRONTEND_LIMITS_NETWORKS_H
-#define FRONTEND_LIMITS_NETWORKS_H
+#pragma once
 
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -51,5 +50,3 @@ struct slice network_address_network(const struct network_address *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_LIMITS_NETWORKS_H */

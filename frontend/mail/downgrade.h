@@ -8,8 +8,7 @@
  *
  * Resumable at every byte; it blocks only where `write` does, and lets other fibers run during a large part. What the
  * parser would not look into passes as it is. */
-#ifndef FRONTEND_MAIL_DOWNGRADE_H
-#define FRONTEND_MAIL_DOWNGRADE_H
+#pragma once
 
 #include "frontend/mail/spool.h"
 
@@ -41,5 +40,3 @@ size_t downgrade_memory(const struct downgrade *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_DOWNGRADE_H */

@@ -1,6 +1,5 @@
 /* Decides which addresses a user may send mail from (deploy/docs/operating/submission.md). */
-#ifndef FRONTEND_MAIL_IDENTITY_H
-#define FRONTEND_MAIL_IDENTITY_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -48,5 +47,3 @@ MUST_CHECK enum err identity_is_other_customer(struct backend *b, const struct a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_IDENTITY_H */

@@ -1,6 +1,5 @@
 /* The five limits on mail that leaves, by number, and how settings inherit them. Pure. */
-#ifndef FRONTEND_MAIL_LIMIT_VALUES_H
-#define FRONTEND_MAIL_LIMIT_VALUES_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -33,5 +32,3 @@ bool limit_any(Pb__QueueLimits *limits);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_LIMIT_VALUES_H */

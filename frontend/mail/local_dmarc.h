@@ -1,7 +1,6 @@
 /* DMARC for mail to our own users: how strictly a recipient's domain enforces it, and the check of a message that a
  * script has redirected to one of them. Only on a fiber; calls block, and fail as backend_call does. */
-#ifndef FRONTEND_MAIL_LOCAL_DMARC_H
-#define FRONTEND_MAIL_LOCAL_DMARC_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/mail/spooled_message.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err local_dmarc_check(struct backend *b, const struct local_dmar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_LOCAL_DMARC_H */

@@ -1,8 +1,7 @@
 /* The frontend's part in the limits on mail that leaves (deploy/docs/operating/limits.md). An account's own limits go
  * with each SEND, and its shard counts. The totals of its domain and of the cluster are counted in the directory, and
  * only where such a limit is set. Calls block the fiber. */
-#ifndef FRONTEND_MAIL_SEND_LIMITS_H
-#define FRONTEND_MAIL_SEND_LIMITS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/schema/queue.pb-c.h"
@@ -48,5 +47,3 @@ void send_limits_log_held(const Pb__QueueMessage *message, const char *reason);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SEND_LIMITS_H */

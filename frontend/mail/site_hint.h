@@ -2,8 +2,7 @@
  * be passed from one relay to another. A table of fixed size that forgets; any thread, without locks.
  *
  * originator: QueueMessage.originator, of which the domain counts. domain: QueueParcel.domain. */
-#ifndef FRONTEND_MAIL_SITE_HINT_H
-#define FRONTEND_MAIL_SITE_HINT_H
+#pragma once
 
 #include <stdint.h>
 
@@ -18,5 +17,3 @@ void site_hint_set(const char *originator, const char *domain, uint64_t site);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SITE_HINT_H */

@@ -1,7 +1,6 @@
 /* The envelope with which a queued message goes to the source of a remote account. It has no parameters, since our
  * queue writes the notices. Pure. */
-#ifndef FRONTEND_MAIL_SOURCE_ENVELOPE_H
-#define FRONTEND_MAIL_SOURCE_ENVELOPE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/message/detail.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err source_envelope_init(struct source_envelope *e, const Pb__Qu
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SOURCE_ENVELOPE_H */

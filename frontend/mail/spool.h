@@ -1,7 +1,6 @@
 /* Bytes that wait in a frontend: in memory up to SPOOL_MEMORY_BYTES, else in a file without a name. Nothing is flushed,
  * since nothing that waits here has been acknowledged. */
-#ifndef FRONTEND_MAIL_SPOOL_H
-#define FRONTEND_MAIL_SPOOL_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -43,5 +42,3 @@ MUST_CHECK enum err spool_read(const struct spool *s, uint64_t offset, struct bu
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SPOOL_H */

@@ -1,7 +1,6 @@
 /* A message that waits in the frontend while it is checked. Its header is in memory, where fields can be changed, and
  * its body is in a spool. Lines of the header end in CRLF. */
-#ifndef FRONTEND_MAIL_SPOOLED_MESSAGE_H
-#define FRONTEND_MAIL_SPOOLED_MESSAGE_H
+#pragma once
 
 #include "frontend/mail/spool.h"
 
@@ -61,5 +60,3 @@ MUST_CHECK enum err spooled_end_cut_header(struct spooled_message *h);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SPOOLED_MESSAGE_H */

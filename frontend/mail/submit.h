@@ -7,8 +7,7 @@
  *
  * submit_text.h does all steps for a message that the server has written itself. Only on a fiber: calls block, and also
  * fail as backend_call does. */
-#ifndef FRONTEND_MAIL_SUBMIT_H
-#define FRONTEND_MAIL_SUBMIT_H
+#pragma once
 
 #include "frontend/backend/upload.h"
 #include "frontend/mail/submit_content.h"
@@ -104,5 +103,3 @@ struct slice submit_hold_reason(const struct submit_config *cfg);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_H */

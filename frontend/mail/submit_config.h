@@ -1,6 +1,5 @@
 /* The settings for sending mail, shared by all callers of submit.h. */
-#ifndef FRONTEND_MAIL_SUBMIT_CONFIG_H
-#define FRONTEND_MAIL_SUBMIT_CONFIG_H
+#pragma once
 
 #include "frontend/mail/send_limits.h"
 
@@ -23,5 +22,3 @@ struct submit_config {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_CONFIG_H */

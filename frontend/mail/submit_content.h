@@ -3,8 +3,7 @@
  * Mail from other servers is sealed (RFC 8617) and never signed.
  *
  * Only on a fiber. Calls that name a domain or end the message block, and fail as those of dkim.h do. */
-#ifndef FRONTEND_MAIL_SUBMIT_CONTENT_H
-#define FRONTEND_MAIL_SUBMIT_CONTENT_H
+#pragma once
 
 #include "frontend/mail/submit_config.h"
 
@@ -88,5 +87,3 @@ void submit_content_seal(const struct submit_content *c, const char *id, const c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_CONTENT_H */

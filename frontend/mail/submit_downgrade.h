@@ -1,8 +1,7 @@
 /* A user's message that was submitted for our own users is stored as it came. When a script redirects it to another
  * server, it has to be downgraded before it is signed: a later conversion would break the signature. Only on a fiber.
  */
-#ifndef FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
-#define FRONTEND_MAIL_SUBMIT_DOWNGRADE_H
+#pragma once
 
 #include "frontend/mail/spooled_message.h"
 
@@ -19,5 +18,3 @@ MUST_CHECK enum err submit_downgrade(const struct spooled_message *mail, bool ut
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_DOWNGRADE_H */

@@ -1,6 +1,5 @@
 /* Packs recipients into parcels: by domain, within the bounds of proto/rpc/queue.h. */
-#ifndef FRONTEND_MAIL_SUBMIT_PARCEL_H
-#define FRONTEND_MAIL_SUBMIT_PARCEL_H
+#pragma once
 
 #include "frontend/mail/submit_rcpt.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err submit_parcels_fill(const struct submit_rcpt *rcpts, size_t 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_PARCEL_H */

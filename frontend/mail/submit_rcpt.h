@@ -1,6 +1,5 @@
 /* The recipients of a message, as the queue takes them. Texts lie in the arena. */
-#ifndef FRONTEND_MAIL_SUBMIT_RCPT_H
-#define FRONTEND_MAIL_SUBMIT_RCPT_H
+#pragma once
 
 #include "frontend/mail/submit_config.h"
 
@@ -52,5 +51,3 @@ MUST_CHECK enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_RCPT_H */

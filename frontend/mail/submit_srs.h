@@ -1,6 +1,5 @@
 /* Where mail to one of our SRS addresses goes (frontend/sign/srs.h). Only automatic mail may be passed on that way. */
-#ifndef FRONTEND_MAIL_SUBMIT_SRS_H
-#define FRONTEND_MAIL_SUBMIT_SRS_H
+#pragma once
 
 #include "frontend/mail/submit_config.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err submit_srs_follow(struct backend *b, struct arena *arena, co
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_SRS_H */

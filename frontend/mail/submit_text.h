@@ -1,7 +1,6 @@
 /* Sends a message that the server has written itself, in one call: a DSN, a warning or a report. Our own users get it
  * through their scripts. No limit counts it, no hold of an account stops it, and its failure makes no notice. */
-#ifndef FRONTEND_MAIL_SUBMIT_TEXT_H
-#define FRONTEND_MAIL_SUBMIT_TEXT_H
+#pragma once
 
 #include "frontend/mail/submit.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err submit_text(const struct submit_config *cfg, const struct su
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_SUBMIT_TEXT_H */

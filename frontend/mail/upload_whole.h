@@ -1,6 +1,5 @@
 /* Parses, uploads and commits a message that is complete, in one call. Only on a fiber. */
-#ifndef FRONTEND_MAIL_UPLOAD_WHOLE_H
-#define FRONTEND_MAIL_UPLOAD_WHOLE_H
+#pragma once
 
 #include "frontend/backend/upload.h"
 #include "frontend/mail/spooled_message.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err upload_spooled(struct backend *b, const struct upload_commit
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MAIL_UPLOAD_WHOLE_H */

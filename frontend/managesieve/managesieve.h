@@ -1,7 +1,6 @@
 /* ManageSieve (RFC 5804): users list, check, store and activate their Sieve scripts. A listener's user pointer is a
  * struct managesieve_config that outlives the server; it is only read. */
-#ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_H
-#define FRONTEND_MANAGESIEVE_MANAGESIEVE_H
+#pragma once
 
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
@@ -39,5 +38,3 @@ void managesieve_config_init(struct managesieve_config *cfg);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MANAGESIEVE_MANAGESIEVE_H */

@@ -2,8 +2,7 @@
  *
  * A command is a line, which goes on behind each literal that ends it. No literal waits for the server, so {n} and {n+}
  * are the same. A command that is refused is skipped with all its literals, so their content is never a command. */
-#ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_FRAME_H
-#define FRONTEND_MANAGESIEVE_MANAGESIEVE_FRAME_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -57,5 +56,3 @@ MUST_CHECK enum err managesieve_frame_feed(struct managesieve_frame *f, struct s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MANAGESIEVE_MANAGESIEVE_FRAME_H */

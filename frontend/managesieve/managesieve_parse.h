@@ -1,6 +1,5 @@
 /* The words of a whole command (RFC 5804, 4): atoms, quoted strings and literals. Pure. */
-#ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_PARSE_H
-#define FRONTEND_MANAGESIEVE_MANAGESIEVE_PARSE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -27,5 +26,3 @@ const char *managesieve_parse(struct buf *command, struct managesieve_words *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MANAGESIEVE_MANAGESIEVE_PARSE_H */

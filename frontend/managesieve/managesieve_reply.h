@@ -1,7 +1,6 @@
 /* Replies: strings, and OK, NO and BYE with response codes (RFC 5804, 1.3). Each function returns OK, or the error that
  * ends the session. */
-#ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_REPLY_H
-#define FRONTEND_MANAGESIEVE_MANAGESIEVE_REPLY_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err managesieve_reply_bye(struct managesieve_session *s, const c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MANAGESIEVE_MANAGESIEVE_REPLY_H */

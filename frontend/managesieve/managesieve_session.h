@@ -1,7 +1,6 @@
 /* One client's ManageSieve session and the shape of a command. In the connection's memory; its loop's thread only.
  * An error that a function here returns ends the session, unless its comment names the error. */
-#ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
-#define FRONTEND_MANAGESIEVE_MANAGESIEVE_SESSION_H
+#pragma once
 
 #include "frontend/auth/sasl.h"
 #include "frontend/managesieve/managesieve.h"
@@ -96,5 +95,3 @@ bool managesieve_script_reserve(struct managesieve_session *s, uint64_t bytes);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_MANAGESIEVE_MANAGESIEVE_SESSION_H */

@@ -6,8 +6,7 @@
  * proto->input returns without having consumed all, it is called again when more bytes arrive; it returns with nothing
  * pending to become idle. Idle connections hold no fiber and give their buffers back. The input buffer is bounded
  * (in_bytes_max): when it is full reading stops until something is consumed. */
-#ifndef FRONTEND_NET_CONN_H
-#define FRONTEND_NET_CONN_H
+#pragma once
 
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -153,5 +152,3 @@ bool conn_gone(const struct conn *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_CONN_H */

@@ -2,8 +2,7 @@
  *
  * All decisions are made in one place, conn_turn (conn.c), on the loop's stack: completions, timers and fibers only
  * record what happened and defer a turn. */
-#ifndef FRONTEND_NET_CONN_INTERNAL_H
-#define FRONTEND_NET_CONN_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -198,5 +197,3 @@ void conn_out_stalled(struct loop *l, struct loop_timer *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_CONN_INTERNAL_H */

@@ -1,7 +1,6 @@
 /* What the connections of one user, and those of one tenant, hold of a loop's part of the budget (conn_budget.c).
  * Each loop counts by itself, so no thread waits for another. */
-#ifndef FRONTEND_NET_CONN_SHARE_H
-#define FRONTEND_NET_CONN_SHARE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -54,5 +53,3 @@ void conn_share_settle(struct conn_shares *all, struct conn_share *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_CONN_SHARE_H */

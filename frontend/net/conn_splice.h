@@ -3,8 +3,7 @@
  *
  * When the client ends or the connection drains, the server is told so, and its last responses still reach the client.
  * A server that has not closed in time is reset, so that it gets no byte later. */
-#ifndef FRONTEND_NET_CONN_SPLICE_H
-#define FRONTEND_NET_CONN_SPLICE_H
+#pragma once
 
 #include "frontend/net/conn.h"
 #include "frontend/net/dial.h"
@@ -45,5 +44,3 @@ void conn_splice(struct conn *c, struct conn_splice *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_CONN_SPLICE_H */

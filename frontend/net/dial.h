@@ -4,8 +4,7 @@
  *
  * Calls that wait fail with ERR_TIMEOUT, with ERR_CLOSED (refused, reset, or ended by the server), ERR_TLS, ERR_NOMEM,
  * or ERR_SHUTDOWN after dial_cancel. dial_failure then has words for it. */
-#ifndef FRONTEND_NET_DIAL_H
-#define FRONTEND_NET_DIAL_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -75,5 +74,3 @@ const char *dial_failure(const struct dial *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_DIAL_H */

@@ -4,8 +4,7 @@
  * Blocking points are few and named: conn_read, conn_write (back-pressure, yield), conn_pause, backend_call,
  * fiber_sleep, fiber_yield and fiber_park itself. Everything else runs to completion. Switches are annotated for ASan
  * and TSan. */
-#ifndef FRONTEND_NET_FIBER_H
-#define FRONTEND_NET_FIBER_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -48,5 +47,3 @@ void fiber_yield(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_FIBER_H */

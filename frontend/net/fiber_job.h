@@ -1,7 +1,6 @@
 /* A background job (proto/base/job.h) whose function runs on a fiber, in an event loop of its own. It may call DNS and
  * HTTP, and start more fibers. A struct fiber_job begins zeroed and runs once. */
-#ifndef FRONTEND_NET_FIBER_JOB_H
-#define FRONTEND_NET_FIBER_JOB_H
+#pragma once
 
 #include "frontend/net/loop.h"
 #include "proto/base/job.h"
@@ -46,5 +45,3 @@ MUST_CHECK enum err fiber_job_await(struct fiber_job *j);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_FIBER_JOB_H */

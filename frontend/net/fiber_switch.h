@@ -1,7 +1,6 @@
 /* The switch between two stacks of one thread: 30 instructions on x86-64 and aarch64, ucontext elsewhere. Knows nothing
  * of loops; the annotations for sanitizers are in fiber.c. */
-#ifndef FRONTEND_NET_FIBER_SWITCH_H
-#define FRONTEND_NET_FIBER_SWITCH_H
+#pragma once
 
 #include <stddef.h>
 
@@ -32,5 +31,3 @@ void fiber_switch_to(struct fiber_switch *from, struct fiber_switch *to);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_FIBER_SWITCH_H */

@@ -5,8 +5,7 @@
  * A socket is a slot with a generation: a completion that comes after io_close finds another generation and is dropped,
  * it never reaches a socket that reuses the slot. Memory handed to io_send belongs to the operation until sent() is
  * called, or for ever when the socket is closed before: then io frees it once the kernel is done with it. */
-#ifndef FRONTEND_NET_IO_H
-#define FRONTEND_NET_IO_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -70,5 +69,3 @@ void io_wake(struct io *io);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_IO_H */

@@ -1,6 +1,5 @@
 /* What the two implementations of io.h share: the table of sockets and the list of those with something to do. */
-#ifndef FRONTEND_NET_IO_INTERNAL_H
-#define FRONTEND_NET_IO_INTERNAL_H
+#pragma once
 
 #include "frontend/net/io.h"
 
@@ -78,5 +77,3 @@ struct io_slot *io_slot_get(struct io *io, uint32_t slot, uint32_t generation);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_IO_INTERNAL_H */

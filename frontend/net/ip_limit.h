@@ -1,7 +1,6 @@
 /* How many connections each client address holds, over all threads: IPv4 by address, IPv6 by /64 (a host has one at
  * least), IPv4 mapped into IPv6 as IPv4. A sharded table: one short lock an accept and a close. Thread-safe. */
-#ifndef FRONTEND_NET_IP_LIMIT_H
-#define FRONTEND_NET_IP_LIMIT_H
+#pragma once
 
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -29,5 +28,3 @@ size_t ip_limit_count(struct ip_limit *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_IP_LIMIT_H */

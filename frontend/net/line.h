@@ -1,8 +1,7 @@
 /* Command lines out of a byte stream, resumable: feed the unread bytes, again with more of them after MORE. Pure. A
  * line ends in LF. A missing CR, and a CR or NUL elsewhere, are reported: the protocol decides what to do about them.
  */
-#ifndef FRONTEND_NET_LINE_H
-#define FRONTEND_NET_LINE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,5 +33,3 @@ enum line_result line_next(struct line_reader *r, struct slice in, size_t bytes_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_LINE_H */

@@ -4,8 +4,7 @@
  * io_backend = auto | io_uring | epoll is decided once per process by loop_backend_decide: auto tries a small ring, and
  * on EPERM, ENOSYS or ENOMEM logs errno and the remedy and falls back; strict io_uring returns an error text for the
  * caller to print and exit before listening. Metric pillarbox_io_backend{backend="..."}. */
-#ifndef FRONTEND_NET_LOOP_H
-#define FRONTEND_NET_LOOP_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -69,5 +68,3 @@ void loop_timer_cancel(struct loop *l, struct loop_timer *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_LOOP_H */

@@ -1,6 +1,5 @@
 /* The inside of a loop, for the other files of frontend/net only. */
-#ifndef FRONTEND_NET_LOOP_INTERNAL_H
-#define FRONTEND_NET_LOOP_INTERNAL_H
+#pragma once
 
 #include "frontend/net/conn_share.h"
 #include "frontend/net/fiber.h"
@@ -92,5 +91,3 @@ struct loop *loop_current(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_LOOP_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* The counters of frontend/net, process-wide. */
-#ifndef FRONTEND_NET_NET_METRICS_H
-#define FRONTEND_NET_NET_METRICS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -37,5 +36,3 @@ bool net_log_due(uint64_t *io_last_ms, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_NET_METRICS_H */

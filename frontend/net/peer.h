@@ -1,6 +1,5 @@
 /* A client's address and port as sockets have them. AF_UNSPEC stands for a client whose address is not known. Pure. */
-#ifndef FRONTEND_NET_PEER_H
-#define FRONTEND_NET_PEER_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err peer_port_parse(struct slice text, uint16_t *out_port);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_PEER_H */

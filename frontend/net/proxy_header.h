@@ -1,7 +1,6 @@
 /* The header that a balancer sends before its client's bytes: versions 1 and 2 of HAProxy's PROXY protocol
  * (proxy-protocol.txt, sections 2.1 and 2.2). Pure: give it all that has arrived, and again with more after MORE. */
-#ifndef FRONTEND_NET_PROXY_HEADER_H
-#define FRONTEND_NET_PROXY_HEADER_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -34,5 +33,3 @@ enum proxy_result proxy_header_parse(struct slice in, struct proxy_header *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_PROXY_HEADER_H */

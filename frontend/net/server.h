@@ -3,8 +3,7 @@
  * Limits here: connections in all, connections per client IP (IPv6 by /64) over all listeners of the process but the
  * operators'; a refused connection gets proto's refusal line if it has one and is closed. Behind a balancer the client
  * is the one that the PROXY header names, and connections that wait for their header may take half of all places. */
-#ifndef FRONTEND_NET_SERVER_H
-#define FRONTEND_NET_SERVER_H
+#pragma once
 
 #include "frontend/net/conn.h"
 #include "frontend/net/loop.h"
@@ -72,5 +71,3 @@ unsigned server_connections(const struct server *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_SERVER_H */

@@ -1,6 +1,5 @@
 /* The inside of a server, for server*.c only. */
-#ifndef FRONTEND_NET_SERVER_INTERNAL_H
-#define FRONTEND_NET_SERVER_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -92,5 +91,3 @@ void server_accept_released(void *owner, const struct conn_env *env, const struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_SERVER_INTERNAL_H */

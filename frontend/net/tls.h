@@ -5,8 +5,7 @@
  * self-signed file, and then what has expired. A client that sends no name, or one that no certificate has, gets the
  * default file; the host name's certificate takes its place by the same order. A customer's file counts as
  * from an authority only for the names of its folder, unless its chain verifies. */
-#ifndef FRONTEND_NET_TLS_H
-#define FRONTEND_NET_TLS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -61,5 +60,3 @@ void tls_context_each(struct tls_context *ctx, tls_context_visit visit, void *us
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_H */

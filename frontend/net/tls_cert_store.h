@@ -1,6 +1,5 @@
 /* Certificates by the names that they are good for, and by where they came from. Not thread-safe. */
-#ifndef FRONTEND_NET_TLS_CERT_STORE_H
-#define FRONTEND_NET_TLS_CERT_STORE_H
+#pragma once
 
 #include "frontend/net/tls_identity.h"
 #include "proto/base/hmap.h"
@@ -59,5 +58,3 @@ bool tls_identity_trusted(const struct tls_identity *id, int64_t now_s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_CERT_STORE_H */

@@ -1,7 +1,6 @@
 /* TLS toward other servers: what a server has to prove, and what came of it. BoringSSL has no DANE, so certificates are
  * checked here (RFC 7672, 3). One struct tls_client serves all threads. */
-#ifndef FRONTEND_NET_TLS_CLIENT_H
-#define FRONTEND_NET_TLS_CLIENT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -61,5 +60,3 @@ const char *tls_verdict_text(enum tls_verdict verdict);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_CLIENT_H */

@@ -1,7 +1,6 @@
 /* A struct tls_client for each set of certificate authorities that the directory's settings name. Each is made when it
  * is first needed, and kept. Any thread. */
-#ifndef FRONTEND_NET_TLS_CLIENTS_H
-#define FRONTEND_NET_TLS_CLIENTS_H
+#pragma once
 
 #include "frontend/net/tls_client.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err tls_clients_get(struct tls_clients *t, struct slice pem, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_CLIENTS_H */

@@ -1,6 +1,5 @@
 /* One of our certificates: its chain, its key, and what it is good for. Immutable and counted; any thread. */
-#ifndef FRONTEND_NET_TLS_IDENTITY_H
-#define FRONTEND_NET_TLS_IDENTITY_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -35,5 +34,3 @@ const struct tls_facts *tls_identity_facts(const struct tls_identity *id);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_IDENTITY_H */

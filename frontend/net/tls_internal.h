@@ -1,6 +1,5 @@
 /* Shared by tls*.c. BoringSSL's types stay inside them. */
-#ifndef FRONTEND_NET_TLS_INTERNAL_H
-#define FRONTEND_NET_TLS_INTERNAL_H
+#pragma once
 
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -65,5 +64,3 @@ void tls_session_configure(SSL_CTX *ssl_ctx);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_INTERNAL_H */

@@ -1,7 +1,6 @@
 /* One TLS session over memory: ciphertext comes from the buffer that its connection fills, goes to a buffer
  * that the connection sends. No sockets, no waiting; BoringSSL stays inside tls*.c. One thread at a time. */
-#ifndef FRONTEND_NET_TLS_SESSION_H
-#define FRONTEND_NET_TLS_SESSION_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -46,5 +45,3 @@ const char *tls_session_description(const struct tls_session *tls);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_SESSION_H */

@@ -1,7 +1,6 @@
 /* Session ticket keys of the process: shared by all certificates and kept across reloads; a new key every 12 hours, the
  * one before still opens tickets (and makes the client get a new one). Thread-safe. */
-#ifndef FRONTEND_NET_TLS_TICKET_H
-#define FRONTEND_NET_TLS_TICKET_H
+#pragma once
 
 #include <openssl/ssl.h>
 
@@ -27,5 +26,3 @@ int tls_tickets_key(struct tls_tickets *t, uint8_t *name, uint8_t *iv, EVP_CIPHE
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_TLS_TICKET_H */

@@ -1,8 +1,7 @@
 /* Timers of a loop: a hierarchical wheel, O(1) to arm and to cancel. Four levels of 64 slots and a tick of 10 ms reach
  * 46 hours; a longer delay waits in the last slot and is placed anew when the wheel gets there. Never early, late by
  * one tick at most (plus the loop's own delay). One thread. */
-#ifndef FRONTEND_NET_WHEEL_H
-#define FRONTEND_NET_WHEEL_H
+#pragma once
 
 #include <stdint.h>
 
@@ -37,5 +36,3 @@ uint64_t wheel_wait_ms(const struct wheel *w, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_NET_WHEEL_H */

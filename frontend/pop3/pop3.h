@@ -3,8 +3,7 @@
  *
  * A session sees INBOX as it was at login. It holds the maildrop's lock, a lease in storage that it renews. DELE marks;
  * only QUIT deletes, and only under the live lease; any other end of the session deletes nothing. */
-#ifndef FRONTEND_POP3_POP3_H
-#define FRONTEND_POP3_POP3_H
+#pragma once
 
 #include <stdint.h>
 
@@ -45,5 +44,3 @@ void pop3_server_config_init(struct pop3_server_config *cfg);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_H */

@@ -1,7 +1,6 @@
 /* The maildrop as it was at login: UIDs and sizes of INBOX, and the marks of DELE and RETR. Imported messages that
  * have a place come first, in its order. The others follow in UID order. */
-#ifndef FRONTEND_POP3_POP3_DROP_H
-#define FRONTEND_POP3_POP3_DROP_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -60,5 +59,3 @@ struct slice pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char spac
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_DROP_H */

@@ -1,8 +1,7 @@
 /* The maildrop's exclusive lock: a lease in the memory of the account's shard leader (ARCHITECTURE, section 5). Taken
  * at login, renewed while the session lives; a new leader knows no leases, so a renewal there takes it again. Fibers
  * only. */
-#ifndef FRONTEND_POP3_POP3_LOCK_H
-#define FRONTEND_POP3_POP3_LOCK_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -39,5 +38,3 @@ void pop3_lock_release_later(struct pop3_lock *l, struct backend *b, struct acco
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_LOCK_H */

@@ -2,8 +2,7 @@
  * follow come with the asked one in one page of FETCH, as many whole ones as fit. A session holds at most that one page
  * (128 KiB and a little), and not for long: it goes after its last message, when the client leaves the sequence, and
  * when it says nothing for seconds. A message that another session removes meanwhile is still sent from it. */
-#ifndef FRONTEND_POP3_POP3_READAHEAD_H
-#define FRONTEND_POP3_POP3_READAHEAD_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,5 +34,3 @@ void pop3_readahead_drop(struct pop3_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_READAHEAD_H */

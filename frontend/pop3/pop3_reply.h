@@ -1,7 +1,6 @@
 /* Replies: the mapping from enum err to -ERR with response codes (RFC 2449, 8; RFC 3206), and the ways a reply is
  * written. */
-#ifndef FRONTEND_POP3_POP3_REPLY_H
-#define FRONTEND_POP3_POP3_REPLY_H
+#pragma once
 
 #include <stdint.h>
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err pop3_reply_close(struct pop3_session *s, enum err e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_REPLY_H */

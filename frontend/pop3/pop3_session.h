@@ -1,6 +1,5 @@
 /* One client's POP3 session and the shape of a command. In the connection's memory; its loop's thread only. */
-#ifndef FRONTEND_POP3_POP3_SESSION_H
-#define FRONTEND_POP3_POP3_SESSION_H
+#pragma once
 
 #include "frontend/auth/sasl.h"
 #include "frontend/net/line.h"
@@ -95,5 +94,3 @@ MUST_CHECK enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint6
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_SESSION_H */

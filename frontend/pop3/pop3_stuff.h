@@ -2,8 +2,7 @@
  * its CR), lines that begin with "." are stuffed, ".CRLF" ends it. Resumable at every byte; pure. Bare LFs cannot be
  * sent as they are: clients that read lines by LF and clients that read them by CRLF would see different ends of the
  * response. */
-#ifndef FRONTEND_POP3_POP3_STUFF_H
-#define FRONTEND_POP3_POP3_STUFF_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,5 +35,3 @@ MUST_CHECK enum err pop3_stuff_finish(struct pop3_stuff *s, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_POP3_POP3_STUFF_H */

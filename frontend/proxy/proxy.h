@@ -6,8 +6,7 @@
  *     ... the session is counted and registered as any other ...
  *     if (proxy != NULL) { write proxy_answer(proxy); proxy_start(&proxy); }
  */
-#ifndef FRONTEND_PROXY_PROXY_H
-#define FRONTEND_PROXY_PROXY_H
+#pragma once
 
 #include "frontend/auth/auth.h"
 
@@ -42,5 +41,3 @@ void proxy_drop(struct proxy **io_proxy);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_PROXY_PROXY_H */

@@ -1,7 +1,6 @@
 /* The leases of this frontend's proxied sessions (proto/schema/proxy.proto). A job renews them every second, with a
  * fiber for each shard, so that a shard without a leader delays no other. */
-#ifndef FRONTEND_PROXY_PROXY_LEASE_H
-#define FRONTEND_PROXY_PROXY_LEASE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/net/conn_splice.h"
@@ -28,5 +27,3 @@ void proxy_lease_release(struct proxy_lease *lease);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_PROXY_PROXY_LEASE_H */

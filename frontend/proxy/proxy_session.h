@@ -1,6 +1,5 @@
 /* One proxied session, from the login at the source to its end. For this folder only. */
-#ifndef FRONTEND_PROXY_PROXY_SESSION_H
-#define FRONTEND_PROXY_PROXY_SESSION_H
+#pragma once
 
 #include "frontend/proxy/proxy.h"
 #include "frontend/proxy/proxy_lease.h"
@@ -22,5 +21,3 @@ struct proxy_wish {
 /* Logs in at the source, and takes the lease. ERR_STALE as proxy_lease_take. ERR_LOCKED: the maildrop is in use. Any
  * other failure is logged, and is ERR_UNAVAILABLE. */
 MUST_CHECK enum err proxy_session_open(struct proxies *p, const struct proxy_wish *wish, struct proxy **out);
-
-#endif /* FRONTEND_PROXY_PROXY_SESSION_H */

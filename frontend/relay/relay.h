@@ -1,7 +1,6 @@
 /* The relays of a process: they take mail from the queue, send it to other servers, and commit the results. Each
  * has a thread and an event loop of its own. These calls are the main thread's. */
-#ifndef FRONTEND_RELAY_RELAY_H
-#define FRONTEND_RELAY_RELAY_H
+#pragma once
 
 #include "frontend/relay/relay_config.h"
 
@@ -22,5 +21,3 @@ void relays_stop(struct relays *all);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_H */

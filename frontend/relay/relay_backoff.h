@@ -1,6 +1,5 @@
 /* When a parcel is tried again. */
-#ifndef FRONTEND_RELAY_RELAY_BACKOFF_H
-#define FRONTEND_RELAY_RELAY_BACKOFF_H
+#pragma once
 
 #include <stdint.h>
 
@@ -18,5 +17,3 @@ uint64_t relay_backoff_ms(uint64_t age_ms, uint32_t attempt, uint64_t first_ms, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_BACKOFF_H */

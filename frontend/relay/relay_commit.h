@@ -1,7 +1,6 @@
 /* Commits results and lease renewals to storage. Each shard has one call under way, and what gathers meanwhile goes
  * into the next. A result is sent again until storage gives a receipt for it. */
-#ifndef FRONTEND_RELAY_RELAY_COMMIT_H
-#define FRONTEND_RELAY_RELAY_COMMIT_H
+#pragma once
 
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/relay_parcel.h"
@@ -27,5 +26,3 @@ void relay_commit_count_failed(struct list *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_COMMIT_H */

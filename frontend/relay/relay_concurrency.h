@@ -1,8 +1,7 @@
 /* The concurrency limit of a site: how many connections it gets at a time. As in Postfix's queue manager, the limit
  * starts low, rises with each delivery and falls with each failure, and a site that keeps failing is declared dead for
  * a while. Pure: times are passed in, as monotonic milliseconds. */
-#ifndef FRONTEND_RELAY_RELAY_CONCURRENCY_H
-#define FRONTEND_RELAY_RELAY_CONCURRENCY_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,5 +39,3 @@ bool relay_concurrency_is_dead(const struct relay_concurrency *c, uint64_t now_m
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_CONCURRENCY_H */

@@ -1,6 +1,5 @@
 /* The configuration of a process's relays. */
-#ifndef FRONTEND_RELAY_RELAY_CONFIG_H
-#define FRONTEND_RELAY_RELAY_CONFIG_H
+#pragma once
 
 #include <stdint.h>
 
@@ -53,5 +52,3 @@ struct relay_config {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_CONFIG_H */

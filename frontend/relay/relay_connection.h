@@ -1,7 +1,6 @@
 /* A connection to one site, which delivers parcels one after the other through the SMTP client. What each attempt shows
  * about the site goes into the site's concurrency limit. relay_scheduler.c runs its fiber, and gives it the parcels. */
-#ifndef FRONTEND_RELAY_RELAY_CONNECTION_H
-#define FRONTEND_RELAY_RELAY_CONNECTION_H
+#pragma once
 
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_parcel.h"
@@ -43,5 +42,3 @@ void relay_connections_reclaim(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_CONNECTION_H */

@@ -2,8 +2,7 @@
  *
  * A dead relay's last results may be lost, or be on their way for any time. The pollers name it to the nodes only when
  * all its deliveries are committed, so the early end of its leases cannot overtake one of them. */
-#ifndef FRONTEND_RELAY_RELAY_DEAD_H
-#define FRONTEND_RELAY_RELAY_DEAD_H
+#pragma once
 
 #include "frontend/relay/relay_state.h"
 
@@ -17,5 +16,3 @@ void relay_dead_start(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_DEAD_H */

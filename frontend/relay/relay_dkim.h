@@ -1,7 +1,6 @@
 /* Which of our own DKIM signatures leave with a message. It is signed when it is accepted, and its route is known only
  * at each attempt. Pure. */
-#ifndef FRONTEND_RELAY_RELAY_DKIM_H
-#define FRONTEND_RELAY_RELAY_DKIM_H
+#pragma once
 
 #include "frontend/route/route.h"
 
@@ -16,5 +15,3 @@ size_t relay_dkim_filter(uint8_t *prefix, size_t n, enum route_dkim wanted);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_DKIM_H */

@@ -1,7 +1,6 @@
 /* The operator's limits on connections and rate for one recipient domain. The domain shares its site with others, whose
  * mail must not wait behind its own. So only a few parcels wait here, and the rest go back to storage for a while. */
-#ifndef FRONTEND_RELAY_RELAY_DOMAIN_H
-#define FRONTEND_RELAY_RELAY_DOMAIN_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -34,5 +33,3 @@ void relay_domains_free(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_DOMAIN_H */

@@ -1,6 +1,5 @@
 /* The text of a delivery status notification (RFC 3461, 3464; with addresses in UTF-8, RFC 6533). Pure. */
-#ifndef FRONTEND_RELAY_RELAY_DSN_H
-#define FRONTEND_RELAY_RELAY_DSN_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_DSN_H */

@@ -1,6 +1,5 @@
 /* Wait lists and fiber pools. One loop; no locks. */
-#ifndef FRONTEND_RELAY_RELAY_FIBERS_H
-#define FRONTEND_RELAY_RELAY_FIBERS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,5 +35,3 @@ void relay_pool_start(struct relay_pool *pool);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_FIBERS_H */

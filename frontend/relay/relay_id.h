@@ -1,6 +1,5 @@
 /* A relay's random id, under which it holds its leases and its lock file. */
-#ifndef FRONTEND_RELAY_RELAY_ID_H
-#define FRONTEND_RELAY_RELAY_ID_H
+#pragma once
 
 #include "frontend/relay/relay_state.h"
 
@@ -17,5 +16,3 @@ void relay_id_warn_no_lock(const struct relay_config *config, const struct buf *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_ID_H */

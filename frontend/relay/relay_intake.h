@@ -1,7 +1,6 @@
 /* Takes in the parcels that storage hands out. Notices and mail for our own users go to their fiber pools. Other mail
  * is routed, and then goes to the scheduler. */
-#ifndef FRONTEND_RELAY_RELAY_INTAKE_H
-#define FRONTEND_RELAY_RELAY_INTAKE_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -21,5 +20,3 @@ void relay_intake_route(struct list *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_INTAKE_H */

@@ -1,7 +1,6 @@
 /* Hands the mail of a remote account to its source by LMTP (RFC 2033). The source counts as our own
  * store: it gets 8-bit content without being asked, and none of the sender's wishes about DSNs, TLS and time. */
-#ifndef FRONTEND_RELAY_RELAY_LMTP_H
-#define FRONTEND_RELAY_RELAY_LMTP_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 #include "proto/schema/setting.pb-c.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_LMTP_H */

@@ -1,8 +1,7 @@
 /* Delivers queued mail to one of our own users, such as a script's redirect. The message goes through that user's
  * scripts, and the entry that stores it also removes its parcel. So it arrives exactly once, whatever becomes of the
  * lease. */
-#ifndef FRONTEND_RELAY_RELAY_LOCAL_H
-#define FRONTEND_RELAY_RELAY_LOCAL_H
+#pragma once
 
 #include "proto/base/list.h"
 
@@ -16,5 +15,3 @@ void relay_local_deliver(struct list *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_LOCAL_H */

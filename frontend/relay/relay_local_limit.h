@@ -1,8 +1,7 @@
 /* Concurrency limits for delivery to our own users. A recipient's script or the DNS of an author may take seconds, so
  * one recipient and one sender get only a few fibers of the storing pool. Their other parcels wait here, without a
  * fiber. */
-#ifndef FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H
-#define FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -17,5 +16,3 @@ void relay_local_limit_end(struct relay_parcel *done);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_LOCAL_LIMIT_H */

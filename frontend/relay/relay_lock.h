@@ -8,8 +8,7 @@
  * The file also lists the deliveries for which storage has given no receipt. relay_dead.h commits them.
  *
  * A missing file costs only time: the leases then run out. All functions block on the file system. */
-#ifndef FRONTEND_RELAY_RELAY_LOCK_H
-#define FRONTEND_RELAY_RELAY_LOCK_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/rpc/queue.h"
@@ -92,5 +91,3 @@ void relay_lock_delivered_clear(struct relay_lock *lock, uint32_t slot);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_LOCK_H */

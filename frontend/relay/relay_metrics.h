@@ -1,6 +1,5 @@
 /* The metrics of all relays of the process. Any thread. */
-#ifndef FRONTEND_RELAY_RELAY_METRICS_H
-#define FRONTEND_RELAY_RELAY_METRICS_H
+#pragma once
 
 #include "frontend/relay/client/relay_status.h"
 
@@ -20,5 +19,3 @@ void relay_metrics_observe_delay(uint64_t delay_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_METRICS_H */

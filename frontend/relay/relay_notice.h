@@ -1,7 +1,6 @@
 /* Tells what became of mail: writes the DSN for notices, and delivers it to the sender or to the account that the mail
  * was for, or queues it for the sender's server. */
-#ifndef FRONTEND_RELAY_RELAY_NOTICE_H
-#define FRONTEND_RELAY_RELAY_NOTICE_H
+#pragma once
 
 #include <stddef.h>
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err relay_notice_deliver(const struct relay_config *config, cons
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_NOTICE_H */

@@ -1,6 +1,5 @@
 /* Gathers the notices of one message that go to the same reader, and has their DSN delivered. */
-#ifndef FRONTEND_RELAY_RELAY_NOTIFY_H
-#define FRONTEND_RELAY_RELAY_NOTIFY_H
+#pragma once
 
 #include "proto/base/list.h"
 
@@ -14,5 +13,3 @@ void relay_notify(struct list *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_NOTIFY_H */

@@ -1,7 +1,6 @@
 /* Decides from the attempts of all relay threads whether a smarthost takes no mail, or no MX host at all can be
  * reached (proto/base/outage.h). */
-#ifndef FRONTEND_RELAY_RELAY_OUTAGE_H
-#define FRONTEND_RELAY_RELAY_OUTAGE_H
+#pragma once
 
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_parcel.h"
@@ -18,5 +17,3 @@ void relay_outage_note_unrouted(const struct relay_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_OUTAGE_H */

@@ -1,8 +1,7 @@
 /* Which sites this relay owns. With each batch a storage node names the relays among which it divides the sites:
  * `owners` holds their ids, as uint64_t. A relay that reaches no mail server withdraws for a minute, so that others get
  * its sites. */
-#ifndef FRONTEND_RELAY_RELAY_OWNERSHIP_H
-#define FRONTEND_RELAY_RELAY_OWNERSHIP_H
+#pragma once
 
 #include "frontend/relay/relay_site.h"
 
@@ -21,5 +20,3 @@ void relay_ownership_note_unreached(struct relay_site *s, const char *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_OWNERSHIP_H */

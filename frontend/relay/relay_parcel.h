@@ -1,6 +1,5 @@
 /* A parcel that the relay has leased, from its arrival until storage has its result. */
-#ifndef FRONTEND_RELAY_RELAY_PARCEL_H
-#define FRONTEND_RELAY_RELAY_PARCEL_H
+#pragma once
 
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/relay_site.h"
@@ -106,5 +105,3 @@ MUST_CHECK enum err relay_parcel_read_body(const struct relay_parcel *p, uint32_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_PARCEL_H */

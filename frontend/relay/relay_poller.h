@@ -1,7 +1,6 @@
 /* Asks the storage nodes for work. Each node has a fiber that keeps one QUEUE_TAKE open, and grants credit with it: how
  * many parcels the relay will take, in all and for each site. */
-#ifndef FRONTEND_RELAY_RELAY_POLLER_H
-#define FRONTEND_RELAY_RELAY_POLLER_H
+#pragma once
 
 #include "frontend/relay/relay_state.h"
 
@@ -19,5 +18,3 @@ void relay_pollers_free(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_POLLER_H */

@@ -1,6 +1,5 @@
 /* Measures and limits the rate of mail to a site or a domain. Pure: times are passed in, as monotonic milliseconds. */
-#ifndef FRONTEND_RELAY_RELAY_RATE_H
-#define FRONTEND_RELAY_RELAY_RATE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,5 +35,3 @@ void relay_rate_spend(struct relay_rate *r, uint32_t messages_minute, uint64_t n
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_RATE_H */

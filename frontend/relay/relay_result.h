@@ -1,6 +1,5 @@
 /* Turns the statuses of a parcel's recipients into the result that storage gets, and into lines of the mail log. */
-#ifndef FRONTEND_RELAY_RELAY_RESULT_H
-#define FRONTEND_RELAY_RELAY_RESULT_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -18,5 +17,3 @@ void relay_result_log(const struct relay_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_RESULT_H */

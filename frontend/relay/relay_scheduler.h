@@ -1,8 +1,7 @@
 /* The relay's scheduler: it decides when a routed parcel gets a connection. A parcel passes the limits of its domain,
  * those of its site, and its sender's share, and may wait at each. The end of a parcel frees a slot at all three, so
  * the next parcels are started from here, too. No call blocks. */
-#ifndef FRONTEND_RELAY_RELAY_SCHEDULER_H
-#define FRONTEND_RELAY_RELAY_SCHEDULER_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -29,5 +28,3 @@ void relay_scheduler_tick(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_SCHEDULER_H */

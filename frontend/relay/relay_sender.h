@@ -1,8 +1,7 @@
 /* Fair shares: how many of a relay's DNS look-ups, connections and parcels each sender gets. Remote servers decide how
  * long a look-up or a connection takes, so no sender may have all of them. Pure: a parcel that waits here is only a
  * list node, which the caller may remove at any time. */
-#ifndef FRONTEND_RELAY_RELAY_SENDER_H
-#define FRONTEND_RELAY_RELAY_SENDER_H
+#pragma once
 
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
@@ -80,5 +79,3 @@ struct list *relay_senders_next_delivery(struct relay_senders *all);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_SENDER_H */

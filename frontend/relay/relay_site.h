@@ -1,8 +1,7 @@
 /* The sites that a relay knows. A site is what Postfix calls a destination: the servers that share one concurrency
  * limit. Storage also queues each parcel under a site. It uses the parcel's domain for that until a relay has found the
  * real one. */
-#ifndef FRONTEND_RELAY_RELAY_SITE_H
-#define FRONTEND_RELAY_RELAY_SITE_H
+#pragma once
 
 #include "frontend/relay/client/relay_status.h"
 #include "frontend/relay/relay_concurrency.h"
@@ -62,5 +61,3 @@ void relay_sites_free(struct relay *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_SITE_H */

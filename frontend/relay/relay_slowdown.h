@@ -1,7 +1,6 @@
 /* Acts on a server's request to slow down: starts pauses, and defers the parcels that they concern. relay_throttle.h
  * keeps the table of pauses. */
-#ifndef FRONTEND_RELAY_RELAY_SLOWDOWN_H
-#define FRONTEND_RELAY_RELAY_SLOWDOWN_H
+#pragma once
 
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/relay_parcel.h"
@@ -23,5 +22,3 @@ bool relay_slowdown_defers(struct relay_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_SLOWDOWN_H */

@@ -1,8 +1,7 @@
 /* Mail that has waited for a remote or held account (storage/apply/source_mail.h). It goes to the account's source by
  * LMTP, or to relay_local.h if the account has become local. After an attempt without a result it is first looked for
  * where it may have arrived. */
-#ifndef FRONTEND_RELAY_RELAY_SOURCE_H
-#define FRONTEND_RELAY_RELAY_SOURCE_H
+#pragma once
 
 #include "frontend/relay/relay_parcel.h"
 
@@ -16,5 +15,3 @@ void relay_source_deliver(struct list *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_SOURCE_H */

@@ -1,6 +1,5 @@
 /* The state of one relay, which belongs to the relay's thread. The comments name the file that owns each group. */
-#ifndef FRONTEND_RELAY_RELAY_STATE_H
-#define FRONTEND_RELAY_RELAY_STATE_H
+#pragma once
 
 #include <pthread.h>
 
@@ -119,5 +118,3 @@ static inline uint64_t relay_tick_ms(const struct relay *r)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_STATE_H */

@@ -2,8 +2,7 @@
  * server pauses. The sender whose message got the reply also has a pause of its own. That one grows until the server
  * takes the sender's mail, so that one sender can seldom stop the others. Pure: times are passed in, as monotonic
  * milliseconds. */
-#ifndef FRONTEND_RELAY_RELAY_THROTTLE_H
-#define FRONTEND_RELAY_RELAY_THROTTLE_H
+#pragma once
 
 #include "frontend/relay/relay_rate.h"
 #include "frontend/relay/client/relay_reply.h"
@@ -50,5 +49,3 @@ void relay_throttle_tick(struct relay_throttle *t, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_THROTTLE_H */

@@ -1,7 +1,6 @@
 /* Metrics of the sites that had the most recipients in the last five minutes. One table of fixed size serves all relays
  * of the process; a site with little mail may lose its place in it. Any thread. */
-#ifndef FRONTEND_RELAY_RELAY_TOP_H
-#define FRONTEND_RELAY_RELAY_TOP_H
+#pragma once
 
 #include <stdint.h>
 
@@ -19,5 +18,3 @@ void relay_top_tick(uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_TOP_H */

@@ -1,7 +1,6 @@
 /* Writes the message that a warning in the queue asks for (storage/apply/warning.h), and stores it in the user's INBOX.
  * No script runs on it and no forward is followed, so nothing answers it or passes it on. */
-#ifndef FRONTEND_RELAY_RELAY_WARNING_H
-#define FRONTEND_RELAY_RELAY_WARNING_H
+#pragma once
 
 #include "frontend/relay/relay_config.h"
 #include "proto/schema/queue.pb-c.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err relay_warning_deliver(const struct relay_config *config, con
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_RELAY_WARNING_H */

@@ -1,6 +1,5 @@
 /* Counts messages for the domains that ask for DMARC aggregate reports (RFC 9990). */
-#ifndef FRONTEND_REPORT_DMARC_COUNTER_H
-#define FRONTEND_REPORT_DMARC_COUNTER_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 #include "proto/base/err.h"
@@ -35,5 +34,3 @@ void dmarc_counter_add(struct dmarc_counter *t, const struct dmarc_event *event)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_DMARC_COUNTER_H */

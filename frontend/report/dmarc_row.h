@@ -1,6 +1,5 @@
 /* What a DMARC report says of one message (RFC 9990). Pure. */
-#ifndef FRONTEND_REPORT_DMARC_ROW_H
-#define FRONTEND_REPORT_DMARC_ROW_H
+#pragma once
 
 #include "frontend/report/dmarc_counter.h"
 #include "proto/schema/report.pb-c.h"
@@ -26,5 +25,3 @@ void dmarc_row_make(const struct dmarc_event *event, uint32_t day, struct dmarc_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_DMARC_ROW_H */

@@ -1,6 +1,5 @@
 /* A report with all that it says, and its document. Pure. Texts of the counts may be any bytes. */
-#ifndef FRONTEND_REPORT_REPORT_H
-#define FRONTEND_REPORT_REPORT_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -63,5 +62,3 @@ MUST_CHECK enum err report_clean_text(struct slice text, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_H */

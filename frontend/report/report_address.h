@@ -1,6 +1,5 @@
 /* Where reports go: the mailto: URIs (RFC 6068) of a rua tag. Pure. */
-#ifndef FRONTEND_REPORT_REPORT_ADDRESS_H
-#define FRONTEND_REPORT_REPORT_ADDRESS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err report_addresses_parse(struct slice uris, struct arena *aren
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_ADDRESS_H */

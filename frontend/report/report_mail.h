@@ -1,6 +1,5 @@
 /* The mail that carries a report (RFC 9990; RFC 8460, 5.3). Pure. */
-#ifndef FRONTEND_REPORT_REPORT_MAIL_H
-#define FRONTEND_REPORT_REPORT_MAIL_H
+#pragma once
 
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
@@ -16,5 +15,3 @@ MUST_CHECK enum err report_mail_write(const struct report *r, const struct repor
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_MAIL_H */

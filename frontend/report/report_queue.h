@@ -1,6 +1,5 @@
 /* Sends the mail of a report, once however many frontends try. */
-#ifndef FRONTEND_REPORT_REPORT_QUEUE_H
-#define FRONTEND_REPORT_REPORT_QUEUE_H
+#pragma once
 
 #include "frontend/mail/submit_config.h"
 #include "frontend/report/report.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err report_queue_put(const struct report_queue *q, const Pb__Rep
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_QUEUE_H */

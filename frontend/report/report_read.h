@@ -1,6 +1,5 @@
 /* Reads reports from the directory, for the sender and for ctl. */
-#ifndef FRONTEND_REPORT_REPORT_READ_H
-#define FRONTEND_REPORT_REPORT_READ_H
+#pragma once
 
 #include "frontend/report/report.h"
 #include "proto/rpc/method.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err report_read(const struct report_source *from, const Pb__Repo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_READ_H */

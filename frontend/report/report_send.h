@@ -1,6 +1,5 @@
 /* One try for one report that is due: finds its addresses, queues its mail, and removes it from the directory. */
-#ifndef FRONTEND_REPORT_REPORT_SEND_H
-#define FRONTEND_REPORT_REPORT_SEND_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/report/report_queue.h"
@@ -20,5 +19,3 @@ void report_send_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_SEND_H */

@@ -1,6 +1,5 @@
 /* Asks DNS who gets a report. The record counts as it is when the report is sent. */
-#ifndef FRONTEND_REPORT_REPORT_TO_H
-#define FRONTEND_REPORT_REPORT_TO_H
+#pragma once
 
 #include "frontend/report/report_address.h"
 #include "frontend/verify/resolver.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err report_to_find(struct resolver *dns, const Pb__Report *head,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORT_TO_H */

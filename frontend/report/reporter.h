@@ -1,7 +1,6 @@
 /* Sends the reports of days that have ended, while this frontend holds the lease for that. It runs on a thread of its
  * own. */
-#ifndef FRONTEND_REPORT_REPORTER_H
-#define FRONTEND_REPORT_REPORTER_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/report/report_queue.h"
@@ -28,5 +27,3 @@ void reporter_close(struct reporter *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_REPORT_REPORTER_H */

@@ -1,6 +1,5 @@
 /* Finds an MX host's TLSA records (RFC 7672, 2.2). */
-#ifndef FRONTEND_ROUTE_DANE_H
-#define FRONTEND_ROUTE_DANE_H
+#pragma once
 
 #include "frontend/route/route_lookup.h"
 
@@ -16,5 +15,3 @@ void dane_find(struct route_lookup *l, const struct dns_answer *addresses, struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_DANE_H */

@@ -1,7 +1,6 @@
 /* Where mail for a domain goes, and what TLS each server must have: the operator's routes, MX records, DANE and
  * MTA-STS. One router serves all threads. */
-#ifndef FRONTEND_ROUTE_ROUTE_H
-#define FRONTEND_ROUTE_ROUTE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -97,5 +96,3 @@ void router_stop(struct router *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_H */

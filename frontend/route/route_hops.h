@@ -1,6 +1,5 @@
 /* From servers to the addresses that one attempt tries, in their order. Pure. */
-#ifndef FRONTEND_ROUTE_ROUTE_HOPS_H
-#define FRONTEND_ROUTE_ROUTE_HOPS_H
+#pragma once
 
 #include "frontend/route/route_rule.h"
 #include "frontend/route/route_tls.h"
@@ -62,5 +61,3 @@ MUST_CHECK enum err route_hops_make(const struct route_servers *servers, const s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_HOPS_H */

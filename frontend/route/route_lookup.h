@@ -1,7 +1,6 @@
 /* The DNS look-ups that make one cached result, which may be kept as long as all of their answers. Calls block the
  * fiber. */
-#ifndef FRONTEND_ROUTE_ROUTE_LOOKUP_H
-#define FRONTEND_ROUTE_ROUTE_LOOKUP_H
+#pragma once
 
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router_internal.h"
@@ -36,5 +35,3 @@ struct dns_answer route_lookup_host(struct route_lookup *l, struct route_server 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_LOOKUP_H */

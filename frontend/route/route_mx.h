@@ -1,6 +1,5 @@
 /* The hosts that take a domain's mail (RFC 5321, 5.1; RFC 7505), and the site that they are. Pure. */
-#ifndef FRONTEND_ROUTE_ROUTE_MX_H
-#define FRONTEND_ROUTE_ROUTE_MX_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 
@@ -43,5 +42,3 @@ bool route_name_fits(const char *pattern, const char *name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_MX_H */

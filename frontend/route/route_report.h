@@ -1,6 +1,5 @@
 /* What TLS reports (RFC 8460) say of a domain before any connection is made. */
-#ifndef FRONTEND_ROUTE_ROUTE_REPORT_H
-#define FRONTEND_ROUTE_ROUTE_REPORT_H
+#pragma once
 
 #include "frontend/backend/report_counter.h"
 #include "frontend/route/route_hops.h"
@@ -17,5 +16,3 @@ void route_report_count_failures(struct route_servers *servers, const char *doma
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_REPORT_H */

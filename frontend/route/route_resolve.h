@@ -1,6 +1,5 @@
 /* What DNS and policies say of a domain or of smarthosts, cached as a whole. Each call is a lookup_cache_get. */
-#ifndef FRONTEND_ROUTE_ROUTE_RESOLVE_H
-#define FRONTEND_ROUTE_ROUTE_RESOLVE_H
+#pragma once
 
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router_internal.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct rout
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_RESOLVE_H */

@@ -1,6 +1,5 @@
 /* One of the operator's routes, ready for matching. Pure. */
-#ifndef FRONTEND_ROUTE_ROUTE_RULE_H
-#define FRONTEND_ROUTE_ROUTE_RULE_H
+#pragma once
 
 #include "frontend/dns/endpoint.h"
 #include "frontend/route/route.h"
@@ -48,5 +47,3 @@ bool route_fits_site(const Pb__Route *route, const struct route_mx *mx);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_RULE_H */

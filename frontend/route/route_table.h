@@ -1,6 +1,5 @@
 /* The routes of the directory, read again every two seconds while there is mail. */
-#ifndef FRONTEND_ROUTE_ROUTE_TABLE_H
-#define FRONTEND_ROUTE_ROUTE_TABLE_H
+#pragma once
 
 #include "frontend/route/router_internal.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err route_table_get(struct router *r, struct lookup_cache_item *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_TABLE_H */

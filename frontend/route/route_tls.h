@@ -1,7 +1,6 @@
 /* What TLS a server must have for a message: DANE (RFC 7672), then MTA-STS (RFC 8461), then whatever it offers; the
  * message may ask for more or for less (RFC 8689). Pure. */
-#ifndef FRONTEND_ROUTE_ROUTE_TLS_H
-#define FRONTEND_ROUTE_ROUTE_TLS_H
+#pragma once
 
 #include "frontend/route/route.h"
 #include "frontend/route/route_mx.h"
@@ -43,5 +42,3 @@ struct route_tls_plan route_tls_of_smarthost(const Pb__Smarthost *smarthost, uin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTE_TLS_H */

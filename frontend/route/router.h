@@ -1,6 +1,5 @@
 /* Creates and frees a router. route.h has its queries. */
-#ifndef FRONTEND_ROUTE_ROUTER_H
-#define FRONTEND_ROUTE_ROUTER_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 #include "frontend/route/route.h"
@@ -34,5 +33,3 @@ void router_free(struct router *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTER_H */

@@ -1,6 +1,5 @@
 /* The state of a router, for the files of this folder. */
-#ifndef FRONTEND_ROUTE_ROUTER_INTERNAL_H
-#define FRONTEND_ROUTE_ROUTER_INTERNAL_H
+#pragma once
 
 #include "frontend/dns/lookup_cache.h"
 #include "frontend/route/route_rule.h"
@@ -35,5 +34,3 @@ struct router {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_ROUTER_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* Smarthosts as an operator names them, in the configuration and in `ctl route add`. */
-#ifndef FRONTEND_ROUTE_SMARTHOST_H
-#define FRONTEND_ROUTE_SMARTHOST_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err password_file_trim(const char *path, struct buf *text, struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_SMARTHOST_H */

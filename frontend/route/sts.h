@@ -1,7 +1,6 @@
 /* The MTA-STS policy that holds for a domain (RFC 8461, 3.3 and 5.1). An enforced policy is kept in the directory until
  * it expires, so that an attacker who hides it gains nothing from a restart or from another relay. */
-#ifndef FRONTEND_ROUTE_STS_H
-#define FRONTEND_ROUTE_STS_H
+#pragma once
 
 #include "frontend/route/route_lookup.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err sts_find(struct route_lookup *l, const char *domain, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_STS_H */

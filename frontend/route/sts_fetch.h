@@ -1,6 +1,5 @@
 /* Gets a domain's MTA-STS policy from its web server (RFC 8461, 3.3). */
-#ifndef FRONTEND_ROUTE_STS_FETCH_H
-#define FRONTEND_ROUTE_STS_FETCH_H
+#pragma once
 
 #include "frontend/route/router_internal.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err sts_fetch(struct router *r, const char *domain, struct buf *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_STS_FETCH_H */

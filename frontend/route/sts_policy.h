@@ -1,6 +1,5 @@
 /* The texts of MTA-STS (RFC 8461, 3.1 and 3.2), and the record of TLS-RPT (RFC 8460, 3). Pure. */
-#ifndef FRONTEND_ROUTE_STS_POLICY_H
-#define FRONTEND_ROUTE_STS_POLICY_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
@@ -38,5 +37,3 @@ struct slice sts_report_addresses(const struct dns_answer *txt);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_STS_POLICY_H */

@@ -1,7 +1,6 @@
 /* Counts how TLS with MX hosts went: all of it as metrics, and for domains that ask for reports (RFC 8460) in the
  * directory, to which a thread of its own adds the sums every few seconds. */
-#ifndef FRONTEND_ROUTE_TLS_COUNTER_H
-#define FRONTEND_ROUTE_TLS_COUNTER_H
+#pragma once
 
 #include "frontend/backend/report_counter.h"
 #include "frontend/route/route.h"
@@ -29,5 +28,3 @@ const char *tls_counter_failure(enum tls_verdict verdict);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_ROUTE_TLS_COUNTER_H */

@@ -3,8 +3,7 @@
  * all that a run must know of the world comes through its host.
  *
  * A run has budgets of steps and memory, and its depth of C calls is bounded for a fiber's stack. */
-#ifndef FRONTEND_SIEVE_SIEVE_H
-#define FRONTEND_SIEVE_SIEVE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -250,5 +249,3 @@ MUST_CHECK enum err sieve_run(const struct sieve_job *job, struct arena *arena, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_H */

@@ -12,8 +12,7 @@
  * A program may be corrupt, so `run` and `test` must not rely on `check` for their safety. Every field of an argument
  * can be read whatever its type is. An error that they return ends the script: it is the script's problem, unless it
  * came from the host or from reading the message. So ERR_NOMEM and ERR_LIMIT can simply be passed on. */
-#ifndef FRONTEND_SIEVE_SIEVE_COMMAND_H
-#define FRONTEND_SIEVE_SIEVE_COMMAND_H
+#pragma once
 
 #include "frontend/sieve/match/match.h"
 #include "frontend/sieve/sieve.h"
@@ -256,5 +255,3 @@ MUST_CHECK enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_d
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_COMMAND_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of the compiler. */
-#ifndef FRONTEND_SIEVE_SIEVE_COMPILER_H
-#define FRONTEND_SIEVE_SIEVE_COMPILER_H
+#pragma once
 
 #include "frontend/sieve/sieve_dialect.h"
 #include "frontend/sieve/syntax/syntax.h"
@@ -41,5 +40,3 @@ MUST_CHECK enum err sieve_compare_check(struct sieve_call *call);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_COMPILER_H */

@@ -1,6 +1,5 @@
 /* Sieve with further commands, for a program that drives the language from within a script. */
-#ifndef FRONTEND_SIEVE_SIEVE_DIALECT_H
-#define FRONTEND_SIEVE_SIEVE_DIALECT_H
+#pragma once
 
 #include "frontend/sieve/sieve_command.h"
 
@@ -34,5 +33,3 @@ void sieve_dialect_restart(struct sieve_call *call);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_DIALECT_H */

@@ -1,6 +1,5 @@
 /* The names that `require` takes. */
-#ifndef FRONTEND_SIEVE_SIEVE_EXTENSION_H
-#define FRONTEND_SIEVE_SIEVE_EXTENSION_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -69,5 +68,3 @@ uint64_t sieve_extension_bits(enum sieve_extension extension);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_EXTENSION_H */

@@ -1,7 +1,6 @@
 /* Lists of IMAP flags (RFC 5232): texts with spaces between the flags. A list that is made here has only valid flags,
  * and each one once. Flags that do not fit into its buf are left out. */
-#ifndef FRONTEND_SIEVE_SIEVE_FLAGS_H
-#define FRONTEND_SIEVE_SIEVE_FLAGS_H
+#pragma once
 
 #include "frontend/sieve/sieve_machine.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err sieve_flags_now(struct sieve_machine *machine, const char **
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_FLAGS_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of the evaluator. */
-#ifndef FRONTEND_SIEVE_SIEVE_MACHINE_H
-#define FRONTEND_SIEVE_SIEVE_MACHINE_H
+#pragma once
 
 #include "frontend/sieve/sieve_dialect.h"
 #include "frontend/sieve/sieve_variables.h"
@@ -127,5 +126,3 @@ MUST_CHECK enum err sieve_refusal_add(struct sieve_call *call, struct sieve_acti
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_MACHINE_H */

@@ -1,6 +1,5 @@
 /* Shared by the commands and tests that name mailboxes and metadata. */
-#ifndef FRONTEND_SIEVE_SIEVE_MAILBOX_H
-#define FRONTEND_SIEVE_SIEVE_MAILBOX_H
+#pragma once
 
 #include "frontend/sieve/sieve_command.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err sieve_metadata_exist(struct sieve_call *call, const struct s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_MAILBOX_H */

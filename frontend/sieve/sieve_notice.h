@@ -1,7 +1,6 @@
 /* Generated messages that no command writes, since the caller decides whether they are sent. They lie in the arena.
  * ERR_NOMEM. */
-#ifndef FRONTEND_SIEVE_SIEVE_NOTICE_H
-#define FRONTEND_SIEVE_SIEVE_NOTICE_H
+#pragma once
 
 #include "frontend/sieve/sieve.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err sieve_notice_problem(const struct sieve_facts *facts, const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_NOTICE_H */

@@ -1,6 +1,5 @@
 /* Error texts for the author of a script. They may quote any bytes. */
-#ifndef FRONTEND_SIEVE_SIEVE_PROBLEM_H
-#define FRONTEND_SIEVE_SIEVE_PROBLEM_H
+#pragma once
 
 #include <stdarg.h>
 
@@ -22,5 +21,3 @@ MUST_CHECK __attribute__((format(printf, 4, 0))) enum err sieve_problem_vset(str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_PROBLEM_H */

@@ -10,8 +10,7 @@
  *     string    = (2 * length + has-variables) bytes
  *
  * Other numbers are varints. `needs` has the extensions that an `ihave` must have found before the call. */
-#ifndef FRONTEND_SIEVE_SIEVE_PROGRAM_H
-#define FRONTEND_SIEVE_SIEVE_PROGRAM_H
+#pragma once
 
 #include "frontend/sieve/sieve_command.h"
 #include "proto/base/bytes.h"
@@ -67,5 +66,3 @@ struct sieve_skipped_call sieve_program_skip_call(struct reader *code, const cha
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_PROGRAM_H */

@@ -1,6 +1,5 @@
 /* What "${" means in a string: encoded characters (RFC 5228, 2.4.2.4) and variables (RFC 5229, 3). */
-#ifndef FRONTEND_SIEVE_SIEVE_STRING_H
-#define FRONTEND_SIEVE_SIEVE_STRING_H
+#pragma once
 
 #include "proto/base/arena.h"
 
@@ -25,5 +24,3 @@ bool sieve_string_next_variable(struct slice *io_rest, struct slice *out_before,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_STRING_H */

@@ -1,6 +1,5 @@
 /* The variables of a run (RFC 5229), and the global ones of RFC 6609. */
-#ifndef FRONTEND_SIEVE_SIEVE_VARIABLES_H
-#define FRONTEND_SIEVE_SIEVE_VARIABLES_H
+#pragma once
 
 #include "frontend/sieve/sieve_command.h"
 
@@ -38,5 +37,3 @@ struct slice sieve_variable_cut(struct slice value);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SIEVE_VARIABLES_H */

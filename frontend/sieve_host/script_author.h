@@ -1,7 +1,6 @@
 /* The From of a redirect: whether the script's owner may send it, and whether it is proven to our own users. Only on a
  * fiber; calls block, and fail as backend_call does. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H
+#pragma once
 
 #include "frontend/sieve_host/script_plan.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err script_author_check(const struct script_plan *p, struct slic
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_AUTHOR_H */

@@ -1,6 +1,5 @@
 /* Compiles what a client has sent. A large script takes long, so the other connections of the loop go on meanwhile. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H
+#pragma once
 
 #include "frontend/sieve/sieve.h"
 
@@ -14,5 +13,3 @@ MUST_CHECK enum err script_compile(struct slice text, struct buf *out_program, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_COMPILE_H */

@@ -1,6 +1,5 @@
 /* The settings for running scripts, shared by all callers. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
+#pragma once
 
 #include "frontend/mail/local_dmarc.h"
 #include "frontend/mail/spooled_message.h"
@@ -36,5 +35,3 @@ void script_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H */

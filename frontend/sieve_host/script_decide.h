@@ -1,8 +1,7 @@
 /* Runs the scripts of one recipient of a message, and turns their actions into what a DELIVER or SEND takes for that
  * recipient (deploy/docs/adr/0015). What needs a body of its own is committed here as a pending delivery, which has no
  * effect unless the caller's request names it. Only on a fiber. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
+#pragma once
 
 #include "frontend/backend/upload.h"
 #include "frontend/sieve_host/script_config.h"
@@ -84,5 +83,3 @@ static inline void script_decision_fill(const struct script_decision *d, Pb__Rec
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H */

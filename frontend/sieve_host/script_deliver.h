@@ -1,7 +1,6 @@
 /* Runs scripts for one account and carries their actions out, for callers that have one message for one account. Only
  * on a fiber. Calls fail as backend_call does. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DELIVER_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_DELIVER_H
+#pragma once
 
 #include "frontend/backend/upload.h"
 #include "frontend/sieve_host/script_config.h"
@@ -48,5 +47,3 @@ MUST_CHECK enum err script_send(const struct script_config *cfg, struct account_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DELIVER_H */

@@ -1,6 +1,5 @@
 /* Tells a run where the detail of an address begins, for :user and :detail. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DETAILS_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_DETAILS_H
+#pragma once
 
 #include "frontend/backend/delimiters.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err script_details_find(struct script_details *d, struct backend
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DETAILS_H */

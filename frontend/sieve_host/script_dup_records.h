@@ -1,7 +1,6 @@
 /* Reads an account's duplicate records: what `vacation`, `duplicate` and `redirect` remember
  * (proto/schema/outcome.proto). Deliveries write them. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err script_dup_records_read(struct backend *b, struct account_re
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H */

@@ -1,6 +1,5 @@
 /* Answers what a run of Sieve asks about an account, from storage. A run changes nothing. Only on a fiber. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_HOST_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_HOST_H
+#pragma once
 
 #include "frontend/backend/folders.h"
 #include "frontend/sieve/sieve.h"
@@ -42,5 +41,3 @@ struct sieve_facts script_host_facts(const struct script_host *h);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_HOST_H */

@@ -1,6 +1,5 @@
 /* What the mail log and the metrics say of scripts. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_LOG_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_LOG_H
+#pragma once
 
 #include "frontend/sieve_host/script_plan.h"
 
@@ -19,5 +18,3 @@ void script_log_waiting(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_LOG_H */

@@ -1,7 +1,6 @@
 /* Commits an outcome that has a body of its own as a pending delivery (storage/apply/pending.h). Calls block, and fail
  * as backend_call does. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_PENDING_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_PENDING_H
+#pragma once
 
 #include "frontend/sieve_host/script_plan.h"
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err script_pending_commit_all_generated(const struct script_pend
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_PENDING_H */

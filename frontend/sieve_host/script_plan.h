@@ -1,8 +1,7 @@
 /* Turns the actions of a run into outcomes. An outcome is about one body, so there is one for each header that the
  * actions have, and one for each generated message. An action that cannot be done is a problem, and the message is kept
  * in its place. All of it lies in the host's arena. Calls block, and fail as backend_call does. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_PLAN_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_PLAN_H
+#pragma once
 
 #include "frontend/mail/submit_rcpt.h"
 #include "frontend/sieve_host/script_decide.h"
@@ -82,5 +81,3 @@ MUST_CHECK enum err script_plan_count(struct script_plan *p, const char *name, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_PLAN_H */

@@ -1,7 +1,6 @@
 /* Gives what scripts send to frontend/mail, and puts its rows into outcomes. All lies in the host's arena. Calls block,
  * and fail as backend_call does. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H
+#pragma once
 
 #include "frontend/mail/submit.h"
 #include "frontend/sieve_host/script_plan.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err script_queue_generated(struct script_plan *p, const struct s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_QUEUE_H */

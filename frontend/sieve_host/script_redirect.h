@@ -1,6 +1,5 @@
 /* The redirects of a plan: which ones are refused or left out, so that the message must be kept. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H
+#pragma once
 
 #include "frontend/sieve_host/script_plan.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err script_redirect_dup_record(struct script_plan *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_REDIRECT_H */

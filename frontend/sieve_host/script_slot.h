@@ -1,8 +1,7 @@
 /* Limits the concurrency of script runs in a process. A run may take tens of megabytes and a second of work, and
  * senders decide how many run at once. So each run needs a slot, which allows little memory and work. A run that needs
  * more waits for one of a few large slots. An account gets a share of each kind. Only on a fiber. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_SLOT_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_SLOT_H
+#pragma once
 
 #include "frontend/net/fiber.h"
 #include "frontend/sieve/sieve.h"
@@ -43,5 +42,3 @@ void script_slot_pause(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_SLOT_H */

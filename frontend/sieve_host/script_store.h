@@ -1,7 +1,6 @@
 /* The Sieve scripts of accounts, and the operator's global ones. Calls block the fiber, and fail as backend_call does;
  * without FEATURE_SIEVE writes are ERR_UNSUPPORTED and there are no scripts. Results lie in the arena. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_STORE_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_STORE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/sieve/sieve.h"
@@ -72,5 +71,3 @@ MUST_CHECK enum err script_store_load_chain_around(struct backend *b, struct acc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_STORE_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of the store of scripts. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H
+#pragma once
 
 #include "frontend/sieve_host/script_store.h"
 #include "proto/rpc/script.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err script_store_read(struct backend *b, struct account_ref *a, 
 
 /* Waits until no frontend can have an answer from before the flag, which the user has. */
 void script_store_flag_await(struct backend *b, const struct account_ref *a);
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H */

@@ -1,7 +1,6 @@
 /* A user's vacation setting (Vacation in proto/schema/setting.proto) as a Sieve script. The script is made for each
  * run, and is not among the account's scripts. */
-#ifndef FRONTEND_SIEVE_HOST_SCRIPT_VACATION_H
-#define FRONTEND_SIEVE_HOST_SCRIPT_VACATION_H
+#pragma once
 
 #include "frontend/sieve_host/script_store.h"
 #include "proto/schema/setting.pb-c.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err script_vacation_insert(struct backend *b, const struct accou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_HOST_SCRIPT_VACATION_H */

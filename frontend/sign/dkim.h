@@ -1,8 +1,7 @@
 /* Signs outgoing mail with the keys that the directory has for a domain (RFC 6376, RFC 8463), and seals mail that is
  * forwarded (RFC 8617). One signer serves all threads; a message belongs to one fiber at a time. The caller decides in
  * whose name a user may sign. */
-#ifndef FRONTEND_SIGN_DKIM_H
-#define FRONTEND_SIGN_DKIM_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -49,5 +48,3 @@ MUST_CHECK enum err dkim_message_seal(struct dkim_message *m, const char *domain
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_H */

@@ -1,8 +1,7 @@
 /* The relaxed forms of a message's header and body (RFC 6376, 3.4.2 and 3.4.4). Pure, and resumable at every byte. The
  * body is hashed as it comes; of the header only the fields that are signed are kept. A lone CR or LF ends a line, as
  * it does when the message is sent. */
-#ifndef FRONTEND_SIGN_DKIM_CANON_H
-#define FRONTEND_SIGN_DKIM_CANON_H
+#pragma once
 
 #include "frontend/verify/dkim_body.h"
 #include "proto/base/buf.h"
@@ -54,5 +53,3 @@ MUST_CHECK enum err dkim_canon_finish(struct dkim_canon *c, struct dkim_digest *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_CANON_H */

@@ -1,6 +1,5 @@
 /* Writes one DKIM-Signature field (RFC 6376, 3.5), or one ARC set (RFC 8617, 5.1). Pure. */
-#ifndef FRONTEND_SIGN_DKIM_FIELD_H
-#define FRONTEND_SIGN_DKIM_FIELD_H
+#pragma once
 
 #include "frontend/sign/dkim_canon.h"
 #include "frontend/sign/dkim_key.h"
@@ -29,5 +28,3 @@ MUST_CHECK enum err dkim_field_write(const struct dkim_field *f, const Pb__DkimK
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_FIELD_H */

@@ -1,7 +1,6 @@
 /* DKIM keys: made, imported, published and used. Calls take up to a second of CPU, so none is for an event loop.
  * ERR_CORRUPT: a stored key cannot be used. */
-#ifndef FRONTEND_SIGN_DKIM_KEY_H
-#define FRONTEND_SIGN_DKIM_KEY_H
+#pragma once
 
 #include <openssl/base.h>
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err dkim_key_sign(EVP_PKEY *key, struct slice hash, struct buf *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_KEY_H */

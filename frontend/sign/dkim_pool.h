@@ -1,7 +1,6 @@
 /* The threads that use private keys: an RSA signature would stop an event loop for half a millisecond. Each thread
  * keeps the keys that it has parsed. */
-#ifndef FRONTEND_SIGN_DKIM_POOL_H
-#define FRONTEND_SIGN_DKIM_POOL_H
+#pragma once
 
 #include "frontend/sign/dkim_field.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_POOL_H */

@@ -1,7 +1,6 @@
 /* The keys of one domain over time. A key is published before it signs, and for as long afterwards as mail that it
  * signed may be on its way. One key of each algorithm signs at a time. Pure. */
-#ifndef FRONTEND_SIGN_DKIM_RING_H
-#define FRONTEND_SIGN_DKIM_RING_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/setting.pb-c.h"
@@ -36,5 +35,3 @@ void dkim_ring_remove(Pb__DkimKeys *ring, const Pb__DkimKey *key);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_DKIM_RING_H */

@@ -3,8 +3,7 @@
  *
  * Addresses are written as in SMTP, without the angle brackets: a local part that needs quotes has them. Results lie in
  * the arena. Calls block the fiber, and also fail as settings_get does. */
-#ifndef FRONTEND_SIGN_SRS_H
-#define FRONTEND_SIGN_SRS_H
+#pragma once
 
 #include "proto/base/arena.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err srs_reverse(struct backend *b, const char *recipient, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_SRS_H */

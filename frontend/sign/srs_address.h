@@ -7,8 +7,7 @@
  *
  * A sender fits if the local part then is ASCII, needs no quotes, and has 64 octets at most. An SRS1 address leads back
  * to the first forwarder, which checks the day. Servers on the way may change the case of any letter. */
-#ifndef FRONTEND_SIGN_SRS_ADDRESS_H
-#define FRONTEND_SIGN_SRS_ADDRESS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/setting.pb-c.h"
@@ -45,5 +44,3 @@ MUST_CHECK enum err srs_address_reverse(const struct srs *srs, const char *recip
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_SRS_ADDRESS_H */

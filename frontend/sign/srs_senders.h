@@ -1,7 +1,6 @@
 /* The senders that do not fit into an SRS address. Each is a setting of the directory, named by its token, and lasts
  * longer than the addresses that were made for it. Calls block the fiber, and also fail as settings_get does. */
-#ifndef FRONTEND_SIGN_SRS_SENDERS_H
-#define FRONTEND_SIGN_SRS_SENDERS_H
+#pragma once
 
 #include "frontend/sign/srs_address.h"
 
@@ -28,5 +27,3 @@ bool srs_senders_share_take(struct slice domain, uint32_t day);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIGN_SRS_SENDERS_H */

@@ -7,8 +7,7 @@
  *
  * A 250 after DATA means: durable on a majority (ARCHITECTURE, section 1). No reply means: unknown, the client sends
  * again. */
-#ifndef FRONTEND_SMTP_SMTP_H
-#define FRONTEND_SMTP_SMTP_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -104,5 +103,3 @@ void smtp_server_config_init(struct smtp_server_config *cfg);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_H */

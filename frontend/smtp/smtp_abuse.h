@@ -1,7 +1,6 @@
 /* A session's abuse checks: limits, DNSBLs, greylisting and the tarpit. All of them may block. A status of 250 lets the
  * client go on. */
-#ifndef FRONTEND_SMTP_SMTP_ABUSE_H
-#define FRONTEND_SMTP_SMTP_ABUSE_H
+#pragma once
 
 #include "frontend/limits/client_limits.h"
 #include "frontend/smtp/smtp_reply.h"
@@ -50,5 +49,3 @@ void smtp_abuse_record(struct smtp_session *s, enum smtp_mail_class mail_class, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_ABUSE_H */

@@ -1,8 +1,7 @@
 /* Makes a message of lines out of one that was declared BODY=BINARYMIME (RFC 3030), since IMAP, POP3 and DATA cannot
  * carry every octet. Binary parts become base64 (proto/message/binary.h). In all the rest a CR or LF that stands alone
  * meets the port's policy, as it does in DATA. Pure, and resumable at every byte. */
-#ifndef FRONTEND_SMTP_SMTP_BINARY_H
-#define FRONTEND_SMTP_SMTP_BINARY_H
+#pragma once
 
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_reply.h"
@@ -29,5 +28,3 @@ struct smtp_status smtp_binary_finish(struct smtp_binary *b, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_BINARY_H */

@@ -4,8 +4,7 @@
  *
  * Its memory is charged as its bytes come, to one budget of the process. The MX and submission roles can each take
  * half of it, so that neither blocks the other. LMTP can take all of it. */
-#ifndef FRONTEND_SMTP_SMTP_BODY_H
-#define FRONTEND_SMTP_SMTP_BODY_H
+#pragma once
 
 #include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_send.h"
@@ -49,5 +48,3 @@ void smtp_body_fini(struct smtp_body *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_BODY_H */

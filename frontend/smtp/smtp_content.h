@@ -2,8 +2,7 @@
  * and the result goes to the signer and to storage, after a wait if it must be checked first. A binary message is
  * checked as it came, and converted after that. Nothing here fails: what goes wrong becomes the verdict, and from then
  * on bytes are only counted. Blocks in the backend. */
-#ifndef FRONTEND_SMTP_SMTP_CONTENT_H
-#define FRONTEND_SMTP_SMTP_CONTENT_H
+#pragma once
 
 #include "frontend/mail/downgrade.h"
 #include "frontend/smtp/smtp_binary.h"
@@ -46,5 +45,3 @@ static inline bool smtp_content_refused(const struct smtp_content *c)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_CONTENT_H */

@@ -1,8 +1,7 @@
 /* Reads a message from the client: DATA until CRLF.CRLF, BDAT chunk by chunk. It is read to its end whatever goes
  * wrong meanwhile, so that content is never taken for commands. Between two pieces of input the session holds no fiber
  * and no more memory than the message needs. */
-#ifndef FRONTEND_SMTP_SMTP_DATA_H
-#define FRONTEND_SMTP_SMTP_DATA_H
+#pragma once
 
 #include "frontend/smtp/smtp_content.h"
 #include "frontend/smtp/smtp_dot.h"
@@ -40,5 +39,3 @@ void smtp_data_gone(struct smtp_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_DATA_H */

@@ -6,8 +6,7 @@
  *
  * The chunks of BDAT go through it for their line ends alone. Under BINARYMIME (RFC 3030, 3) only the header is made of
  * lines, and the body passes unchanged: smtp_binary.h looks after it. */
-#ifndef FRONTEND_SMTP_SMTP_DOT_H
-#define FRONTEND_SMTP_SMTP_DOT_H
+#pragma once
 
 #include "frontend/smtp/smtp.h"
 #include "proto/base/buf.h"
@@ -59,5 +58,3 @@ static inline bool smtp_dot_ended(const struct smtp_dot *d)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_DOT_H */

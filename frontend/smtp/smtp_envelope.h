@@ -8,8 +8,7 @@
  *
  * Addresses at other servers are remotes. Each belongs to a mail (struct smtp_mail), which is queued by the entry of
  * its commit shard. A submission that needs the queue commits in the shard of its user. */
-#ifndef FRONTEND_SMTP_SMTP_ENVELOPE_H
-#define FRONTEND_SMTP_SMTP_ENVELOPE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -193,5 +192,3 @@ bool smtp_envelope_reached(const struct smtp_envelope *e, const struct smtp_rcpt
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_ENVELOPE_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of the envelope. */
-#ifndef FRONTEND_SMTP_SMTP_ENVELOPE_INTERNAL_H
-#define FRONTEND_SMTP_SMTP_ENVELOPE_INTERNAL_H
+#pragma once
 
 #include "frontend/smtp/smtp_envelope.h"
 
@@ -26,5 +25,3 @@ MUST_CHECK enum err smtp_envelope_add_remote(struct smtp_envelope *e, const stru
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_ENVELOPE_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* Chooses the folder that gets a message: that of "user+folder@", or the one for junk. */
-#ifndef FRONTEND_SMTP_SMTP_FOLDER_H
-#define FRONTEND_SMTP_SMTP_FOLDER_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/smtp/smtp_envelope.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_FOLDER_H */

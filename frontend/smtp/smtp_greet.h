@@ -1,7 +1,6 @@
 /* What HELO, EHLO and LHLO share: the client's name for itself, and the extensions on offer, taken from the commands'
  * descriptors. */
-#ifndef FRONTEND_SMTP_SMTP_GREET_H
-#define FRONTEND_SMTP_SMTP_GREET_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err smtp_greet_extended(struct smtp_session *s, struct slice arg
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_GREET_H */

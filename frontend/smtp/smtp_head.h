@@ -3,8 +3,7 @@
  * missing at the end of the header (RFC 6409, 8): Date, Message-ID, and a Sender when the author is not who logged in.
  * There it also takes out Bcc and Resent-Bcc. Everything else passes as it is. A filter, resumable at every byte; pure
  * but for its callbacks. */
-#ifndef FRONTEND_SMTP_SMTP_HEAD_H
-#define FRONTEND_SMTP_SMTP_HEAD_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -105,5 +104,3 @@ MUST_CHECK enum err smtp_head_finish(struct smtp_head *h, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_HEAD_H */

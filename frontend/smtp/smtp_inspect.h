@@ -1,7 +1,6 @@
 /* Spools a message that must be inspected before it is stored, and verifies it as it arrives. It has to wait because
  * Authentication-Results goes at its top, and filters need all of it. */
-#ifndef FRONTEND_SMTP_SMTP_INSPECT_H
-#define FRONTEND_SMTP_SMTP_INSPECT_H
+#pragma once
 
 #include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_session.h"
@@ -40,5 +39,3 @@ const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *in);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_INSPECT_H */

@@ -1,7 +1,6 @@
 /* The mail log: where is my message? Every event has the same fields, whatever the protocol; operating/trouble.md
  * says what they mean. Refusals also go to the trace (smtp_refusals.h). */
-#ifndef FRONTEND_SMTP_SMTP_LOG_H
-#define FRONTEND_SMTP_SMTP_LOG_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 
@@ -29,5 +28,3 @@ void smtp_log_refused(const struct smtp_session *s, struct slice to, const struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_LOG_H */

@@ -1,6 +1,5 @@
 /* Resolves a recipient's address. Blocks in the directory, whose answers are cached. */
-#ifndef FRONTEND_SMTP_SMTP_LOOKUP_H
-#define FRONTEND_SMTP_SMTP_LOOKUP_H
+#pragma once
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/smtp/smtp_path.h"
@@ -36,5 +35,3 @@ bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_LOOKUP_H */

@@ -4,8 +4,7 @@
  * A reverse-path may be forged. To avoid backscatter, a DSN is sent only to a sender that is proven: SPF has passed,
  * the reverse-path's own domain has signed the message, or a trusted server hands it over with a NOTIFY that asks for
  * notices. */
-#ifndef FRONTEND_SMTP_SMTP_NOTIFY_H
-#define FRONTEND_SMTP_SMTP_NOTIFY_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err smtp_notify_add_failures(const struct smtp_session *s, uint3
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_NOTIFY_H */

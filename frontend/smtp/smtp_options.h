@@ -1,6 +1,5 @@
 /* The parameters of MAIL and RCPT. Pure. */
-#ifndef FRONTEND_SMTP_SMTP_OPTIONS_H
-#define FRONTEND_SMTP_SMTP_OPTIONS_H
+#pragma once
 
 #include "frontend/smtp/smtp_reply.h"
 #include "proto/base/slice.h"
@@ -58,5 +57,3 @@ uint32_t smtp_options_without_success(uint32_t notify);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_OPTIONS_H */

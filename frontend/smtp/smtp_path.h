@@ -2,8 +2,7 @@
  * Quoted local parts, source routes (parsed and ignored, RFC 5321 appendix C), IPv4 and IPv6 literals, UTF-8 as RFC
  * 6532; and unambiguous mistakes of real programs: dots anywhere in a local part, no brackets, spaces around the
  * address, a dot behind the domain. */
-#ifndef FRONTEND_SMTP_SMTP_PATH_H
-#define FRONTEND_SMTP_SMTP_PATH_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -43,5 +42,3 @@ bool smtp_keyword_valid(struct slice k);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_PATH_H */

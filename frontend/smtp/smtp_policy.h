@@ -1,6 +1,5 @@
 /* The DMARC disposition of a message: the milder of the author domain's policy and the recipient domain's setting. */
-#ifndef FRONTEND_SMTP_SMTP_POLICY_H
-#define FRONTEND_SMTP_SMTP_POLICY_H
+#pragma once
 
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/smtp/smtp_session.h"
@@ -22,5 +21,3 @@ MUST_CHECK enum err smtp_policy_apply(struct smtp_session *s, const struct verdi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_POLICY_H */

@@ -1,6 +1,5 @@
 /* Whether storage has a queue (FEATURE_QUEUE), and what a session is offered for that reason. */
-#ifndef FRONTEND_SMTP_SMTP_QUEUE_H
-#define FRONTEND_SMTP_SMTP_QUEUE_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 
@@ -17,5 +16,3 @@ struct smtp_offer smtp_queue_offer(const struct smtp_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_QUEUE_H */

@@ -1,6 +1,5 @@
 /* Refuses full mailboxes at RCPT. Storage has the last word, when it delivers (storage/apply/quota.h). */
-#ifndef FRONTEND_SMTP_SMTP_QUOTA_H
-#define FRONTEND_SMTP_SMTP_QUOTA_H
+#pragma once
 
 #include "frontend/smtp/smtp_lookup.h"
 
@@ -18,5 +17,3 @@ void smtp_quota_remember(const struct smtp_envelope *e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_QUOTA_H */

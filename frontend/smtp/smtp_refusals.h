@@ -1,8 +1,7 @@
 /* Tells the trace of mail that was refused or discarded, which storage would never hear of. Events wait in memory, and
  * a thread sends them together every two seconds. Spam makes very many, so each recipient domain has a share of 60 a
  * minute, and the mail log has the rest. */
-#ifndef FRONTEND_SMTP_SMTP_REFUSALS_H
-#define FRONTEND_SMTP_SMTP_REFUSALS_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -22,5 +21,3 @@ void smtp_refusals_add(struct smtp_refusals *r, const Pb__TraceEvent *event);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_REFUSALS_H */

@@ -1,6 +1,5 @@
 /* Replies: the mapping from enum err to SMTP replies (RFC 5321, 4.2; RFC 3463), and the one way a reply is written. */
-#ifndef FRONTEND_SMTP_SMTP_REPLY_H
-#define FRONTEND_SMTP_SMTP_REPLY_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -50,5 +49,3 @@ MUST_CHECK enum err smtp_reply_close(struct smtp_session *s, int code, const cha
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_REPLY_H */

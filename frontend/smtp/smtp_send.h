@@ -1,7 +1,6 @@
 /* Commits a message that needs the queue: one SEND with a commit shard's local copies, its mails, and the copy for
  * Sent. */
-#ifndef FRONTEND_SMTP_SMTP_SEND_H
-#define FRONTEND_SMTP_SMTP_SEND_H
+#pragma once
 
 #include "frontend/mail/submit.h"
 #include "frontend/smtp/smtp_session.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err smtp_send_commit(struct smtp_session *s, struct upload *uplo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SEND_H */

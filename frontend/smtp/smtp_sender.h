@@ -1,7 +1,6 @@
 /* Sender checks: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it, and
  * its grants. Where the author is somebody elsewhere the message says who sent it (RFC 6409, 8.1). */
-#ifndef FRONTEND_SMTP_SMTP_SENDER_H
-#define FRONTEND_SMTP_SMTP_SENDER_H
+#pragma once
 
 #include "frontend/mail/identity.h"
 #include "frontend/smtp/smtp_head.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err smtp_sender_field(void *session, const struct smtp_head_peop
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SENDER_H */

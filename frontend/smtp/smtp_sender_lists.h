@@ -1,6 +1,5 @@
 /* Users' own allowlists and blocklists of senders. Blocks in the directory, whose answers are cached. */
-#ifndef FRONTEND_SMTP_SMTP_SENDER_LISTS_H
-#define FRONTEND_SMTP_SMTP_SENDER_LISTS_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/verdict.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err smtp_sender_lists_check(struct smtp_session *s, const struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SENDER_LISTS_H */

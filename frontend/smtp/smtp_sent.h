@@ -1,7 +1,6 @@
 /* The copy of a submitted message in its sender's Sent folder (submission.sent_copy). A full mailbox leaves it out, and
  * makes no bounce. Calls block. */
-#ifndef FRONTEND_SMTP_SMTP_SENT_H
-#define FRONTEND_SMTP_SMTP_SENT_H
+#pragma once
 
 #include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_session.h"
@@ -19,5 +18,3 @@ void smtp_sent_store_with_bcc(struct smtp_session *s, const struct spooled_messa
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SENT_H */

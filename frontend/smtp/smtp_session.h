@@ -1,6 +1,5 @@
 /* One client's SMTP session and the shape of a command. In the connection's memory; its loop's thread only. */
-#ifndef FRONTEND_SMTP_SMTP_SESSION_H
-#define FRONTEND_SMTP_SMTP_SESSION_H
+#pragma once
 
 #include "frontend/auth/sasl.h"
 #include "frontend/net/line.h"
@@ -160,5 +159,3 @@ void smtp_metric_deliver_us(enum smtp_role role, uint64_t us);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SESSION_H */

@@ -1,6 +1,5 @@
 /* Runs the Sieve scripts of a transaction's recipients, between the end of the message and its commit. */
-#ifndef FRONTEND_SMTP_SMTP_SIEVE_H
-#define FRONTEND_SMTP_SMTP_SIEVE_H
+#pragma once
 
 #include "frontend/smtp/smtp_send.h"
 #include "frontend/mail/spooled_message.h"
@@ -22,5 +21,3 @@ const char *smtp_sieve_refusal(const struct smtp_envelope *e, const struct smtp_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SIEVE_H */

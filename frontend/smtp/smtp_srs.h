@@ -1,7 +1,6 @@
 /* Mail to our SRS addresses (frontend/sign/srs.h). RCPT takes them from any sender, since other servers verify the
  * sender of a forward that way. Only automatic mail is passed back, and that is known when the header has come. */
-#ifndef FRONTEND_SMTP_SMTP_SRS_H
-#define FRONTEND_SMTP_SMTP_SRS_H
+#pragma once
 
 #include "frontend/smtp/smtp_reply.h"
 
@@ -17,5 +16,3 @@ struct smtp_status smtp_srs_check(struct smtp_session *s, bool auto_submitted);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_SRS_H */

@@ -1,7 +1,6 @@
 /* The tarpit: delays a client's next command. The session holds no fiber meanwhile, so thousands of such clients cost
  * only their memory. */
-#ifndef FRONTEND_SMTP_SMTP_TARPIT_H
-#define FRONTEND_SMTP_SMTP_TARPIT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,5 +26,3 @@ bool smtp_tarpit_waits(struct smtp_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_TARPIT_H */

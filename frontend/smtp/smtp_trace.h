@@ -1,7 +1,6 @@
 /* The trace fields we add (RFC 5321, 4.4; RFC 3848 and RFC 6531 protocol keywords) and the identification fields that
  * submission adds. Pure. */
-#ifndef FRONTEND_SMTP_SMTP_TRACE_H
-#define FRONTEND_SMTP_SMTP_TRACE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,5 +39,3 @@ MUST_CHECK enum err smtp_trace_message_id(const char *id, const char *hostname, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_TRACE_H */

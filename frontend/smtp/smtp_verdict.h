@@ -1,6 +1,5 @@
 /* Decides on a message that has arrived whole: by DMARC, then by the filters, then by its recipients' own lists. */
-#ifndef FRONTEND_SMTP_SMTP_VERDICT_H
-#define FRONTEND_SMTP_SMTP_VERDICT_H
+#pragma once
 
 #include "frontend/mail/spooled_message.h"
 #include "frontend/smtp/smtp_session.h"
@@ -19,5 +18,3 @@ struct smtp_status smtp_verdict(struct smtp_session *s, struct spooled_message *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_VERDICT_H */

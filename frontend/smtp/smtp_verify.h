@@ -1,6 +1,5 @@
 /* Whether a session's mail is verified, and the check that needs only the envelope: SPF. */
-#ifndef FRONTEND_SMTP_SMTP_VERIFY_H
-#define FRONTEND_SMTP_SMTP_VERIFY_H
+#pragma once
 
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/resolver.h"
@@ -21,5 +20,3 @@ const struct spf_result *smtp_verify_spf(struct smtp_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_VERIFY_H */

@@ -1,7 +1,6 @@
 /* The attributes of XCLIENT (Postfix's XCLIENT_README), by which a server in front of us describes its own client.
  * Pure. */
-#ifndef FRONTEND_SMTP_SMTP_XCLIENT_H
-#define FRONTEND_SMTP_SMTP_XCLIENT_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -32,5 +31,3 @@ struct smtp_status smtp_xclient_parse(struct slice args, struct smtp_xclient *io
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SMTP_SMTP_XCLIENT_H */

@@ -2,8 +2,7 @@
  *
  * One struct sources serves all threads. Calls wait as those of a struct dial do. An error has its reason in `why`, as
  * a sentence that may hold the server's words. */
-#ifndef FRONTEND_SOURCE_SOURCE_H
-#define FRONTEND_SOURCE_SOURCE_H
+#pragma once
 
 #include "frontend/backend/backend.h"
 #include "frontend/net/dial.h"
@@ -56,5 +55,3 @@ MUST_CHECK enum err source_password_check(struct sources *s, struct backend *b, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_H */

@@ -1,7 +1,6 @@
 /* Whether a source's refusal will pass by itself. Exchange and Gmail say that in words, and have no code for it. Pure.
  */
-#ifndef FRONTEND_SOURCE_SOURCE_BUSY_H
-#define FRONTEND_SOURCE_SOURCE_BUSY_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -26,5 +25,3 @@ struct source_busy source_busy_of(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_BUSY_H */

@@ -1,7 +1,6 @@
 /* The client's side of a login at a source, from the greeting to the server's answer. Pure: the server's bytes go in,
  * and commands come out. */
-#ifndef FRONTEND_SOURCE_SOURCE_DIALOGUE_H
-#define FRONTEND_SOURCE_SOURCE_DIALOGUE_H
+#pragma once
 
 #include <sys/socket.h>
 
@@ -78,5 +77,3 @@ MUST_CHECK enum err source_dialogue_secured(struct source_dialogue *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_DIALOGUE_H */

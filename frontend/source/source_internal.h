@@ -1,6 +1,5 @@
 /* The inside of struct sources, for this folder only. */
-#ifndef FRONTEND_SOURCE_SOURCE_INTERNAL_H
-#define FRONTEND_SOURCE_SOURCE_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -38,5 +37,3 @@ MUST_CHECK enum err source_token_get(struct sources *s, const Pb__Source *source
 
 /* Sends the dialogue's commands, waits for input until that monotonic time, and feeds it. */
 MUST_CHECK enum err source_dialogue_advance(struct source_dialogue *d, struct dial *dial, uint64_t until_ms);
-
-#endif /* FRONTEND_SOURCE_SOURCE_INTERNAL_H */

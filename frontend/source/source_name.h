@@ -1,6 +1,5 @@
 /* The name with which a master logs in for an account where the source knows no authzid (Source.login_format). Pure. */
-#ifndef FRONTEND_SOURCE_SOURCE_NAME_H
-#define FRONTEND_SOURCE_SOURCE_NAME_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err source_name_write(const char *format, const char *master, co
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_NAME_H */

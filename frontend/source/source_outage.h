@@ -1,6 +1,5 @@
 /* Tells proto/base/outage.h whether the servers of sources work. Any thread. */
-#ifndef FRONTEND_SOURCE_SOURCE_OUTAGE_H
-#define FRONTEND_SOURCE_SOURCE_OUTAGE_H
+#pragma once
 
 #include "proto/schema/setting.pb-c.h"
 
@@ -16,5 +15,3 @@ void source_outage_end(const Pb__SourceServer *server);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_OUTAGE_H */

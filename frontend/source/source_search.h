@@ -1,6 +1,5 @@
 /* Looks for a message in all folders of an account at its source, by IMAP. It changes nothing there. */
-#ifndef FRONTEND_SOURCE_SOURCE_SEARCH_H
-#define FRONTEND_SOURCE_SOURCE_SEARCH_H
+#pragma once
 
 #include "frontend/backend/folders.h"
 #include "frontend/source/source.h"
@@ -33,5 +32,3 @@ void source_search_fini(struct source_search_dialogue *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_SEARCH_H */

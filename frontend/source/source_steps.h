@@ -1,6 +1,5 @@
 /* What the dialogues of the three protocols share (source_dialogue.c). */
-#ifndef FRONTEND_SOURCE_SOURCE_STEPS_H
-#define FRONTEND_SOURCE_SOURCE_STEPS_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -47,5 +46,3 @@ struct slice source_code(struct slice *io_text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SOURCE_SOURCE_STEPS_H */

@@ -1,6 +1,5 @@
 /* Validates the ARC chain of a message (RFC 8617, 5.2). Every failure is final, also one of DNS (5.2.1). */
-#ifndef FRONTEND_VERIFY_ARC_H
-#define FRONTEND_VERIFY_ARC_H
+#pragma once
 
 #include "frontend/verify/dkim_check.h"
 
@@ -24,5 +23,3 @@ void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_ARC_H */

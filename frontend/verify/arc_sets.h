@@ -1,7 +1,6 @@
 /* Sorts the ARC fields of a header into their sets, and checks the form of the chain (RFC 8617, 5.2, steps 1 to 3).
  * Pure. */
-#ifndef FRONTEND_VERIFY_ARC_SETS_H
-#define FRONTEND_VERIFY_ARC_SETS_H
+#pragma once
 
 #include "frontend/verify/dkim_header.h"
 
@@ -33,5 +32,3 @@ bool arc_results_dmarc_passed(struct slice value, struct slice *out_author);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_ARC_SETS_H */

@@ -1,7 +1,6 @@
 /* Hashes the canonical form of a body (RFC 6376, 3.4.3 and 3.4.4), for signers and verifiers. Pure, and resumable at
  * every byte. */
-#ifndef FRONTEND_VERIFY_DKIM_BODY_H
-#define FRONTEND_VERIFY_DKIM_BODY_H
+#pragma once
 
 #include <openssl/sha.h>
 
@@ -38,5 +37,3 @@ void dkim_body_finish(struct dkim_body *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_BODY_H */

@@ -1,7 +1,6 @@
 /* Checks a signature that was read against the body and against its key in DNS (RFC 6376, 3.6.1, 6.1.2 and 6.1.3). A
  * signature that has its verdict already is left as it is. Without memory the verdict is TEMPERROR. */
-#ifndef FRONTEND_VERIFY_DKIM_CHECK_H
-#define FRONTEND_VERIFY_DKIM_CHECK_H
+#pragma once
 
 #include "frontend/verify/dkim_signature.h"
 #include "frontend/verify/resolver.h"
@@ -21,5 +20,3 @@ void dkim_check_header(struct dkim_signature *s, struct resolver *dns);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_CHECK_H */

@@ -1,7 +1,6 @@
 /* Chooses the DKIM-Signature fields that are checked. If there are too many, those whose domain is nearest to the
  * author's are taken, and among equals the older ones: added signatures shall not hide the author's. Pure. */
-#ifndef FRONTEND_VERIFY_DKIM_CHOICE_H
-#define FRONTEND_VERIFY_DKIM_CHOICE_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 #include "frontend/verify/dkim_header.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err dkim_choice_make(struct slice header, struct dkim_choice *ou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_CHOICE_H */

@@ -1,7 +1,6 @@
 /* Hashes the canonical forms of header fields (RFC 6376, 3.4.1 and 3.4.2), and finds those that a signature names
  * (5.4.2). Yields in long headers. */
-#ifndef FRONTEND_VERIFY_DKIM_HEADER_H
-#define FRONTEND_VERIFY_DKIM_HEADER_H
+#pragma once
 
 #include "frontend/verify/dkim_body.h"
 #include "frontend/verify/yield.h"
@@ -46,5 +45,3 @@ MUST_CHECK enum err dkim_header_hash_named(struct dkim_header *h, struct slice n
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_HEADER_H */

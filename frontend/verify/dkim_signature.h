@@ -1,7 +1,6 @@
 /* Reads one DKIM-Signature, ARC-Message-Signature or ARC-Seal (RFC 6376, 3.5 and 6.1.1; RFC 8617, 4.1), and hashes what
  * it covers of the header. Pure. */
-#ifndef FRONTEND_VERIFY_DKIM_SIGNATURE_H
-#define FRONTEND_VERIFY_DKIM_SIGNATURE_H
+#pragma once
 
 #include "frontend/verify/dkim_header.h"
 #include "frontend/verify/dkim_tags.h"
@@ -48,5 +47,3 @@ void dkim_signature_decide(struct dkim_signature *s, enum verdict verdict, const
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_SIGNATURE_H */

@@ -1,6 +1,5 @@
 /* The tag lists of signatures, seals and key records (RFC 6376, 3.2). Pure. */
-#ifndef FRONTEND_VERIFY_DKIM_TAGS_H
-#define FRONTEND_VERIFY_DKIM_TAGS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -39,5 +38,3 @@ MUST_CHECK enum err dkim_base64_decode(struct slice text, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DKIM_TAGS_H */

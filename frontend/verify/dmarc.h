@@ -1,7 +1,6 @@
 /* Evaluates DMARC (RFC 9989): whether SPF or DKIM passes in alignment with the author's domain, and that domain's
  * policy if not. dmarc_organisation and dmarc_record_parse come with this header. */
-#ifndef FRONTEND_VERIFY_DMARC_H
-#define FRONTEND_VERIFY_DMARC_H
+#pragma once
 
 #include "frontend/verify/dmarc_record.h"
 #include "frontend/verify/dmarc_walk.h"
@@ -25,5 +24,3 @@ bool dmarc_is_undecided(const struct dmarc_result *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DMARC_H */

@@ -2,8 +2,7 @@
  * an author only if mail programs, which parse From in many ways, cannot find another domain in it than our ENVELOPE
  * does. A name that stands properly beside the address may say anything. A sloppy name may have other domains, which
  * the caller must check too. Pure. */
-#ifndef FRONTEND_VERIFY_DMARC_AUTHOR_H
-#define FRONTEND_VERIFY_DMARC_AUTHOR_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
@@ -22,5 +21,3 @@ MUST_CHECK enum err dmarc_author(struct slice header, struct arena *arena, const
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DMARC_AUTHOR_H */

@@ -1,6 +1,5 @@
 /* The disposition that a message's DMARC and ARC results ask of its receiver. Pure. */
-#ifndef FRONTEND_VERIFY_DMARC_DISPOSITION_H
-#define FRONTEND_VERIFY_DMARC_DISPOSITION_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 
@@ -38,5 +37,3 @@ struct dmarc_reply dmarc_deferral(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DMARC_DISPOSITION_H */

@@ -1,6 +1,5 @@
 /* The syntax of DMARC records (RFC 9989, 4.7 and 4.8). Pure. */
-#ifndef FRONTEND_VERIFY_DMARC_RECORD_H
-#define FRONTEND_VERIFY_DMARC_RECORD_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
@@ -24,5 +23,3 @@ MUST_CHECK enum err dmarc_record_parse(struct slice text, struct arena *arena, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DMARC_RECORD_H */

@@ -1,7 +1,6 @@
 /* The DNS tree walk (RFC 9989, 4.10). Domains are spelled as in DNS, and those that are returned point into the one
  * that was given. Errors that are not named are those of dns_lookup, and worth another try. */
-#ifndef FRONTEND_VERIFY_DMARC_WALK_H
-#define FRONTEND_VERIFY_DMARC_WALK_H
+#pragma once
 
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
@@ -22,5 +21,3 @@ MUST_CHECK enum err dmarc_discover(struct resolver *dns, const char *domain, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_DMARC_WALK_H */

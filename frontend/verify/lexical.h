@@ -1,6 +1,5 @@
 /* Characters and domain names, as the checks of this folder read them. Pure. */
-#ifndef FRONTEND_VERIFY_LEXICAL_H
-#define FRONTEND_VERIFY_LEXICAL_H
+#pragma once
 
 #include "proto/base/arena.h"
 
@@ -54,5 +53,3 @@ bool lexical_is_within(const char *name, const char *domain);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_LEXICAL_H */

@@ -1,6 +1,5 @@
 /* The resolver interface through which the checks of this folder reach DNS, so that tests can answer from a table. */
-#ifndef FRONTEND_VERIFY_RESOLVER_H
-#define FRONTEND_VERIFY_RESOLVER_H
+#pragma once
 
 #include "frontend/dns/dns.h"
 
@@ -28,5 +27,3 @@ struct dns_resolver dns_resolver_make(struct dns *dns, uint64_t client, uint64_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_RESOLVER_H */

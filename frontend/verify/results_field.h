@@ -1,6 +1,5 @@
 /* Writes what the checks say as Authentication-Results (RFC 8601). Pure. */
-#ifndef FRONTEND_VERIFY_RESULTS_FIELD_H
-#define FRONTEND_VERIFY_RESULTS_FIELD_H
+#pragma once
 
 #include "frontend/verify/verdict.h"
 #include "proto/base/buf.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err results_field_value(const struct verdicts *v, const char *au
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_RESULTS_FIELD_H */

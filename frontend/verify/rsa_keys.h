@@ -1,7 +1,6 @@
 /* The RSA keys that were used last, by their text in DNS. Most mail is signed with a few keys, and reading one takes a
  * third as long as using it. DNS is asked all the same, so a key that is withdrawn is not used. Thread-safe. */
-#ifndef FRONTEND_VERIFY_RSA_KEYS_H
-#define FRONTEND_VERIFY_RSA_KEYS_H
+#pragma once
 
 #include <openssl/rsa.h>
 
@@ -19,5 +18,3 @@ void rsa_keys_keep(struct slice text, RSA *key);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_RSA_KEYS_H */

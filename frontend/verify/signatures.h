@@ -1,6 +1,5 @@
 /* Checks the DKIM signatures (RFC 6376, 8463) and the ARC chain (RFC 8617) of a message whose body streams by. */
-#ifndef FRONTEND_VERIFY_SIGNATURES_H
-#define FRONTEND_VERIFY_SIGNATURES_H
+#pragma once
 
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
@@ -23,5 +22,3 @@ void signatures_finish(struct signatures *s, struct resolver *dns, int64_t now_s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_SIGNATURES_H */

@@ -1,6 +1,5 @@
 /* Evaluates SPF (RFC 7208): whether a host may send mail for a domain. */
-#ifndef FRONTEND_VERIFY_SPF_H
-#define FRONTEND_VERIFY_SPF_H
+#pragma once
 
 #include "frontend/dns/endpoint.h"
 #include "frontend/verify/resolver.h"
@@ -25,5 +24,3 @@ void spf_check(struct resolver *dns, const struct spf_query *q, struct arena *ar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_SPF_H */

@@ -1,6 +1,5 @@
 /* The macros of SPF (RFC 7208, 7): "%{ir}.%{l1+}.list.example". */
-#ifndef FRONTEND_VERIFY_SPF_MACRO_H
-#define FRONTEND_VERIFY_SPF_MACRO_H
+#pragma once
 
 #include "frontend/dns/endpoint.h"
 #include "proto/base/arena.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err spf_macro_explanation(struct slice text, const struct spf_ma
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_SPF_MACRO_H */

@@ -1,7 +1,6 @@
 /* The state of an SPF check that lasts over all of its records: the client, the limits, and the mechanisms that look
  * for the client in DNS (RFC 7208, 5.3 to 5.7). */
-#ifndef FRONTEND_VERIFY_SPF_MATCH_H
-#define FRONTEND_VERIFY_SPF_MATCH_H
+#pragma once
 
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/spf_macro.h"
@@ -45,5 +44,3 @@ void spf_term_prefetch(const struct spf_client *c, const struct spf_term *t, con
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_SPF_MATCH_H */

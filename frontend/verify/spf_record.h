@@ -1,6 +1,5 @@
 /* The syntax of SPF records (RFC 7208, 12). Pure; slices point into the text that was given. */
-#ifndef FRONTEND_VERIFY_SPF_RECORD_H
-#define FRONTEND_VERIFY_SPF_RECORD_H
+#pragma once
 
 #include "frontend/dns/endpoint.h"
 #include "frontend/verify/verdict.h"
@@ -60,5 +59,3 @@ bool spf_reader_next(struct spf_reader *r, struct spf_term *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_SPF_RECORD_H */

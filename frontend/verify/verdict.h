@@ -1,7 +1,6 @@
 /* What SPF, DKIM, ARC and DMARC say of a message. Texts lie in the arena of the check, and are never NULL. Domains are
  * in lower case, as DNS spells them. */
-#ifndef FRONTEND_VERIFY_VERDICT_H
-#define FRONTEND_VERIFY_VERDICT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -115,5 +114,3 @@ struct verdicts {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_VERDICT_H */

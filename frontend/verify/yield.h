@@ -1,6 +1,5 @@
 /* A sender decides how long a header is, so loops over it let the other connections of the event loop go on. */
-#ifndef FRONTEND_VERIFY_YIELD_H
-#define FRONTEND_VERIFY_YIELD_H
+#pragma once
 
 #include <stddef.h>
 
@@ -23,5 +22,3 @@ static inline void yield_in_text(size_t left, size_t step)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_VERIFY_YIELD_H */

@@ -1,6 +1,5 @@
 /* Looks for an id in a short list that is not sorted. */
-#ifndef PROTO_BASE_AMONG_H
-#define PROTO_BASE_AMONG_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,5 +14,3 @@ static inline bool u64_is_among(const uint64_t *ids, size_t n, uint64_t id)
     }
     return false;
 }
-
-#endif /* PROTO_BASE_AMONG_H */

@@ -1,7 +1,6 @@
 /* A bump allocator for memory that dies together: a session's, or one call's. Not thread-safe. Bounded: an arena that
  * would exceed its limit returns NULL, so what the network sizes cannot grow past the budget. */
-#ifndef PROTO_BASE_ARENA_H
-#define PROTO_BASE_ARENA_H
+#pragma once
 
 #include <stddef.h>
 
@@ -38,5 +37,3 @@ __attribute__((format(printf, 2, 3))) char *arena_printf(struct arena *a, const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_ARENA_H */

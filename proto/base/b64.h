@@ -1,6 +1,5 @@
 /* base64 (RFC 4648, 4) for SASL: strict, with padding. proto/message has a lenient decoder for mail. */
-#ifndef PROTO_BASE_B64_H
-#define PROTO_BASE_B64_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err b64_encode(struct buf *out, struct slice in);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_B64_H */

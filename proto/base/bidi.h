@@ -1,6 +1,5 @@
 /* The characters with which a user's text can rearrange the line that an operator reads. */
-#ifndef PROTO_BASE_BIDI_H
-#define PROTO_BASE_BIDI_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -29,5 +28,3 @@ static inline uint32_t bidi_control(struct slice character)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_BIDI_H */

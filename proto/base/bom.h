@@ -1,6 +1,5 @@
 /* The byte order mark of UTF-8. Editors on Windows begin a file with it, and it is no part of the text. */
-#ifndef PROTO_BASE_BOM_H
-#define PROTO_BASE_BOM_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -15,5 +14,3 @@ static inline void bom_drop(struct buf *text)
 {
     buf_consume(text, text->len - bom_skip(buf_slice(text)).n);
 }
-
-#endif /* PROTO_BASE_BOM_H */

@@ -1,7 +1,6 @@
 /* A growing byte buffer with a hard limit. Owns its memory; not thread-safe. Consumption from the front is amortised
  * O(1), so that it serves as a connection's input or output queue too. */
-#ifndef PROTO_BASE_BUF_H
-#define PROTO_BASE_BUF_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -52,5 +51,3 @@ void buf_truncate(struct buf *b, size_t len);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_BUF_H */

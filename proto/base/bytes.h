@@ -1,7 +1,6 @@
 /* Fixed-width integers to and from bytes: big-endian for keys (so that memory order is numeric order), little-endian
  * for columns and frames. Plus LEB128 varints and a bounds-checked reader for decoding what came from outside. */
-#ifndef PROTO_BASE_BYTES_H
-#define PROTO_BASE_BYTES_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -135,5 +134,3 @@ struct slice reader_bytes(struct reader *r, size_t n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_BYTES_H */

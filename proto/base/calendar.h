@@ -1,7 +1,6 @@
 /* Dates of the Gregorian calendar in UTC, and their texts. Times are Unix seconds. All of it is pure, unlike gmtime_r
  * and strftime, which may read files and want more stack than a fiber has to spare. */
-#ifndef PROTO_BASE_CALENDAR_H
-#define PROTO_BASE_CALENDAR_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -51,5 +50,3 @@ bool calendar_parse_rfc3339(struct slice text, int64_t *out_s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_CALENDAR_H */

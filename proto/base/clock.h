@@ -1,8 +1,7 @@
 /* Time as an argument: everything deterministic takes a struct clock (or a value read from it by its caller), so that
  * the simulator owns time. Only clock_system reads the operating system's clocks. A function that gives the time says
  * "wall" or "mono" in its name. Dates are in calendar.h. */
-#ifndef PROTO_BASE_CLOCK_H
-#define PROTO_BASE_CLOCK_H
+#pragma once
 
 #include <stdint.h>
 
@@ -41,5 +40,3 @@ uint64_t clock_perf_us(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_CLOCK_H */

@@ -1,6 +1,5 @@
 /* Waiting for a condition variable, with a limit. */
-#ifndef PROTO_BASE_COND_H
-#define PROTO_BASE_COND_H
+#pragma once
 
 #include <pthread.h>
 #include <time.h>
@@ -19,5 +18,3 @@ static inline void cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, uin
 {
     cond_wait_until_us(cond, lock, clock_perf_us() + ms * 1000);
 }
-
-#endif /* PROTO_BASE_COND_H */

@@ -1,7 +1,6 @@
 /* The one error type of Pillarbox. Every fallible function returns it and every caller looks at it; each protocol maps
  * it to its own replies by an exhaustive switch (deploy/docs/ARCHITECTURE.md, section 10). */
-#ifndef PROTO_BASE_ERR_H
-#define PROTO_BASE_ERR_H
+#pragma once
 
 /* X(NAME, number on the wire, text). Numbers are part of the RPC protocol: never renumber, only append. */
 #define ERR_LIST(X)                                                                                                    \
@@ -70,5 +69,3 @@ enum err err_from_wire(unsigned number);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_ERR_H */

@@ -1,6 +1,5 @@
 /* Reasons of errors, for operators. A function that takes `struct buf *why` appends the reason when it fails. */
-#ifndef PROTO_BASE_EXPLAIN_H
-#define PROTO_BASE_EXPLAIN_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -13,5 +12,3 @@ static inline enum err explain_error(enum err ignored, enum err e)
     (void)ignored;
     return e;
 }
-
-#endif /* PROTO_BASE_EXPLAIN_H */

@@ -7,8 +7,7 @@
  * taken.
  *
  * Any thread. fault_arm belongs before the first thread. */
-#ifndef PROTO_BASE_FAULT_H
-#define PROTO_BASE_FAULT_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -72,5 +71,3 @@ static inline void fault_pass(enum fault_point p)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_FAULT_H */

@@ -1,6 +1,5 @@
 /* Small files, read whole. */
-#ifndef PROTO_BASE_FILE_H
-#define PROTO_BASE_FILE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err file_read(const char *path, struct buf *out, struct buf *why
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_FILE_H */

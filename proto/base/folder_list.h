@@ -4,10 +4,7 @@
  * it when its folder is made or deleted, so a reader of several pages could miss it or get it twice. In the lists below
  * each subscribed name has one place, with or without a folder. They need LEVEL_FOLDERS: an older node would answer
  * with a page of the usual list. */
-#ifndef PROTO_BASE_FOLDER_LIST_H
-#define PROTO_BASE_FOLDER_LIST_H
+#pragma once
 
 #define FOLDER_LIST_SUBSCRIBED 's'         /* all subscribed names */
 #define FOLDER_LIST_UNSUBSCRIBED_FIRST 't' /* the folders that are not subscribed, and then all subscribed names */
-
-#endif /* PROTO_BASE_FOLDER_LIST_H */

@@ -1,6 +1,5 @@
 /* Checksums and hashes. crc32c protects rows on disk and frames; siphash is for tables keyed by what a peer chooses. */
-#ifndef PROTO_BASE_HASH_H
-#define PROTO_BASE_HASH_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -25,5 +24,3 @@ uint64_t hash_stable(const void *p, size_t n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_HASH_H */

@@ -1,6 +1,5 @@
 /* Hexadecimal digits. Readers take both cases. */
-#ifndef PROTO_BASE_HEX_H
-#define PROTO_BASE_HEX_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -45,5 +44,3 @@ bool hex_decode(struct slice text, uint8_t *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_HEX_H */

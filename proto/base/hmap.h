@@ -1,7 +1,6 @@
 /* Intrusive chained hash table that grows. The user hashes (plain integers will do: the table mixes) and compares;
  * nodes are embedded in the user's structs. Not thread-safe. Memory: one bucket array. */
-#ifndef PROTO_BASE_HMAP_H
-#define PROTO_BASE_HMAP_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -54,5 +53,3 @@ struct hmap_node *hmap_iter_next(struct hmap_iter *it);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_HMAP_H */

@@ -1,6 +1,5 @@
 /* Identifiers as distinct types, so that the compiler catches a mix-up. All fit a register but u128. */
-#ifndef PROTO_BASE_ID_H
-#define PROTO_BASE_ID_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -65,5 +64,3 @@ MUST_CHECK enum err u128_from_hex(struct slice hex, struct u128 *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_ID_H */

@@ -11,8 +11,7 @@
  *
  * A struct job begins zeroed, runs once and needs no fini. It may be woken, cancelled and stopped before it is started,
  * and after it has ended. */
-#ifndef PROTO_BASE_JOB_H
-#define PROTO_BASE_JOB_H
+#pragma once
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -59,5 +58,3 @@ void job_wait(struct job *j, uint64_t ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_JOB_H */

@@ -1,6 +1,5 @@
 /* What parsing a JSON text would take, found in one pass without allocating. Pure. */
-#ifndef PROTO_BASE_JSON_OUTLINE_H
-#define PROTO_BASE_JSON_OUTLINE_H
+#pragma once
 
 #include <stdint.h>
 
@@ -21,5 +20,3 @@ struct json_outline json_outline_of(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_JSON_OUTLINE_H */

@@ -10,8 +10,7 @@
  * Errors: ERR_NOTFOUND; ERR_FULL (map or disk full before the commit point: the transaction must be aborted, nothing
  * was changed); ERR_NOMEM; ERR_CORRUPT. A failed flush or a fatal environment does not return: the process aborts
  * (promise 1). */
-#ifndef PROTO_BASE_KV_H
-#define PROTO_BASE_KV_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -232,5 +231,3 @@ static inline void kv_close(struct kv *kv)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_KV_H */

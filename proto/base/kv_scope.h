@@ -7,8 +7,7 @@
  *     return kv_commit(kv_txn_take(&t));
  *
  * A transaction that is still in its variable when the scope ends is aborted. */
-#ifndef PROTO_BASE_KV_SCOPE_H
-#define PROTO_BASE_KV_SCOPE_H
+#pragma once
 
 #include "proto/base/kv.h"
 #include "proto/base/scope.h"
@@ -45,5 +44,3 @@ static inline void kv_cursor_leave(struct kv_cursor **c)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_KV_SCOPE_H */

@@ -1,6 +1,5 @@
 /* Intrusive doubly linked list (circular, with a head that is a node). Owns nothing. Not thread-safe. */
-#ifndef PROTO_BASE_LIST_H
-#define PROTO_BASE_LIST_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -59,5 +58,3 @@ static inline struct list *list_pop_front(struct list *head)
     list_remove(n);
     return n;
 }
-
-#endif /* PROTO_BASE_LIST_H */

@@ -1,7 +1,6 @@
 /* Liveness of the threads that a server cannot do without: event loops and the store's writer. Each beats once a turn,
  * also when it has nothing to do, and a watchdog checks the beats. */
-#ifndef PROTO_BASE_LIVENESS_H
-#define PROTO_BASE_LIVENESS_H
+#pragma once
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -41,5 +40,3 @@ uint64_t liveness_cpu_ns(pthread_t thread);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_LIVENESS_H */

@@ -6,8 +6,7 @@
  *
  *     log_info("imap.login", "logged in", LOG_STR("user", name), LOG_U64("ms", ms));
  */
-#ifndef PROTO_BASE_LOG_H
-#define PROTO_BASE_LOG_H
+#pragma once
 
 #include <stdint.h>
 
@@ -83,5 +82,3 @@ void log_stop(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_LOG_H */

@@ -1,6 +1,5 @@
 /* The way of lines from log.c, which makes them, to stderr. */
-#ifndef PROTO_BASE_LOG_OUT_H
-#define PROTO_BASE_LOG_OUT_H
+#pragma once
 
 #include "proto/base/log.h"
 
@@ -14,5 +13,3 @@ size_t log_line_make(char out[LOG_LINE_BYTES_MAX], enum log_level level, const c
 void log_out(enum log_level level, const char *line, size_t n);
 /* The bytes that lines below LOG_LEVEL_ERROR may take now before one is dropped. For those who can wait instead. */
 size_t log_out_room(void);
-
-#endif /* PROTO_BASE_LOG_OUT_H */

@@ -1,7 +1,6 @@
 /* Process memory. The only door to malloc: tests make the Nth allocation fail through it, and nothing outside
  * proto/base calls malloc (tests/tidy checks). All functions are thread-safe. Sizes are bytes. */
-#ifndef PROTO_BASE_MEM_H
-#define PROTO_BASE_MEM_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -36,5 +35,3 @@ int mem_fail_fired(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_MEM_H */

@@ -4,8 +4,7 @@
  *     METRIC_COUNTER(smtp_messages, "pillarbox_smtp_messages_total", "Messages accepted by SMTP");
  *     metric_inc(&smtp_messages);
  */
-#ifndef PROTO_BASE_METRICS_H
-#define PROTO_BASE_METRICS_H
+#pragma once
 
 #include <stdint.h>
 
@@ -53,5 +52,3 @@ MUST_CHECK enum err metrics_render(struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_METRICS_H */

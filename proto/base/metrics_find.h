@@ -1,6 +1,5 @@
 /* Reads a series of metrics.h by its name, for code that does not own it. Any thread. */
-#ifndef PROTO_BASE_METRICS_FIND_H
-#define PROTO_BASE_METRICS_FIND_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,5 +14,3 @@ bool metrics_find(const char *name, const char *labels, int64_t *out_value);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_METRICS_FIND_H */

@@ -1,7 +1,6 @@
 /* What Prometheus expects of every process: its version, and the process_* series under their usual names.
  * metrics_render includes them. Any thread. */
-#ifndef PROTO_BASE_METRICS_PROCESS_H
-#define PROTO_BASE_METRICS_PROCESS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err metrics_process_render(struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_METRICS_PROCESS_H */

@@ -4,8 +4,7 @@
  *     METRIC_TOP(waiting, "pillarbox_queue_site_parcels", "Parcels that wait", "site");
  *     metric_top_set(&waiting, values, n);
  */
-#ifndef PROTO_BASE_METRICS_TOP_H
-#define PROTO_BASE_METRICS_TOP_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -45,5 +44,3 @@ MUST_CHECK enum err metric_top_render_all(struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_METRICS_TOP_H */

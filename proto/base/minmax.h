@@ -1,6 +1,5 @@
 /* The smaller and the larger of two numbers of one type, and their difference. */
-#ifndef PROTO_BASE_MINMAX_H
-#define PROTO_BASE_MINMAX_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -40,5 +39,3 @@ static inline uint64_t u64_minus(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
 }
-
-#endif /* PROTO_BASE_MINMAX_H */

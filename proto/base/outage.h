@@ -1,8 +1,7 @@
 /* Tells how long this process has been refusing clients, or failing to send mail, for a cause that is its own or its
  * operator's. An outage is a run of failures of one cause. The gauge pillarbox_outage_seconds has the time from the
  * first failure to the latest, so one failure never looks like a long outage. Process-wide; any thread. */
-#ifndef PROTO_BASE_OUTAGE_H
-#define PROTO_BASE_OUTAGE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -50,5 +49,3 @@ void outages_publish(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_OUTAGE_H */

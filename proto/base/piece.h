@@ -1,6 +1,5 @@
 /* Takes a text apart at a separator, from the front. */
-#ifndef PROTO_BASE_PIECE_H
-#define PROTO_BASE_PIECE_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -25,5 +24,3 @@ static inline struct slice piece_take(struct slice *io_text, uint8_t separator)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_PIECE_H */

@@ -1,8 +1,7 @@
 /* Bugs planted on purpose, so that a test sees the simulator find them (tests/sim/planted). Where PB_PLANT is not
  * defined, and only the simulator's libraries define it, planted() is false when compiled and its branch is not
  * there. */
-#ifndef PROTO_BASE_PLANT_H
-#define PROTO_BASE_PLANT_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -82,5 +81,3 @@ static inline bool planted(enum plant p)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_PLANT_H */

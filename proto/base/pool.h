@@ -1,7 +1,6 @@
 /* Threads that share work. The owner keeps the work, in whatever order it likes, under the pool's lock; an idle thread
  * asks for the next piece. */
-#ifndef PROTO_BASE_POOL_H
-#define PROTO_BASE_POOL_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,5 +42,3 @@ void pool_wake(struct pool *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_POOL_H */

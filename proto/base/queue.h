@@ -2,8 +2,7 @@
  * push from any thread and learn whether the queue was empty (then they must wake the consumer: eventfd, condition
  * variable); the consumer takes everything at once, in push order per producer. Unbounded by itself: the callers bound
  * what is in flight. */
-#ifndef PROTO_BASE_QUEUE_H
-#define PROTO_BASE_QUEUE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -52,5 +51,3 @@ static inline struct queue_node *queue_take(struct queue *q)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_QUEUE_H */

@@ -1,7 +1,6 @@
 /* Randomness as an argument. rng_system is the kernel's CSPRNG (thread-safe); rng_seeded is deterministic
  * (xoshiro256**), for simulation and jitter, one thread at a time. */
-#ifndef PROTO_BASE_RNG_H
-#define PROTO_BASE_RNG_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -33,5 +32,3 @@ struct u128 rng_u128(struct rng *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_RNG_H */

@@ -3,8 +3,7 @@
  *     SCOPED(imap_stored_fini) struct imap_stored st = {0};
  *
  * The function gets the variable's address, also when nothing was put there: the initialiser must be fit for it. */
-#ifndef PROTO_BASE_SCOPE_H
-#define PROTO_BASE_SCOPE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -23,5 +22,3 @@
     uidset_init(&s)
 /* A reply of frontend/backend/backend.h. */
 #define SCOPED_REPLY(r) SCOPED(backend_reply_fini) struct backend_reply r = {.message = NULL}
-
-#endif /* PROTO_BASE_SCOPE_H */

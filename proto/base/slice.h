@@ -1,6 +1,5 @@
 /* A view of bytes that somebody else owns, and its helpers. Never NUL-terminated by contract. */
-#ifndef PROTO_BASE_SLICE_H
-#define PROTO_BASE_SLICE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -81,5 +80,3 @@ static inline uint8_t ascii_upper(uint8_t c)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_SLICE_H */

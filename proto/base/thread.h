@@ -1,7 +1,6 @@
 /* The one way to make a thread, so that each has a name in `top -H` and in a debugger. Most work in the background is
  * simpler as a job (job.h) or in a pool (pool.h). */
-#ifndef PROTO_BASE_THREAD_H
-#define PROTO_BASE_THREAD_H
+#pragma once
 
 #include <pthread.h>
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err thread_create(const char *name, void *(*run)(void *arg), voi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_THREAD_H */

@@ -3,8 +3,7 @@
  * thread-safe.
  *
  * Wire and disk form: varint count of runs, then for each run varint (first - previous end) and varint (length - 1). */
-#ifndef PROTO_BASE_UIDSET_H
-#define PROTO_BASE_UIDSET_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -60,5 +59,3 @@ MUST_CHECK enum err uidset_decode(struct uidset *s, struct slice in, size_t runs
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_UIDSET_H */

@@ -5,8 +5,7 @@
  * in. An entry that was asked for with many wrong digests is forgotten: the next login makes a hash, and nobody learns
  * a password by asking faster than hashes are made. An account has an entry for each key, VERIFIED_KEYS_MAX at most.
  * Thread-safe; bounded; the least recently used entries go first. */
-#ifndef PROTO_BASE_VERIFIED_H
-#define PROTO_BASE_VERIFIED_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -61,5 +60,3 @@ bool verified_get(struct verified_table *t, struct account_id a, uint64_t key, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_VERIFIED_H */

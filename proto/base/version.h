@@ -3,8 +3,7 @@
  * PB_RELEASE is a string literal such as "0.1.0", which the build defines. It is for clients, other servers and
  * documents: they are not told the commit.
  * PB_VERSION is for operators, and names the commit too. It is no literal, so that a commit changes one object only. */
-#ifndef PROTO_BASE_VERSION_H
-#define PROTO_BASE_VERSION_H
+#pragma once
 
 #ifdef __cplusplus
 extern "C" {
@@ -18,5 +17,3 @@ extern const char version_full[];
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_BASE_VERSION_H */

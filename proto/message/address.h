@@ -2,8 +2,7 @@
  * (RFC 3501, 7.4.2):
  * ((name adl mailbox host) ...), groups as a start (NIL NIL name NIL) and an end (NIL NIL NIL NIL). Encoded words stay.
  */
-#ifndef PROTO_MESSAGE_ADDRESS_H
-#define PROTO_MESSAGE_ADDRESS_H
+#pragma once
 
 #include "proto/message/lex.h"
 #include "proto/message/text_out.h"
@@ -54,5 +53,3 @@ void msg_address_list_end(struct msg_address_list *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_ADDRESS_H */

@@ -1,8 +1,7 @@
 /* The addresses of a From or Sender field (RFC 5322, 3.4), for the check of who may send as whom. The parser of
  * address.h makes the best of any text; this one refuses text in which another program could find another address.
  * Pure. */
-#ifndef PROTO_MESSAGE_AUTHOR_H
-#define PROTO_MESSAGE_AUTHOR_H
+#pragma once
 
 #include "proto/message/mail_address.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err msg_authors_next(struct msg_authors *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_AUTHOR_H */

@@ -1,8 +1,7 @@
 /* Whose Authentication-Results field this is (RFC 8601, 2.2): its value begins with the authserv-id, which may stand
  * between comments, be folded, quoted and written in any letter case. An id that readers could take for ours only after
  * they have decoded an encoded word or dropped an invisible character counts as ours. Fed in any split; pure. */
-#ifndef PROTO_MESSAGE_AUTHRES_H
-#define PROTO_MESSAGE_AUTHRES_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,5 +36,3 @@ enum msg_authres_verdict msg_authres_finish(const struct msg_authres *a, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_AUTHRES_H */

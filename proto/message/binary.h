@@ -3,8 +3,7 @@
  * that stands alone. Parts begin and end where msg_parser finds them.
  *
  * Pure, and resumable at every byte. It keeps the header of one part, and the boundaries around that part. */
-#ifndef PROTO_MESSAGE_BINARY_H
-#define PROTO_MESSAGE_BINARY_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -27,5 +26,3 @@ size_t msg_binary_memory(const struct msg_binary *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_BINARY_H */

@@ -5,8 +5,7 @@
  * - accents are composed and in their order (NFC), below U+10000 and up to five on a letter.
  * Case is left to the comparator. Octets that are no UTF-8 stay. Errors are those of the buf, whose limit must leave
  * room for three times the input and 100 octets. */
-#ifndef PROTO_MESSAGE_CANON_H
-#define PROTO_MESSAGE_CANON_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -35,5 +34,3 @@ size_t msg_canon_gap_bytes(struct slice utf8);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_CANON_H */

@@ -1,8 +1,7 @@
 /* Character sets to UTF-8, as a stream. UTF-8, US-ASCII and Windows-1252 by own code, the rest by iconv. iconv loads
  * code by name, so it never gets a label from mail, only a name from the table in charset_label.c. That leaves out
  * ISO-2022-CN-EXT (CVE-2024-2961). */
-#ifndef PROTO_MESSAGE_CHARSET_H
-#define PROTO_MESSAGE_CHARSET_H
+#pragma once
 
 #include <iconv.h>
 
@@ -54,5 +53,3 @@ MUST_CHECK enum err msg_charset_finish(struct msg_charset *c, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_CHARSET_H */

@@ -1,7 +1,6 @@
 /* Writes header fields and bodies of new mail (RFC 5322, 2.2.3; RFC 2047; RFC 2045, 6.7). A text may be any bytes: it
  * cannot end its field, and what is written of it is 7-bit. All functions append, and fail as the buffer does. Pure. */
-#ifndef PROTO_MESSAGE_COMPOSE_H
-#define PROTO_MESSAGE_COMPOSE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err msg_compose_quoted_printable(struct buf *out, struct slice t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_COMPOSE_H */

@@ -1,7 +1,6 @@
 /* What a part's MIME header says (RFC 2045, 2046, 2183, 3282, 2557): read first, then written as the two fragments of
  * BODYSTRUCTURE that do not depend on the body. */
-#ifndef PROTO_MESSAGE_CONTENT_H
-#define PROTO_MESSAGE_CONTENT_H
+#pragma once
 
 #include "proto/message/field.h"
 #include "proto/message/lex.h"
@@ -51,5 +50,3 @@ void msg_content_write_ext(struct msg_out *o, const struct msg_content *c, const
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_CONTENT_H */

@@ -1,6 +1,5 @@
 /* Dates taken apart, for a reader that asks for a day or an hour. message.h has what records need. */
-#ifndef PROTO_MESSAGE_DATE_H
-#define PROTO_MESSAGE_DATE_H
+#pragma once
 
 #include "proto/base/calendar.h"
 
@@ -23,5 +22,3 @@ struct calendar_time msg_moment_calendar(struct msg_moment moment);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_DATE_H */

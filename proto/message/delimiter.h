@@ -1,6 +1,5 @@
 /* The lines between the parts of a multipart (RFC 2046, 5.1.1). A line is given without its LF. Pure. */
-#ifndef PROTO_MESSAGE_DELIMITER_H
-#define PROTO_MESSAGE_DELIMITER_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -23,5 +22,3 @@ bool msg_delimiter_matches(struct slice line, struct slice boundary, bool *out_c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_DELIMITER_H */

@@ -4,8 +4,7 @@
  *
  * A local part stands for the longest name that exists: itself, or what it has before one of its delimiters. Only the
  * directory knows which that is (ReadResolveResult.name_bytes). Pure; any thread. */
-#ifndef PROTO_MESSAGE_DETAIL_H
-#define PROTO_MESSAGE_DETAIL_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -51,5 +50,3 @@ bool detail_local_has_name(const struct detail_delimiters *d, struct slice local
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_DETAIL_H */

@@ -1,8 +1,7 @@
 /* What a domain name is, in the degrees of strictness that the program needs. No other code checks one; apply has its
  * own rule for what the directory may hold (storage/directory/dir_name.c), because old log entries must keep their
  * outcome. Pure; any thread. */
-#ifndef PROTO_MESSAGE_DOMAIN_NAME_H
-#define PROTO_MESSAGE_DOMAIN_NAME_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
@@ -53,5 +52,3 @@ size_t domain_name_scan(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_DOMAIN_NAME_H */

@@ -2,8 +2,7 @@
  * that is written begins with "-", so none can be taken for a delimiter.
  *
  * Pure, and resumable at every byte. The functions append to out, and fail as it does. */
-#ifndef PROTO_MESSAGE_ENCODE_H
-#define PROTO_MESSAGE_ENCODE_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -43,5 +42,3 @@ MUST_CHECK enum err msg_header_relabel(struct slice header, const char *encoding
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_ENCODE_H */

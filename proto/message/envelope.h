@@ -1,6 +1,5 @@
 /* ENVELOPE of a message header: RFC 3501, 7.4.2. */
-#ifndef PROTO_MESSAGE_ENVELOPE_H
-#define PROTO_MESSAGE_ENVELOPE_H
+#pragma once
 
 #include "proto/message/address.h"
 #include "proto/message/field.h"
@@ -17,5 +16,3 @@ void msg_envelope_write(struct msg_out *o, const struct msg_fields *f, struct ms
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_ENVELOPE_H */

@@ -1,7 +1,6 @@
 /* The header fields that the parser knows, which are also the set whose lines are kept in the record ("cached"): what
  * Thunderbird, Apple Mail, K-9, mutt and Roundcube name in BODY.PEEK[HEADER.FIELDS (...)]. */
-#ifndef PROTO_MESSAGE_FIELD_H
-#define PROTO_MESSAGE_FIELD_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/slice.h"
@@ -111,5 +110,3 @@ void msg_header_thin(struct buf *block, size_t bytes_max, uint64_t *io_cut);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_FIELD_H */

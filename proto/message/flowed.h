@@ -1,8 +1,7 @@
 /* Joins the lines of text/plain; format=flowed (RFC 3676) to the paragraphs that a reader sees, as a stream. A quoted
  * paragraph keeps the marks of its first line. Any bytes are accepted, in any split. Errors are those of the buf, whose
  * limit must leave room for twice the input and 1 KiB. */
-#ifndef PROTO_MESSAGE_FLOWED_H
-#define PROTO_MESSAGE_FLOWED_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err msg_flowed_finish(struct msg_flowed *f, struct buf *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_FLOWED_H */

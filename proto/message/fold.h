@@ -1,7 +1,6 @@
 /* Rewrites the fields of a header that not every server takes. Other fields keep their octets. The functions append to
  * out, and fail as it does. Pure. */
-#ifndef PROTO_MESSAGE_FOLD_H
-#define PROTO_MESSAGE_FOLD_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err msg_header_encode_long(struct slice header, const char *char
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_FOLD_H */

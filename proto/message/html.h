@@ -2,8 +2,7 @@
  * character references are replaced as the HTML Standard says (13.2.5). White space between words becomes one space, or
  * one CRLF where a tag such as <p> or <br> breaks the line. Any bytes are accepted, in any split. Errors are those of
  * the buf, whose limit must leave room for three times the input and 100 octets. */
-#ifndef PROTO_MESSAGE_HTML_H
-#define PROTO_MESSAGE_HTML_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -58,5 +57,3 @@ const struct msg_html_entity *msg_html_entity_find_legacy(struct slice word);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_HTML_H */

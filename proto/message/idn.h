@@ -1,8 +1,7 @@
 /* Internationalised domain names: one domain has two spellings (RFC 5890), "köln.example" for people and
  * "xn--kln-sna.example" for DNS and most mail servers. By IDNA 2008, so "straße.example" is not "strasse.example".
  * Pure; any thread. */
-#ifndef PROTO_MESSAGE_IDN_H
-#define PROTO_MESSAGE_IDN_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err idn_to_unicode(struct arena *a, struct slice domain, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_IDN_H */

@@ -1,6 +1,5 @@
 /* Sixteen octets of text at once, by the compiler's vectors. Octets beyond US-ASCII are negative. */
-#ifndef PROTO_MESSAGE_LANES_H
-#define PROTO_MESSAGE_LANES_H
+#pragma once
 
 #include "proto/base/bytes.h"
 
@@ -43,5 +42,3 @@ static inline size_t lanes_before(lanes found)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_LANES_H */

@@ -1,7 +1,6 @@
 /* Lexical helpers for header values, which come raw: folded, with comments, and as broken as mail is. Pure; every scan
  * is linear in its input. RFC 5322, 3.2; RFC 2045, 5.1. */
-#ifndef PROTO_MESSAGE_LEX_H
-#define PROTO_MESSAGE_LEX_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -74,5 +73,3 @@ struct slice msg_trim(struct slice s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_LEX_H */

@@ -1,8 +1,7 @@
 /* One mail address, local-part "@" domain (RFC 5321, 4.1.2; RFC 6531, 3.3): how it is split, checked, quoted, spelled
  * for DNS and compared. No other code looks for the "@". Lists of addresses in header fields are read by address.h and
  * author.h. Pure; any thread. */
-#ifndef PROTO_MESSAGE_MAIL_ADDRESS_H
-#define PROTO_MESSAGE_MAIL_ADDRESS_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/message/domain_name.h"
@@ -86,5 +85,3 @@ bool mail_address_same(struct arena *a, struct slice x, struct slice y);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_MAIL_ADDRESS_H */

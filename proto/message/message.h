@@ -8,8 +8,7 @@
  * In: the message's bytes in any split. Out: the record (below). Memory: the parser's own, bounded by limits; the
  * record in the caller's buf. Pure: no I/O, no clock, no thread of its own. RFC 5322, 2045-2049, 2183, 2231, 2047 (left
  * encoded in ENVELOPE), 3501 (7.4.2 ENVELOPE and BODYSTRUCTURE), 6532. */
-#ifndef PROTO_MESSAGE_MESSAGE_H
-#define PROTO_MESSAGE_MESSAGE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -186,5 +185,3 @@ void msg_date_format(int64_t s, char out[40]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_MESSAGE_H */

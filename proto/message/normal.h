@@ -1,6 +1,5 @@
 /* Unicode's normal forms. Results lie in the arena. ERR_INVAL: the text is not UTF-8. ERR_NOMEM. */
-#ifndef PROTO_MESSAGE_NORMAL_H
-#define PROTO_MESSAGE_NORMAL_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err normal_casefold(struct arena *a, struct slice in, struct sli
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_NORMAL_H */

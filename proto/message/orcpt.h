@@ -1,6 +1,5 @@
 /* The value of ORCPT (RFC 3461, 4.2) for an address, and back. */
-#ifndef PROTO_MESSAGE_ORCPT_H
-#define PROTO_MESSAGE_ORCPT_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -10,5 +9,3 @@ MUST_CHECK enum err orcpt_of_address(struct arena *arena, const char *address, c
 
 /* What follows the type, decoded. It need not be a valid address. */
 MUST_CHECK enum err orcpt_address(struct arena *arena, const char *orcpt, char **out);
-
-#endif /* PROTO_MESSAGE_ORCPT_H */

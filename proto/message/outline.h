@@ -1,7 +1,6 @@
 /* The outline of a message: where its parts lie and what they are, for a reader that wants no record. It comes from the
  * parser that makes records, so both see the same parts: at most 10,000, in 100 levels. */
-#ifndef PROTO_MESSAGE_OUTLINE_H
-#define PROTO_MESSAGE_OUTLINE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/message/view.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err msg_outline_finish(struct msg_parser *p, struct arena *arena
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_OUTLINE_H */

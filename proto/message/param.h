@@ -1,7 +1,6 @@
 /* Parameters of Content-Type and Content-Disposition: *(";" attribute "=" value), RFC 2045, 5.1, read as leniently as
  * mailers write. */
-#ifndef PROTO_MESSAGE_PARAM_H
-#define PROTO_MESSAGE_PARAM_H
+#pragma once
 
 #include "proto/message/lex.h"
 #include "proto/message/text_out.h"
@@ -20,5 +19,3 @@ void msg_params_write(struct msg_out *o, struct slice params, bool default_chars
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_PARAM_H */

@@ -2,8 +2,7 @@
  * has any, not from an attachment, and as its reader sees them (view.h). Runs of blanks and controls become one space.
  * Quoted lines are left out; a part that has only these gives them, behind one ">". Long URLs are cut. An encrypted
  * text has none. */
-#ifndef PROTO_MESSAGE_PREVIEW_H
-#define PROTO_MESSAGE_PREVIEW_H
+#pragma once
 
 #include "proto/message/message.h"
 
@@ -31,5 +30,3 @@ MUST_CHECK enum err msg_preview_make(const struct msg_record *r, msg_preview_rea
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_PREVIEW_H */

@@ -4,8 +4,7 @@
  * lines
  *
  * All little-endian; the lengths of the sections stand in the fixed part and add up to the record exactly. */
-#ifndef PROTO_MESSAGE_RECORD_H
-#define PROTO_MESSAGE_RECORD_H
+#pragma once
 
 #include "proto/message/tree.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err msg_record_write(const struct msg_record *r, struct buf *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_RECORD_H */

@@ -3,8 +3,7 @@
  * bytes pass as they are.
  *
  * Pure; it takes the range in any split, and can go on from a place that an earlier decoder has reached. */
-#ifndef PROTO_MESSAGE_SECTION_DECODER_H
-#define PROTO_MESSAGE_SECTION_DECODER_H
+#pragma once
 
 #include "proto/message/message.h"
 #include "proto/message/transfer.h"
@@ -52,5 +51,3 @@ void msg_section_decoder_seek(struct msg_section_decoder *d, struct msg_section_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_SECTION_DECODER_H */

@@ -1,7 +1,6 @@
 /* What SORT and THREAD compare of a message (RFC 5256, RFC 5957). Texts are in the form of i;unicode-casemap and have
  * no NUL. They lie in the caller's struct msg_sort_scratch until its next use. */
-#ifndef PROTO_MESSAGE_SORT_TEXT_H
-#define PROTO_MESSAGE_SORT_TEXT_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -57,5 +56,3 @@ size_t msg_sort_references(struct slice references, struct slice in_reply_to, ui
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_SORT_TEXT_H */

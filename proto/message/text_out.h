@@ -1,8 +1,7 @@
 /* Writes IMAP text (RFC 3501, 4) into a buf and remembers the first error, so that a long line of writes needs one
  * check; and whether anything had to be left out. Strings are quoted when they can be and literals when they hold 8-bit
  * or CR; folds are undone on the way; a NUL, which IMAP cannot carry, becomes "?". */
-#ifndef PROTO_MESSAGE_TEXT_OUT_H
-#define PROTO_MESSAGE_TEXT_OUT_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/message/lex.h"
@@ -63,5 +62,3 @@ void msg_out_text(struct msg_out *o, const struct msg_text *t, size_t bytes_max)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_TEXT_OUT_H */

@@ -1,6 +1,5 @@
 /* What threading and dedupe look at: message ids as hashes (RFC 5322, 3.6.4) and the base subject (RFC 5256, 2.1). */
-#ifndef PROTO_MESSAGE_THREAD_H
-#define PROTO_MESSAGE_THREAD_H
+#pragma once
 
 #include "proto/message/field.h"
 #include "proto/message/lex.h"
@@ -25,5 +24,3 @@ MUST_CHECK enum err msg_subject_hash(struct slice value, uint64_t *out_hash);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_THREAD_H */

@@ -1,7 +1,6 @@
 /* Content-Transfer-Encoding undone (RFC 2045, 6.7 and 6.8), as a stream and as leniently as mail needs: what is no
  * base64 is skipped, what is no quoted-printable stays as it is. */
-#ifndef PROTO_MESSAGE_TRANSFER_H
-#define PROTO_MESSAGE_TRANSFER_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -38,5 +37,3 @@ size_t msg_qp_finish(struct msg_qp *d, uint8_t *to);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_TRANSFER_H */

@@ -1,8 +1,7 @@
 /* The parts of one message as they are found, in document order, and the text fragments of their structure. There are
  * two limits: the number of parts, and the size of the record. If there is no room for a part's text, BODY and
  * BODYSTRUCTURE leave the part out, but the table still has it, so that part numbers and offsets are right. */
-#ifndef PROTO_MESSAGE_TREE_H
-#define PROTO_MESSAGE_TREE_H
+#pragma once
 
 #include "proto/message/content.h"
 #include "proto/message/envelope.h"
@@ -103,5 +102,3 @@ MUST_CHECK enum err msg_tree_outline(const struct msg_tree *t, struct arena *are
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_TREE_H */

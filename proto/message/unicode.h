@@ -1,6 +1,5 @@
 /* What Unicode says of one code point. */
-#ifndef PROTO_MESSAGE_UNICODE_H
-#define PROTO_MESSAGE_UNICODE_H
+#pragma once
 
 #include <stdint.h>
 
@@ -25,5 +24,3 @@ uint32_t unicode_lower(uint32_t c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_UNICODE_H */

@@ -1,6 +1,5 @@
 /* UTF-8 validation (RFC 3629). */
-#ifndef PROTO_MESSAGE_UTF8_H
-#define PROTO_MESSAGE_UTF8_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -24,5 +23,3 @@ size_t utf8_put(uint8_t *to, uint32_t c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_UTF8_H */

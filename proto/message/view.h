@@ -1,8 +1,7 @@
 /* The text of a part as its reader sees it: without its transfer encoding, in UTF-8, HTML without its markup, and
  * flowed lines joined. SEARCH, its index and Sieve all take it from here, and compare it in the form of canon.h. A
  * change of what comes out needs a new FORMAT in storage/text/text_version.c. */
-#ifndef PROTO_MESSAGE_VIEW_H
-#define PROTO_MESSAGE_VIEW_H
+#pragma once
 
 #include "proto/message/flowed.h"
 #include "proto/message/html.h"
@@ -55,5 +54,3 @@ void msg_view_close(struct msg_view *v);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_VIEW_H */

@@ -2,8 +2,7 @@
  * once, in its order. Parts begin and end where msg_parser finds them.
  *
  * Pure, and resumable at every byte. It keeps the header of one part, and the boundaries around that part. */
-#ifndef PROTO_MESSAGE_WALK_H
-#define PROTO_MESSAGE_WALK_H
+#pragma once
 
 #include "proto/message/content.h"
 
@@ -46,5 +45,3 @@ size_t msg_walk_memory(const struct msg_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_WALK_H */

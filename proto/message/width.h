@@ -1,6 +1,5 @@
 /* How wide text is on a terminal. */
-#ifndef PROTO_MESSAGE_WIDTH_H
-#define PROTO_MESSAGE_WIDTH_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -14,5 +13,3 @@ size_t width_columns(struct slice utf8);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_MESSAGE_WIDTH_H */

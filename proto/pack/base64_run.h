@@ -4,8 +4,7 @@
  * The lines of a run have the same length and end in CRLF. They hold nothing but groups of four letters of base64's
  * alphabet (RFC 4648, section 4), no padding either, so the data gives the very same lines again. MIME plays no part.
  */
-#ifndef PROTO_PACK_BASE64_RUN_H
-#define PROTO_PACK_BASE64_RUN_H
+#pragma once
 
 #include "proto/pack/blob.h"
 
@@ -40,5 +39,3 @@ bool base64_run_take(const struct base64_tables *t, struct slice octets, struct 
                      uint8_t out_data[BASE64_RUN_DATA_MAX]);
 /* Writes the lines of a run to out. */
 void base64_run_put(const struct base64_tables *t, const struct base64_run *run, const uint8_t *data, uint8_t *out);
-
-#endif /* PROTO_PACK_BASE64_RUN_H */

@@ -11,8 +11,7 @@
  *     pack_blob_parse(first_bytes, blob_bytes, &blob);
  *     pack_frame_decode(decoder, &blob.frames[i], <stored_bytes from stored_off on>, octets);
  */
-#ifndef PROTO_PACK_BLOB_H
-#define PROTO_PACK_BLOB_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/pack/encoder.h"
@@ -83,5 +82,3 @@ MUST_CHECK enum err pack_blob_decode(struct pack_decoder *d, struct slice blob, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_PACK_BLOB_H */

@@ -1,6 +1,5 @@
 /* The byte that says how a frame or a record is stored. Its values are on disk. */
-#ifndef PROTO_PACK_CODING_H
-#define PROTO_PACK_CODING_H
+#pragma once
 
 #include "proto/pack/dictionary.h"
 
@@ -13,5 +12,3 @@
 #define CODING_SPLIT 255
 
 #define CHECKSUM_BYTES 4
-
-#endif /* PROTO_PACK_CODING_H */

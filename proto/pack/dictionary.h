@@ -1,7 +1,6 @@
 /* The dictionaries that are compiled in. Stored mail names them by number, so none is ever changed or removed. Number 0
  * is empty. */
-#ifndef PROTO_PACK_DICTIONARY_H
-#define PROTO_PACK_DICTIONARY_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -21,5 +20,3 @@ extern const struct slice pack_record_dictionaries[PACK_DICTIONARIES];
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_PACK_DICTIONARY_H */

@@ -1,8 +1,7 @@
 /* What compressing needs: the contexts of zstd and LZ4 and room for a result, 2 to 3 MiB. A loop makes one when it
  * starts and lends it to its sessions. No call that takes it blocks or yields, and none leaves anything in it for the
  * next one. Not thread-safe. */
-#ifndef PROTO_PACK_ENCODER_H
-#define PROTO_PACK_ENCODER_H
+#pragma once
 
 #include "proto/base/err.h"
 
@@ -20,5 +19,3 @@ void pack_encoder_free(struct pack_encoder *e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_PACK_ENCODER_H */

@@ -1,6 +1,5 @@
 /* The insides of the encoder and the decoder, and the steps that frames are made of. */
-#ifndef PROTO_PACK_PACK_INTERNAL_H
-#define PROTO_PACK_PACK_INTERNAL_H
+#pragma once
 
 #include <lz4.h>
 #include <zstd.h>
@@ -51,5 +50,3 @@ static inline bool pack_pays(size_t raw_bytes, size_t stored_bytes)
 struct pack_block pack_block_encode(struct pack_encoder *e, struct slice raw, uint8_t *out);
 /* False unless the block gives exactly raw_bytes. It has at most PACK_FRAME_RAW_MAX bytes. */
 bool pack_block_decode(struct pack_decoder *d, struct pack_block block, uint8_t *out, size_t raw_bytes);
-
-#endif /* PROTO_PACK_PACK_INTERNAL_H */

@@ -11,8 +11,7 @@
  *     msg_record_decode(bytes, &m)      by      pack_record_unpack(bytes, PACK_NEED_ENVELOPE, &scratch, &m)
  *
  * Reading needs no decoder object, and any thread may do it. */
-#ifndef PROTO_PACK_RECORD_H
-#define PROTO_PACK_RECORD_H
+#pragma once
 
 #include "proto/message/message.h"
 #include "proto/pack/encoder.h"
@@ -62,5 +61,3 @@ MUST_CHECK enum err pack_record_expand(struct slice packed, struct buf *scratch,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_PACK_RECORD_H */

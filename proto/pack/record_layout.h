@@ -1,6 +1,5 @@
 /* What the writer and the reader of packed records agree on. README.md has the layout. */
-#ifndef PROTO_PACK_RECORD_LAYOUT_H
-#define PROTO_PACK_RECORD_LAYOUT_H
+#pragma once
 
 #include "proto/message/record.h"
 #include "proto/pack/coding.h"
@@ -48,5 +47,3 @@ static inline int64_t zigzag_get(uint64_t v)
 {
     return (int64_t)(v >> 1 ^ (0 - (v & 1)));
 }
-
-#endif /* PROTO_PACK_RECORD_LAYOUT_H */

@@ -1,7 +1,6 @@
 /* Constants and keys of abuse control, shared by frontends, storage and ctl. The messages are in
  * proto/schema/abuse.proto. */
-#ifndef PROTO_RPC_ABUSE_H
-#define PROTO_RPC_ABUSE_H
+#pragma once
 
 #include "proto/base/hash.h"
 #include "proto/base/id.h"
@@ -61,5 +60,3 @@ static inline uint64_t client_record_lifetime_ms(enum client_record_kind kind)
 {
     return (kind == CLIENT_RECORD_ALLOWLIST ? UINT64_C(35) : UINT64_C(1)) * 24 * 3600 * 1000;
 }
-
-#endif /* PROTO_RPC_ABUSE_H */

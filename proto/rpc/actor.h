@@ -1,7 +1,6 @@
 /* The actor of a request (proto/schema/rights.proto). It is packed in front of the request's message, as a field that
  * no request has. So it reaches the log entry, and every method has it in the same place. */
-#ifndef PROTO_RPC_ACTOR_H
-#define PROTO_RPC_ACTOR_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/schema/rights.pb-c.h"
@@ -21,5 +20,3 @@ bool actor_find(const ProtobufCMessage *request, struct slice *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_ACTOR_H */

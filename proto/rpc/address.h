@@ -1,7 +1,6 @@
 /* tcp://NAME:PORT while DNS is out of date. A pod that restarts has a new IP address, and caches give the old one, or
  * none, for half a minute. Its peers see where its connections come from, and the same port is dialed there. */
-#ifndef PROTO_RPC_ADDRESS_H
-#define PROTO_RPC_ADDRESS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -31,5 +30,3 @@ bool rpc_url_same_host(const char *a, const char *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_ADDRESS_H */

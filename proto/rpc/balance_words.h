@@ -1,6 +1,5 @@
 /* The names that the log and ctl give to the planner's reasons and obstacles (proto/schema/placement.proto). */
-#ifndef PROTO_RPC_BALANCE_WORDS_H
-#define PROTO_RPC_BALANCE_WORDS_H
+#pragma once
 
 #ifdef __cplusplus
 extern "C" {
@@ -18,5 +17,3 @@ struct balance_words balance_obstacle_words(unsigned obstacle);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_BALANCE_WORDS_H */

@@ -5,8 +5,7 @@
  * Threads: rpc_client_send from any thread, with no lock held that `done` or, over inproc, the server's handler takes.
  * `done` runs on one of the link's threads, on the thread that closes, or, over inproc, on the thread that replies: it
  * may run before rpc_client_send returns. It must only hand over (push to a queue, loop_post). */
-#ifndef PROTO_RPC_CLIENT_H
-#define PROTO_RPC_CLIENT_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/rpc/frame.h"
@@ -95,5 +94,3 @@ void rpc_subscriber_close(struct rpc_subscriber *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_CLIENT_H */

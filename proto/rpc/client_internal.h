@@ -1,7 +1,6 @@
 /* Shared by the client's files: calls (client.c), the thread for their deadlines (client_timer.c), calls within the
  * process (client_inproc.c); tcp and ipc go through redial.h or dialer.h. */
-#ifndef PROTO_RPC_CLIENT_INTERNAL_H
-#define PROTO_RPC_CLIENT_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -83,5 +82,3 @@ void client_inproc_close(struct rpc_client *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_CLIENT_INTERNAL_H */

@@ -1,8 +1,7 @@
 /* The threads on which a process makes and ends its connections (redial.h). Resolving a name and dialing block, so each
  * attempt needs a thread; a connection that is up, or waits for its next attempt, needs none. Threads start when they
  * are needed and end when they are not. Any thread may call. */
-#ifndef PROTO_RPC_DIAL_POOL_H
-#define PROTO_RPC_DIAL_POOL_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "proto/rpc/socket.h"
@@ -40,5 +39,3 @@ void dial_pool_remove(struct dial_job *job);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_DIAL_POOL_H */

@@ -4,8 +4,7 @@
  * threads. Failures of TLS are logged, at most once a second for each connection.
  *
  * Threads: every function from any thread, but nothing is closed from a callback. Callbacks run on the I/O thread. */
-#ifndef PROTO_RPC_DIALER_H
-#define PROTO_RPC_DIALER_H
+#pragma once
 
 #include "proto/rpc/stream.h"
 
@@ -66,5 +65,3 @@ enum rpc_dial_state rpc_dial_state(struct rpc_dial *d, uint64_t *out_since_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_DIALER_H */

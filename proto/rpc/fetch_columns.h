@@ -1,7 +1,6 @@
 /* The columns of ReadFetchResult. storage/method/read/fetch.c writes an answer by this table; the frontends and
  * `ctl restore` check and read it by the same rows. */
-#ifndef PROTO_RPC_FETCH_COLUMNS_H
-#define PROTO_RPC_FETCH_COLUMNS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -79,5 +78,3 @@ static inline bool fetch_columns_complete(const Pb__ReadFetchResult *r, uint32_t
     }
     return true;
 }
-
-#endif /* PROTO_RPC_FETCH_COLUMNS_H */

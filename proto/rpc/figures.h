@@ -1,7 +1,6 @@
 /* What a process says about itself for `ctl health` (proto/schema/health.proto). Its figures are the very metrics that
  * the alert rules read, so the two agree. Like those, they belong to the whole process. Any thread. */
-#ifndef PROTO_RPC_FIGURES_H
-#define PROTO_RPC_FIGURES_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/health.pb-c.h"
@@ -75,5 +74,3 @@ MUST_CHECK enum err figures_describe(uint64_t mono_ms, struct arena *arena, Pb__
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_FIGURES_H */

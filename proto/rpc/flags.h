@@ -1,7 +1,6 @@
 /* Numbers shared by frontends and storage: message flags, special uses, FETCH columns. Part of the wire and the
  * records. */
-#ifndef PROTO_RPC_FLAGS_H
-#define PROTO_RPC_FLAGS_H
+#pragma once
 
 #include <stdint.h>
 
@@ -67,5 +66,3 @@
 #define OP_UIDS_MAX 1000
 #define OP_APPEND_MESSAGES_MAX 1000 /* that one OpAppend stores */
 #define OP_RECIPIENTS_MAX 200       /* of one OpDeliver in its shard; ERR_LIMIT beyond */
-
-#endif /* PROTO_RPC_FLAGS_H */

@@ -8,8 +8,7 @@
  * request) 48  u32 budget_ms (time left at sending)       52 u32 meta_bytes  56 u32 attach_bytes  60 u32 reserved (0)
  *  64  u64 hint (reply: node that leads, for ERR_NOT_LEADER. Reads of the directory: an index of its log; README.md)
  */
-#ifndef PROTO_RPC_FRAME_H
-#define PROTO_RPC_FRAME_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
@@ -88,5 +87,3 @@ MUST_CHECK enum err rpc_hint_decode(struct slice frame, struct rpc_hint *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_FRAME_H */

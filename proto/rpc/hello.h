@@ -2,8 +2,7 @@
  *
  *   0 "PBXL"   4 u8 version (1)   5 u8 lane   6 u16 address_bytes   8 u8[16] cluster   24 u64 from   32 u64 to
  *  40 u64 epoch   48 address */
-#ifndef PROTO_RPC_HELLO_H
-#define PROTO_RPC_HELLO_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
@@ -33,5 +32,3 @@ MUST_CHECK enum err rpc_hello_decode(struct slice bytes, struct rpc_hello *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_HELLO_H */

@@ -8,8 +8,7 @@
  *
  * Threads: any. The handler and `done` run without the port's mutex and must only hand over. They may run inside of
  * inproc_port_run: `done` too, when the handler answers at once. */
-#ifndef PROTO_RPC_INPROC_H
-#define PROTO_RPC_INPROC_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "proto/rpc/client.h"
@@ -61,5 +60,3 @@ void inproc_port_publish(struct inproc_port *p, const struct rpc_hint *h);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_INPROC_H */

@@ -8,8 +8,7 @@
  *
  * A new operation, or one with a new field, names its level in its descriptor (storage/apply/op.h): LEVEL_NOW, or
  * LEVEL_NOW + 1 if LEVEL_NOW was released. */
-#ifndef PROTO_RPC_LEVEL_H
-#define PROTO_RPC_LEVEL_H
+#pragma once
 
 #define LEVEL_FIRST 1
 #define LEVEL_NOW 10
@@ -98,5 +97,3 @@
 #define LEVEL_PRUNE 10            /* the directory knows which aliases an import has made, and users' ids in a panel */
 #define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
 #define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
-
-#endif /* PROTO_RPC_LEVEL_H */

@@ -1,6 +1,5 @@
 /* What OpAppend.line_end_bytes says: POP3 ends the last line of a message, and counts that in its size. */
-#ifndef PROTO_RPC_LINE_END_H
-#define PROTO_RPC_LINE_END_H
+#pragma once
 
 #include <stdint.h>
 
@@ -15,5 +14,3 @@ static inline uint32_t line_end_missing(uint8_t last)
     }
     return 2;
 }
-
-#endif /* PROTO_RPC_LINE_END_H */

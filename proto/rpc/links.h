@@ -14,8 +14,7 @@
  *
  * Threads: every function from any thread; open, stop and close from one. Callbacks run on I/O threads: they must only
  * hand over, and not call stop or close. */
-#ifndef PROTO_RPC_LINKS_H
-#define PROTO_RPC_LINKS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -107,5 +106,3 @@ struct rpc_ip rpc_links_dialed_ip(struct rpc_links *l, struct node_id node);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_LINKS_H */

@@ -1,7 +1,6 @@
 /* Shared by the files of links: the table of nodes and what we dial (links.c), what we accept (links_in.c), and dialing
  * by IP address (links_ip.c). */
-#ifndef PROTO_RPC_LINKS_INTERNAL_H
-#define PROTO_RPC_LINKS_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -126,5 +125,3 @@ void links_in_stop(struct rpc_links *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_LINKS_INTERNAL_H */

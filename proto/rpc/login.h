@@ -1,7 +1,6 @@
 /* What frontends, storage and ctl agree on about the ways to log in of proto/schema/login.proto. Apply refuses by these
  * bounds, so changing one takes a new level. */
-#ifndef PROTO_RPC_LOGIN_H
-#define PROTO_RPC_LOGIN_H
+#pragma once
 
 #include "proto/base/slice.h"
 #include "proto/schema/op.pb-c.h"
@@ -51,5 +50,3 @@ bool login_session_goes_on(struct login_session session, const Pb__Credentials *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_LOGIN_H */

@@ -1,7 +1,6 @@
 /* Begins connections to urls with names, on a few threads, since a look-up can block for seconds. One thread calls all
  * functions. */
-#ifndef PROTO_RPC_LOOKUPS_H
-#define PROTO_RPC_LOOKUPS_H
+#pragma once
 
 #include "proto/rpc/socket.h"
 
@@ -26,5 +25,3 @@ void rpc_lookup_cancel(struct rpc_lookups *all, struct rpc_lookup *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_LOOKUPS_H */

@@ -1,6 +1,5 @@
 /* Names and bounds of the entries of RFC 5464, for storage and frontends alike. */
-#ifndef PROTO_RPC_METADATA_H
-#define PROTO_RPC_METADATA_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -34,5 +33,3 @@ bool metadata_name_is_within(struct slice name, struct slice top, uint32_t depth
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_METADATA_H */

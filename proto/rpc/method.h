@@ -1,8 +1,7 @@
 /* The RPC methods: X(NAME, name, number, request message, reply message). A write's reply is RESULT(name), which is
  * OpNameResult, or NONE. Numbers are on the wire and, for writes, in the log. Never renumber. Storage implements each
  * method in a file of its own: storage/apply/op/<name>.c for writes, storage/method/read/<name>.c for reads. */
-#ifndef PROTO_RPC_METHOD_H
-#define PROTO_RPC_METHOD_H
+#pragma once
 
 #include "proto/base/err.h"
 
@@ -287,5 +286,3 @@ int method_for_frontends(unsigned number);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_METHOD_H */

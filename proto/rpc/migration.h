@@ -1,6 +1,5 @@
 /* The limits of proto/schema/migration.proto. */
-#ifndef PROTO_RPC_MIGRATION_H
-#define PROTO_RPC_MIGRATION_H
+#pragma once
 
 #include <stdint.h>
 
@@ -22,5 +21,3 @@
 #define IMPORT_FILE_KEY_BYTES 12
 #define IMPORT_FILES_MAX 4000 /* of one OpImportFiles, and of a page */
 #define POP3_UIDL_BYTES_MAX 255
-
-#endif /* PROTO_RPC_MIGRATION_H */

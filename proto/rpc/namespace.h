@@ -7,8 +7,7 @@
  *   INBOX.INBOX.Sent                        INBOX/INBOX/Sent
  *
  * All names are UTF-8. */
-#ifndef PROTO_RPC_NAMESPACE_H
-#define PROTO_RPC_NAMESPACE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -56,5 +55,3 @@ const char *namespace_prefix_for(struct folder_namespace ns, struct slice stored
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_NAMESPACE_H */

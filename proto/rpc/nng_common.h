@@ -1,6 +1,5 @@
 /* Frames are held in nng's messages. This is the only folder that includes nng's headers. */
-#ifndef PROTO_RPC_NNG_COMMON_H
-#define PROTO_RPC_NNG_COMMON_H
+#pragma once
 
 #include <nng/nng.h>
 
@@ -17,5 +16,3 @@ nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_NNG_COMMON_H */

@@ -5,8 +5,7 @@
  *
  * Threads: one thread at a time opens, dials, starts and closes; sending from any. The first open starts nng's threads,
  * which last as long as the process. */
-#ifndef PROTO_RPC_NNG_CONN_H
-#define PROTO_RPC_NNG_CONN_H
+#pragma once
 
 #include "proto/rpc/nng_common.h"
 #include "proto/rpc/socket.h"
@@ -48,5 +47,3 @@ void rpc_nng_conn_close(struct rpc_nng_conn *c, struct buf *tls_failure);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_NNG_CONN_H */

@@ -1,6 +1,5 @@
 /* One dial of libnng, with what nng has no option for: a time limit, a way to give up, and our options of TCP. */
-#ifndef PROTO_RPC_NNG_DIAL_H
-#define PROTO_RPC_NNG_DIAL_H
+#pragma once
 
 #include <nng/nng.h>
 
@@ -19,5 +18,3 @@ MUST_CHECK int rpc_nng_dial(nng_dialer dialer, uint32_t timeout_ms, int cancel, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_NNG_DIAL_H */

@@ -1,11 +1,8 @@
 /* Lets the thread that began a message's steps run them, in place of nng's task threads. */
-#ifndef PROTO_RPC_NNG_TASKS_H
-#define PROTO_RPC_NNG_TASKS_H
+#pragma once
 
 /* From now on this thread keeps the tasks that it gives to nng. It must not wait for one of them. Calls may nest. */
 void rpc_nng_tasks_hold(void);
 /* Ends a hold. The outermost one runs the kept tasks, and those that they cause; the caller has no lock that a callback
  * takes. */
 void rpc_nng_tasks_run(void);
-
-#endif /* PROTO_RPC_NNG_TASKS_H */

@@ -1,8 +1,7 @@
 /* The bounds of outcomes and pending deliveries (proto/schema/outcome.proto), on which frontends and storage agree.
  * They bound what one entry writes. A request beyond them is refused as a whole with ERR_LIMIT, and a malformed outcome
  * with ERR_INVAL. A request that names a pending delivery which is not there is refused with ERR_EXPIRED. */
-#ifndef PROTO_RPC_OUTCOME_H
-#define PROTO_RPC_OUTCOME_H
+#pragma once
 
 #include <stddef.h>
 
@@ -39,5 +38,3 @@ size_t outcome_load(const Pb__Outcome *o);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_OUTCOME_H */

@@ -1,6 +1,5 @@
 /* What a connection proves about its other end. */
-#ifndef PROTO_RPC_PEER_H
-#define PROTO_RPC_PEER_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,5 +21,3 @@ void rpc_peer_of_socket(int fd, struct rpc_peer *io);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_PEER_H */

@@ -1,6 +1,5 @@
 /* Constants of the queue, shared by frontends and storage beside its messages (proto/schema/queue.proto). */
-#ifndef PROTO_RPC_QUEUE_H
-#define PROTO_RPC_QUEUE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -88,5 +87,3 @@ uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_QUEUE_H */

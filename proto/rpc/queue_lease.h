@@ -10,8 +10,7 @@
  *
  * Times are milliseconds of the relay's monotonic clock. A lease counts from the moment at which the call for it was
  * sent, since nobody knows how long the answer was on its way. */
-#ifndef PROTO_RPC_QUEUE_LEASE_H
-#define PROTO_RPC_QUEUE_LEASE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -75,5 +74,3 @@ uint64_t queue_lease_account_bit(uint64_t account);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_QUEUE_LEASE_H */

@@ -1,7 +1,6 @@
 /* The orphaned leases that a relay has had released (deploy/docs/QUEUE.md). The batch with such a lease may still come
  * from the former leader, and its parcel must not be sent then. Pure, like queue_lease.h. */
-#ifndef PROTO_RPC_QUEUE_ORPHANS_H
-#define PROTO_RPC_QUEUE_ORPHANS_H
+#pragma once
 
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
@@ -34,5 +33,3 @@ static inline bool queue_ref_eq(const Pb__QueueRef *a, const Pb__QueueRef *b)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_QUEUE_ORPHANS_H */

@@ -2,8 +2,7 @@
  * of dial_pool.h make it, and a stream keeps its thread while it lasts. The callbacks run one at a time: on these
  * threads, on libnng's, or within close. Failures of TLS are logged, at most
  * once a second. */
-#ifndef PROTO_RPC_REDIAL_H
-#define PROTO_RPC_REDIAL_H
+#pragma once
 
 #include "proto/rpc/nng_conn.h"
 #include "proto/rpc/stream.h"
@@ -48,5 +47,3 @@ MUST_CHECK enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_REDIAL_H */

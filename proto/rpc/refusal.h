@@ -1,7 +1,6 @@
 /* Log lines about peers that we refuse. Each struct logs at most one a second, so that attackers cannot fill the disk.
  * Not thread-safe. */
-#ifndef PROTO_RPC_REFUSAL_H
-#define PROTO_RPC_REFUSAL_H
+#pragma once
 
 #include <stdint.h>
 
@@ -20,5 +19,3 @@ void rpc_refusal_log(struct rpc_refusal *r, const char *event, const char *url, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_REFUSAL_H */

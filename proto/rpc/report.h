@@ -1,7 +1,6 @@
 /* Constants of DMARC and TLS reports, shared by frontends and storage beside the messages (proto/schema/report.proto,
  * tls_report.proto). Apply goes by these numbers, so changing one takes a new level. */
-#ifndef PROTO_RPC_REPORT_H
-#define PROTO_RPC_REPORT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,5 +34,3 @@ static inline uint64_t report_due_ms(uint32_t day)
 {
     return report_day_begin_ms(day) + REPORT_DAY_MS + REPORT_DUE_MS;
 }
-
-#endif /* PROTO_RPC_REPORT_H */

@@ -1,7 +1,6 @@
 /* The rights on a shared folder (RFC 4314), their letters, and the bounds of sharing. The bits are on the wire and on
  * disk. */
-#ifndef PROTO_RPC_RIGHTS_H
-#define PROTO_RPC_RIGHTS_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -51,5 +50,3 @@ uint64_t rights_flags(uint32_t rights);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_RIGHTS_H */

@@ -1,7 +1,6 @@
 /* Bounds of Sieve scripts, shared by frontends, storage and ctl beside their messages (proto/schema/script.proto).
  * Apply refuses by these bounds, so changing one takes a new level. */
-#ifndef PROTO_RPC_SCRIPT_H
-#define PROTO_RPC_SCRIPT_H
+#pragma once
 
 #define SCRIPT_NAME_BYTES_MAX 512
 #define SCRIPT_TEXT_BYTES_MAX (1024 * 1024)
@@ -16,5 +15,3 @@
 
 /* The setting with all global scripts of one domain, or of the cluster, as it is packed. */
 #define SCRIPT_GLOBALS_BYTES_MAX (120 * 1024)
-
-#endif /* PROTO_RPC_SCRIPT_H */

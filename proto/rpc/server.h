@@ -6,8 +6,7 @@
  * takes. Requests with the handler are bounded by `contexts`: over streams reading stops there and the socket pushes
  * back; over inproc the rest waits in line (inproc.h), as many as its clients have in flight. Malformed frames are
  * answered ERR_CORRUPT here. */
-#ifndef PROTO_RPC_SERVER_H
-#define PROTO_RPC_SERVER_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/queue.h"
@@ -75,5 +74,3 @@ void rpc_server_publish(struct rpc_server *s, const struct rpc_hint *h);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_SERVER_H */

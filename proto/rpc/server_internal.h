@@ -1,7 +1,6 @@
 /* Shared by the server's files: requests and their replies (server_request.c), calls and hints within the process
  * (inproc.h), tcp and ipc (server_stream.c). */
-#ifndef PROTO_RPC_SERVER_INTERNAL_H
-#define PROTO_RPC_SERVER_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -55,5 +54,3 @@ void server_stream_close(struct rpc_server *srv);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_SERVER_INTERNAL_H */

@@ -1,7 +1,6 @@
 /* The sockets under a stream: tcp://host:port (host may be "*" or "[::1]") and ipc:///path, non-blocking, and an epoll
  * set with a wake-up. Errors are errno. */
-#ifndef PROTO_RPC_SOCKET_H
-#define PROTO_RPC_SOCKET_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -64,5 +63,3 @@ int rpc_poller_wait(struct rpc_poller *p, struct rpc_poll_event *out, int max, i
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_SOCKET_H */

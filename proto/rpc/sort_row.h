@@ -11,8 +11,7 @@
  *     u8 whether it is a reply or forward   le64 base subject   le64 Message-ID   le64 each reference, the parent last
  *
  * Frontends keep rows, so a change in how they are made needs new numbers for the criteria. */
-#ifndef PROTO_RPC_SORT_ROW_H
-#define PROTO_RPC_SORT_ROW_H
+#pragma once
 
 #include "proto/base/bytes.h"
 
@@ -66,5 +65,3 @@ static inline size_t sort_row_bytes(const uint8_t *row)
 {
     return (size_t)SORT_ROW_HEAD_BYTES + get_le16(row) + get_le16(row + 2);
 }
-
-#endif /* PROTO_RPC_SORT_ROW_H */

@@ -1,7 +1,6 @@
 /* The names that mail programs give to special folders (RFC 6154), and which of an account's folders serves a use.
  * Frontends and storage must choose alike. Paths are stored names. No I/O. */
-#ifndef PROTO_RPC_SPECIAL_USE_H
-#define PROTO_RPC_SPECIAL_USE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -46,5 +45,3 @@ bool special_choice_offer(struct special_choice *c, struct special_candidate fol
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_SPECIAL_USE_H */

@@ -7,8 +7,7 @@
  * greeting.
  *
  * Threads: one I/O thread runs the stream; sending, pausing and shutting from any. */
-#ifndef PROTO_RPC_STREAM_H
-#define PROTO_RPC_STREAM_H
+#pragma once
 
 #include "proto/rpc/nng_common.h"
 #include "proto/rpc/socket.h"
@@ -73,5 +72,3 @@ void rpc_stream_shut(struct rpc_stream *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_STREAM_H */

@@ -6,8 +6,7 @@
  * at which this process first saw its value, and the changes since a version are the rows with later stamps. That
  * misses a row that changed and changed back between two versions that the process saw. Therefore a receiver compares a
  * digest of all rows before it takes anything, and fetches all rows if it differs. */
-#ifndef PROTO_RPC_TABLES_H
-#define PROTO_RPC_TABLES_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -85,5 +84,3 @@ MUST_CHECK enum err tables_fetch_take(struct tables_fetch *f, const struct table
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_TABLES_H */

@@ -4,8 +4,7 @@
  *
  * Threads: one struct rpc_tls serves any number of clients and servers on any threads, also while one thread reloads
  * it. It outlives all of them. */
-#ifndef PROTO_RPC_TLS_H
-#define PROTO_RPC_TLS_H
+#pragma once
 
 #include <stddef.h>
 
@@ -58,5 +57,3 @@ bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_TLS_H */

@@ -2,8 +2,7 @@
  *
  * Threads: one thread changes a list while any others verify by it, without a lock. So a CA that is removed keeps its
  * place until the list is freed; open connections point to it, too. */
-#ifndef PROTO_RPC_TLS_CAS_H
-#define PROTO_RPC_TLS_CAS_H
+#pragma once
 
 #include <openssl/x509.h>
 
@@ -37,5 +36,3 @@ struct rpc_shown {
 
 /* Finds the CA that vouches for it. Returns X509_V_OK, or the reason why none does. */
 int rpc_cas_verify(const struct rpc_cas *cas, struct rpc_shown shown, const struct rpc_ca **out);
-
-#endif /* PROTO_RPC_TLS_CAS_H */

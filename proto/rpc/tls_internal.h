@@ -1,6 +1,5 @@
 /* BoringSSL's side of a struct rpc_tls, for the files that run connections on it. Any thread. */
-#ifndef PROTO_RPC_TLS_INTERNAL_H
-#define PROTO_RPC_TLS_INTERNAL_H
+#pragma once
 
 #include <openssl/ssl.h>
 
@@ -31,5 +30,3 @@ void rpc_tls_failure_text(const SSL *ssl, char *out, size_t n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_TLS_INTERNAL_H */

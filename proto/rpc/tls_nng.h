@@ -2,8 +2,7 @@
  * certificate and the CAs that are in use when the connection is made.
  *
  * Threads: one thread calls these functions; nng's threads run the connection. */
-#ifndef PROTO_RPC_TLS_NNG_H
-#define PROTO_RPC_TLS_NNG_H
+#pragma once
 
 #include <nng/nng.h>
 
@@ -24,5 +23,3 @@ void rpc_tls_nng_close(struct rpc_tls_nng *t, int fd, struct buf *failure);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_TLS_NNG_H */

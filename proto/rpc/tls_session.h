@@ -1,8 +1,7 @@
 /* One connection's TLS on its non-blocking socket, for stream.c. BoringSSL's types stay in tls*.c.
  *
  * Threads: one at a time (the stream's mutex). Small stacks suffice. */
-#ifndef PROTO_RPC_TLS_SESSION_H
-#define PROTO_RPC_TLS_SESSION_H
+#pragma once
 
 #include <stdbool.h>
 #include <sys/types.h>
@@ -37,5 +36,3 @@ const char *rpc_tls_session_failure(const struct rpc_tls_session *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_TLS_SESSION_H */

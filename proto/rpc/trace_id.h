@@ -1,6 +1,5 @@
 /* The form in which the trace keeps a Message-ID, and in which it is asked for one. */
-#ifndef PROTO_RPC_TRACE_ID_H
-#define PROTO_RPC_TRACE_ID_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -14,5 +13,3 @@ static inline struct slice trace_id_bare(struct slice value)
     value = slice_sub(value, open + 1, value.n);
     return slice_sub(value, 0, slice_find(value, '>'));
 }
-
-#endif /* PROTO_RPC_TRACE_ID_H */

@@ -4,8 +4,7 @@
  * only the node's side of them is here. The old wire is for storage nodes among themselves and for older programs.
  *
  * All functions are pure. */
-#ifndef PROTO_RPC_WIRE_H
-#define PROTO_RPC_WIRE_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -49,5 +48,3 @@ size_t rpc_prefix_encode(struct rpc_wire w, const struct rpc_prefix *p, uint8_t 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_RPC_WIRE_H */

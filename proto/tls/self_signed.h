@@ -1,6 +1,5 @@
 /* Makes a certificate that no authority has signed, so that a new server can speak TLS at once. */
-#ifndef PROTO_TLS_SELF_SIGNED_H
-#define PROTO_TLS_SELF_SIGNED_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err self_signed_make_rsa(const char *host, struct buf *out_certi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_TLS_SELF_SIGNED_H */

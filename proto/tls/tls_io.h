@@ -1,6 +1,5 @@
 /* How a TLS session's ciphertext goes in and out: functions of the session instead of a BIO of BoringSSL's. */
-#ifndef PROTO_TLS_TLS_IO_H
-#define PROTO_TLS_TLS_IO_H
+#pragma once
 
 #include <openssl/ssl.h>
 
@@ -23,5 +22,3 @@ struct tls_io *tls_io_of(const SSL *ssl);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_TLS_TLS_IO_H */

@@ -1,7 +1,6 @@
 /* Certificates and keys from PEM files into a BoringSSL context. The errors are ERR_IO, ERR_TLS (not PEM, unusable, or
  * too many certificates) and ERR_NOMEM. The file and the reason go to `why`, which may be NULL. */
-#ifndef PROTO_TLS_TLS_PEM_H
-#define PROTO_TLS_TLS_PEM_H
+#pragma once
 
 #include <openssl/ssl.h>
 
@@ -36,5 +35,3 @@ bool tls_unix_time(const ASN1_TIME *t, int64_t *out_s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* PROTO_TLS_TLS_PEM_H */

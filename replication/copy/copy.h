@@ -20,8 +20,7 @@
  * writes. If they differ, the source's disk has lost a write, and the copy is refused.
  *
  * Everything here runs on the volume's thread. */
-#ifndef REPLICATION_COPY_COPY_H
-#define REPLICATION_COPY_COPY_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
@@ -115,5 +114,3 @@ void copy_out_backups_end(struct copy_scheduler *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_COPY_H */

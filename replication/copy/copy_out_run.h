@@ -1,7 +1,6 @@
 /* Inside the source of a copy (copy.h). Shared by copy_out.c, which schedules the copies, and copy_rows.c, which makes
  * their batches. */
-#ifndef REPLICATION_COPY_COPY_OUT_RUN_H
-#define REPLICATION_COPY_COPY_OUT_RUN_H
+#pragma once
 
 #include "proto/base/hmap.h"
 #include "replication/copy/copy.h"
@@ -78,5 +77,3 @@ void copy_rows_undo(struct copy_out *c);
 void copy_rows_arrived(struct copy_out *c, uint64_t sequence);
 void copy_rows_init(struct copy_out *c);
 void copy_rows_fini(struct copy_out *c);
-
-#endif /* REPLICATION_COPY_COPY_OUT_RUN_H */

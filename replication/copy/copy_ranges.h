@@ -10,8 +10,7 @@
  *
  * A range, little-endian: digest(8) key bytes(2) key. It begins where the one before it ends, and ends before the key.
  * A digest is SipHash under the copy's random id, so that nobody can make mail that collides. */
-#ifndef REPLICATION_COPY_COPY_RANGES_H
-#define REPLICATION_COPY_COPY_RANGES_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "replication/copy/copy_walk.h"
@@ -55,5 +54,3 @@ MUST_CHECK enum err copy_ranges_put_cursor(struct buf *rows, struct slice cursor
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_COPY_RANGES_H */

@@ -1,6 +1,5 @@
 /* How fast copies may be sent: a bucket of bytes that fills with time. Pure; the caller's clock. */
-#ifndef REPLICATION_COPY_COPY_RATE_H
-#define REPLICATION_COPY_COPY_RATE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,5 +29,3 @@ uint64_t copy_rate_wait_ms(const struct copy_rate *r, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_COPY_RATE_H */

@@ -1,7 +1,6 @@
 /* The rows of a copy, as bytes: key bytes(2) flags(1) value bytes(4) key value. Keys are without the replica's number.
  * Little-endian. Flags 2 and 4 are for a receiver that resumes (copy_ranges.h). */
-#ifndef REPLICATION_COPY_COPY_ROW_H
-#define REPLICATION_COPY_COPY_ROW_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/bytes.h"
@@ -42,5 +41,3 @@ MUST_CHECK enum err copy_drop_later_bodies(struct kv_txn *t, uint32_t replica, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_COPY_ROW_H */

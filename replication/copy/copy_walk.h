@@ -1,7 +1,6 @@
 /* The rows that a copy has, in key order: bodies, pieces and state. Log, terms, configurations and the meta row are the
  * receiver's own. Dead bodies, which the source keeps for its log, are left out. */
-#ifndef REPLICATION_COPY_COPY_WALK_H
-#define REPLICATION_COPY_COPY_WALK_H
+#pragma once
 
 #include "replication/log/rows.h"
 
@@ -25,5 +24,3 @@ void copy_walk_bodies_from(uint64_t index, struct key_rest *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_COPY_WALK_H */

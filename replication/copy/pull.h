@@ -1,6 +1,5 @@
 /* How a backup gets a copy of a shard's state (volume_pull in replication/volume.h; copy.h has how it is made). */
-#ifndef REPLICATION_COPY_PULL_H
-#define REPLICATION_COPY_PULL_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/queue.h"
@@ -35,5 +34,3 @@ struct volume_pull {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_COPY_PULL_H */

@@ -2,8 +2,7 @@
  * brought it: each CHUNK entry's bytes are a body (its index, REPL_ORDINAL_PIECE), and piece rows name them under the
  * index that the body was reserved with. A packed piece stands for another number of bytes than it has: offsets and
  * sizes of the body count those, and only the state machine knows how to unpack it. */
-#ifndef REPLICATION_LOG_BODY_H
-#define REPLICATION_LOG_BODY_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -153,5 +152,3 @@ MUST_CHECK enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct b
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_BODY_H */

@@ -1,6 +1,5 @@
 /* What the files of bodies share, from the bottom: chunks, pieces, then whole bodies (body.c, body_purge.c). */
-#ifndef REPLICATION_LOG_BODY_RUN_H
-#define REPLICATION_LOG_BODY_RUN_H
+#pragma once
 
 #include "replication/log/body.h"
 
@@ -25,5 +24,3 @@ bool body_piece_is_of(struct slice key, uint32_t replica, uint64_t staged);
 MUST_CHECK enum err body_pieces_read(struct kv_cursor *c, uint32_t replica, uint64_t staged, uint64_t from, uint64_t to,
                                      struct buf *out);
 MUST_CHECK enum err body_pieces_bytes(struct kv_cursor *c, uint32_t replica, uint64_t staged, uint64_t *out_bytes);
-
-#endif /* REPLICATION_LOG_BODY_RUN_H */

@@ -1,7 +1,6 @@
 /* The damage that reads of a store have met and that is not repaired yet. Any thread notes it. Only the volume's thread
  * changes or removes what was noted, so it reads an entry without the lock. */
-#ifndef REPLICATION_LOG_DAMAGE_H
-#define REPLICATION_LOG_DAMAGE_H
+#pragma once
 
 #include <pthread.h>
 
@@ -101,5 +100,3 @@ void damage_forget_body(struct damage_list *l, struct slice dead);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_DAMAGE_H */

@@ -1,7 +1,6 @@
 /* The entries of a Raft log: what every folder of replication/ means by them. It includes nothing else of replication/.
  */
-#ifndef REPLICATION_LOG_ENTRY_H
-#define REPLICATION_LOG_ENTRY_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -49,5 +48,3 @@ struct log_change {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_ENTRY_H */

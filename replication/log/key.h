@@ -20,8 +20,7 @@
  *   n 'T' index(8)                            term range
  *
  * The rows behind the meta row share its leaf. Older programs neither mind nor maintain them. */
-#ifndef REPLICATION_LOG_KEY_H
-#define REPLICATION_LOG_KEY_H
+#pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/base/kv.h"
@@ -172,5 +171,3 @@ static inline bool key_under(struct slice key, uint32_t replica, char letter)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_KEY_H */

@@ -7,8 +7,7 @@
  *
  * A store begins without checksums, as older programs leave and read it. The volume adds them in key order
  * (volume_checksums_enable). Threads are as for the wrapped store. */
-#ifndef REPLICATION_LOG_KV_CHECKED_H
-#define REPLICATION_LOG_KV_CHECKED_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_KV_CHECKED_H */

@@ -4,8 +4,7 @@
  *   kv_checked_write.c   writes, and what they change of the state's digest
  *   kv_checked_repair.c  finding a damaged row again, and replacing it
  *   kv_checked.c         transactions; opening; adding checksums to an older store */
-#ifndef REPLICATION_LOG_KV_CHECKED_RUN_H
-#define REPLICATION_LOG_KV_CHECKED_RUN_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "replication/log/damage.h"
@@ -161,5 +160,3 @@ MUST_CHECK enum err kv_checked_convert(struct kv_checked *s, size_t rows_max, bo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_KV_CHECKED_RUN_H */

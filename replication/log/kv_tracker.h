@@ -1,7 +1,6 @@
 /* A write transaction that tells which rows are written: a replica's bytes are counted (usage.h), and a copy in
  * progress must send again what changes behind its cursor. Wraps another transaction; cursors and reads go through. */
-#ifndef REPLICATION_LOG_KV_TRACKER_H
-#define REPLICATION_LOG_KV_TRACKER_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -36,5 +35,3 @@ struct kv_txn *kv_tracker_init(struct kv_tracker *s, struct kv_txn *inner, kv_tr
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_KV_TRACKER_H */

@@ -2,8 +2,7 @@
  * transaction; every row carries a crc32c of its content and place (without the replica number: a replica may be
  * shipped under another one). Errors besides the store's own: ERR_CORRUPT (checksum, length, version or place is
  * wrong), ERR_NOTFOUND. */
-#ifndef REPLICATION_LOG_LOG_H
-#define REPLICATION_LOG_LOG_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -87,5 +86,3 @@ MUST_CHECK enum err log_trim(struct kv_txn *t, uint32_t replica, struct repl_met
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_LOG_H */

@@ -1,7 +1,6 @@
 /* The volume's own rows that number its replicas (key.h, replica number 0): the next number, which replica is a
  * shard's, and which replicas are garbage, whose rows are to be deleted. */
-#ifndef REPLICATION_LOG_REPLICAS_H
-#define REPLICATION_LOG_REPLICAS_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_REPLICAS_H */

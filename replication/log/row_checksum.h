@@ -2,8 +2,7 @@
  *
  * A chunk of a body begins with its own (body.h). Any other row ends with a trailer: crc32c(4) of key and value, and 16
  * bits of that of the key alone, by which a row whose value is damaged still shows where it belongs. */
-#ifndef REPLICATION_LOG_ROW_CHECKSUM_H
-#define REPLICATION_LOG_ROW_CHECKSUM_H
+#pragma once
 
 #include "proto/base/hash.h"
 #include "replication/log/key.h"
@@ -67,5 +66,3 @@ MUST_CHECK bool row_correct(uint8_t *key, size_t key_n, uint8_t *bytes, size_t b
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_ROW_CHECKSUM_H */

@@ -1,6 +1,5 @@
 /* Reading the rows of a replica (key.h) in key order. */
-#ifndef REPLICATION_LOG_ROWS_H
-#define REPLICATION_LOG_ROWS_H
+#pragma once
 
 #include "proto/base/kv_scope.h"
 #include "replication/log/key.h"
@@ -99,5 +98,3 @@ static inline MUST_CHECK enum err row_required(enum err e)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_ROWS_H */

@@ -3,8 +3,7 @@
  *
  * An entry's bytes, little-endian: index(8) term(8) type(1) 0(3) data bytes(4) body bytes(4), data, body. No checksum:
  * whoever keeps them adds one. */
-#ifndef REPLICATION_LOG_SAVED_H
-#define REPLICATION_LOG_SAVED_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err saved_entry_read(struct kv_txn *t, const uint8_t prefix[5], 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_SAVED_H */

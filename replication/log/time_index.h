@@ -1,8 +1,7 @@
 /* The log's time index, which says how old its entries are. Log rows have no times. A timestamp has the wall clock's
  * time at which an entry was appended here, and stands for all entries up to the next timestamp. Pure functions of a
  * transaction. */
-#ifndef REPLICATION_LOG_TIME_INDEX_H
-#define REPLICATION_LOG_TIME_INDEX_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -24,5 +23,3 @@ MUST_CHECK enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_TIME_INDEX_H */

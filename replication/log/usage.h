@@ -1,8 +1,7 @@
 /* What a replica takes in the store, by kind of row. It is kept up with each write, and stored with the log's position.
  * When somebody has moved the log without keeping it up (an older program, a restore), the rows are counted again.
  * Pure functions of a transaction. */
-#ifndef REPLICATION_LOG_USAGE_H
-#define REPLICATION_LOG_USAGE_H
+#pragma once
 
 #include "replication/log/key.h"
 #include "replication/log/kv_tracker.h"
@@ -45,5 +44,3 @@ MUST_CHECK enum err usage_get(struct kv_txn *t, uint32_t replica, const struct r
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_LOG_USAGE_H */

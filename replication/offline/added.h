@@ -1,7 +1,6 @@
 /* For the recovery of a cluster from one node's store: the replicas of shards that were added lately, which the node's
  * replica of the directory may not know. Nobody serves from the store. */
-#ifndef REPLICATION_OFFLINE_ADDED_H
-#define REPLICATION_OFFLINE_ADDED_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_OFFLINE_ADDED_H */

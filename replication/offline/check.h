@@ -1,8 +1,7 @@
 /* Offline verification of replication's rows (`ctl check`): checksums, contiguity, agreement of log, term ranges,
  * configurations, meta row and bodies. What state rows say is the state machine's to verify: it gets every body from
  * here. Reads only; one long read transaction, so not for a running node. */
-#ifndef REPLICATION_OFFLINE_CHECK_H
-#define REPLICATION_OFFLINE_CHECK_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
@@ -40,5 +39,3 @@ MUST_CHECK enum err repl_check_run(struct kv_txn *t, const struct repl_check *c,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_OFFLINE_CHECK_H */

@@ -4,8 +4,7 @@
  *
  * Pure functions of the transaction; prefix as from volume_state_prefix. Errors are the store's, unless others are
  * named. */
-#ifndef REPLICATION_OFFLINE_LOAD_H
-#define REPLICATION_OFFLINE_LOAD_H
+#pragma once
 
 #include "replication/group.h"
 
@@ -54,5 +53,3 @@ MUST_CHECK enum err load_bodies_reach(struct kv_txn *t, const uint8_t prefix[5],
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_OFFLINE_LOAD_H */

@@ -11,8 +11,7 @@
  *
  * One thread; blocks; commits every few MiB. After an error the store is good for nothing. Errors: ERR_CORRUPT (rows or
  * entries that cannot be; a gap), ERR_FULL, ERR_NOMEM, the store's own. */
-#ifndef REPLICATION_OFFLINE_RESTORE_H
-#define REPLICATION_OFFLINE_RESTORE_H
+#pragma once
 
 #include "proto/base/kv.h"
 #include "replication/group.h"
@@ -63,5 +62,3 @@ void restore_free(struct restore *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_OFFLINE_RESTORE_H */

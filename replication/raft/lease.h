@@ -49,8 +49,7 @@
  *
  * All nodes must run a version that has this file before a lease is turned on: an earlier one drops the messages (no
  * lease is held then, nor a term long), and keeps the permission to disrupt. */
-#ifndef REPLICATION_RAFT_LEASE_H
-#define REPLICATION_RAFT_LEASE_H
+#pragma once
 
 #include <stdint.h>
 
@@ -68,5 +67,3 @@ static inline uint64_t lease_length_ms(uint64_t election_ms, unsigned drift_perc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_RAFT_LEASE_H */

@@ -16,8 +16,7 @@
  *   HEALTH         the rest (replication/volume_peers.h)
  *
  * Older programs drop HEALTH. They ignore the flags 64 and 128, and are sent no ranges. */
-#ifndef REPLICATION_RAFT_MESSAGE_H
-#define REPLICATION_RAFT_MESSAGE_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -89,5 +88,3 @@ void repl_message_entry(struct slice *rest, struct repl_entry *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_RAFT_MESSAGE_H */

@@ -1,6 +1,5 @@
 /* The servers of a group, and the bytes that a configuration entry holds them in. */
-#ifndef REPLICATION_RAFT_RAFT_CONFIGURATION_H
-#define REPLICATION_RAFT_RAFT_CONFIGURATION_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -36,5 +35,3 @@ bool raft_configuration_is_sole(const struct raft_server_info *servers, size_t n
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_RAFT_RAFT_CONFIGURATION_H */

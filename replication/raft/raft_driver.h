@@ -15,8 +15,7 @@
  * configuration that does not decode; a peer whose log contradicts what is committed here), ERR_NOT_LEADER (of submit,
  * change and transfer, which change nothing then). After ERR_NOMEM or ERR_CORRUPT of a step the server is in no defined
  * state: free it and start another from the disk. */
-#ifndef REPLICATION_RAFT_RAFT_DRIVER_H
-#define REPLICATION_RAFT_RAFT_DRIVER_H
+#pragma once
 
 #include "replication/log/entry.h"
 #include "replication/raft/raft_configuration.h"
@@ -173,5 +172,3 @@ bool raft_driver_is_sole(struct raft_driver *d);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_RAFT_RAFT_DRIVER_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of this folder. Nobody else includes it: it shows the library. */
-#ifndef REPLICATION_RAFT_RAFT_DRIVER_INTERNAL_H
-#define REPLICATION_RAFT_RAFT_DRIVER_INTERNAL_H
+#pragma once
 
 #ifndef __cplusplus /* the library's header is C */
 
@@ -98,5 +97,3 @@ MUST_CHECK enum err raft_driver_step(struct raft_driver *d, struct raft_event *e
 void raft_forget_silent_leader(struct raft_driver *d, uint64_t now_ms);
 
 #endif /* __cplusplus */
-
-#endif /* REPLICATION_RAFT_RAFT_DRIVER_INTERNAL_H */

@@ -23,8 +23,7 @@
  * Threads: any; one mutex, never held during callbacks. send, and done, which may call repl_reads_begin, come from
  * within any call here. Nothing blocks. Memory: a round's, bounded by its 4,096 (shard, term); reads are the caller's,
  * who bounds their number. */
-#ifndef REPLICATION_READS_READS_H
-#define REPLICATION_READS_READS_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "replication/volume.h"
@@ -78,5 +77,3 @@ uint64_t repl_reads_tick(struct repl_reads *reads, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_READS_READS_H */

@@ -6,8 +6,7 @@
  *   PING  the requester's term of the shard
  *   PONG  life, round and shards of the ping, in its order; the term that the responder has published. 0: it has no
  *         such replica, or it does not run yet */
-#ifndef REPLICATION_READS_READS_FRAME_H
-#define REPLICATION_READS_READS_FRAME_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -51,5 +50,3 @@ void reads_frame_put_row(uint8_t *p, size_t i, struct reads_frame_row row);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* REPLICATION_READS_READS_FRAME_H */

@@ -1,7 +1,6 @@
 /* Inside repl_reads (internal to replication/). reads.c has the calls, reads_round.c asks other nodes, and both tell
  * reads_outcome.c what became of a read. Everything here runs under the lock. */
-#ifndef REPLICATION_READS_READS_RUN_H
-#define REPLICATION_READS_READS_RUN_H
+#pragma once
 
 #include <pthread.h>
 
@@ -83,5 +82,3 @@ void reads_round_again(struct repl_reads *r, uint64_t now_ms, struct reads_out *
 /* Votes that nobody waits for any more, and rounds without open votes, end. */
 void reads_round_sweep(struct repl_reads *r);
 void reads_round_free(struct repl_reads *r, struct reads_round *round);
-
-#endif /* REPLICATION_READS_READS_RUN_H */

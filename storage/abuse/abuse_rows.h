@@ -1,8 +1,7 @@
 /* A shard's client records, which are the allowlist and the greylist: by key, and in the order of their times, which is
  * the order in which frontends read them and in which they expire. Each kind has its own limit, so greylisted attempts
  * never displace allowlisted clients. */
-#ifndef STORAGE_ABUSE_ABUSE_ROWS_H
-#define STORAGE_ABUSE_ABUSE_ROWS_H
+#pragma once
 
 #include "proto/rpc/abuse.h"
 #include "storage/mailbox/key.h"
@@ -46,5 +45,3 @@ MUST_CHECK enum err abuse_rows_add(const struct store *s, enum client_record_kin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_ABUSE_ABUSE_ROWS_H */

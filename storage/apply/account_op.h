@@ -1,6 +1,5 @@
 /* Shared by the operations that make, rename or remove accounts, or change their credentials. */
-#ifndef STORAGE_APPLY_ACCOUNT_OP_H
-#define STORAGE_APPLY_ACCOUNT_OP_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err account_op_erase(struct op_context *ox, struct op_account *a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_ACCOUNT_OP_H */

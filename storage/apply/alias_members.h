@@ -9,8 +9,7 @@
  * The first entry may store no copy at all, since the mail is scheduled or mailboxes are full. It then marks all
  * members but one, and gives that one the list of the others. If that member is gone when its copy arrives, it is
  * handed from shard to shard until one has an account of the list. It fails only if none has. */
-#ifndef STORAGE_APPLY_ALIAS_MEMBERS_H
-#define STORAGE_APPLY_ALIAS_MEMBERS_H
+#pragma once
 
 #include "storage/apply/delivery.h"
 
@@ -31,5 +30,3 @@ bool alias_member_is_skipped(const Pb__Recipient *r, uint32_t err);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_ALIAS_MEMBERS_H */

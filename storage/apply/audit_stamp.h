@@ -1,7 +1,6 @@
 /* The stamp in front of an operator's write (proto/schema/audit.proto). The entry that makes the change stores its
  * lines, so both happen or neither, and a retry that is answered from its record stores nothing. */
-#ifndef STORAGE_APPLY_AUDIT_STAMP_H
-#define STORAGE_APPLY_AUDIT_STAMP_H
+#pragma once
 
 #include "proto/schema/audit.pb-c.h"
 #include "storage/apply/op.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *sta
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_AUDIT_STAMP_H */

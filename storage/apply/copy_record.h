@@ -5,8 +5,7 @@
  * After ten minutes without an entry OpPurge deletes the record, and the copies stay: users have seen them. Below
  * LEVEL_COPY_STEPS it undoes the copy instead, and also goes on with an undo that has begun.
  * Rows: SHARD_COPIES account copy-id. */
-#ifndef STORAGE_APPLY_COPY_RECORD_H
-#define STORAGE_APPLY_COPY_RECORD_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -77,5 +76,3 @@ MUST_CHECK enum err copy_undo_step(struct op_context *ox, struct op_account *a, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_COPY_RECORD_H */

@@ -1,7 +1,6 @@
 /* Copies of messages in another mailbox, or the same: what OpCopy, OpMove and OpCrossCopyEnd share. Keywords go by
  * name. */
-#ifndef STORAGE_APPLY_COPYING_H
-#define STORAGE_APPLY_COPYING_H
+#pragma once
 
 #include "storage/apply/rows.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err op_copying_result(struct op_context *ox, const struct op_cop
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_COPYING_H */

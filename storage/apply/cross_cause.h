@@ -4,8 +4,7 @@
  *
  * An account that moves takes the effects of its steps along, so its arrival follows from its fence. The row under the
  * shard's own number has the last fence, which OpArriveEnd names. */
-#ifndef STORAGE_APPLY_CROSS_CAUSE_H
-#define STORAGE_APPLY_CROSS_CAUSE_H
+#pragma once
 
 #include "storage/apply/cross_copy.h"
 
@@ -26,5 +25,3 @@ MUST_CHECK enum err cross_cause_fence_get(const struct store *s, struct shard_id
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_CROSS_CAUSE_H */

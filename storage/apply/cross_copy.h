@@ -1,8 +1,7 @@
 /* The source's side of a cross copy, which is a COPY or MOVE to another account (deploy/docs/adr/0018). Its row says
  * what is to be copied, and claims the messages of a MOVE. Rows travel with their account. The shard lists the accounts
  * that have some, so that its leader finds them. */
-#ifndef STORAGE_APPLY_CROSS_COPY_H
-#define STORAGE_APPLY_CROSS_COPY_H
+#pragma once
 
 #include "proto/schema/cross_copy.pb-c.h"
 #include "storage/apply/rows.h"
@@ -52,5 +51,3 @@ uint32_t cross_copy_source_rights(const Pb__OpCrossCopyStart *start);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_CROSS_COPY_H */

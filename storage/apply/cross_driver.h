@@ -2,8 +2,7 @@
  * source and the answers so far it makes a batch of requests, which may arrive in any order. The caller sends them and
  * reports all answers before it asks for the next batch. A driver can be lost, and two can run at once: a new one
  * begins again, and the receipt takes each step once. One thread at a time. */
-#ifndef STORAGE_APPLY_CROSS_DRIVER_H
-#define STORAGE_APPLY_CROSS_DRIVER_H
+#pragma once
 
 #include "storage/apply/cross_copy.h"
 
@@ -67,5 +66,3 @@ bool cross_driver_batch_end(struct cross_driver *d, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_CROSS_DRIVER_H */

@@ -3,8 +3,7 @@
  *
  * Only a frontend makes a receipt, and only once. So a cross copy without one is refused for good, and to refuse one is
  * to delete its receipt. That also happens to one that is neither committed nor added to for COPY_IDLE_MS. */
-#ifndef STORAGE_APPLY_CROSS_RECEIPT_H
-#define STORAGE_APPLY_CROSS_RECEIPT_H
+#pragma once
 
 #include "storage/apply/cross_copy.h"
 
@@ -60,5 +59,3 @@ MUST_CHECK enum err receipt_work_end(struct op_context *ox, const struct receipt
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_CROSS_RECEIPT_H */

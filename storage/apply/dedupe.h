@@ -4,8 +4,7 @@
  *
  * Records lie in buckets of five minutes of entry time. Finding one takes a few point reads, and dropping old ones is a
  * range delete from the front, without an index by time. The account's row bounds the buckets that can hold records. */
-#ifndef STORAGE_APPLY_DEDUPE_H
-#define STORAGE_APPLY_DEDUPE_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -39,5 +38,3 @@ MUST_CHECK enum err dedupe_expire(const struct store *s, struct account_id a, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_DEDUPE_H */

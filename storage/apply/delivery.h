@@ -3,8 +3,7 @@
  * whose account has moved to another shard gets it by a handoff. One with an outcome gets that in place of the copy
  * (outcome.h). A post to a share that is refused goes to the script's owner. Commit calls the steps in the order of
  * this file. The copy for a remote or held account is queued instead (source_mail.h). */
-#ifndef STORAGE_APPLY_DELIVERY_H
-#define STORAGE_APPLY_DELIVERY_H
+#pragma once
 
 #include "storage/apply/outcome.h"
 #include "storage/apply/pending.h"
@@ -61,5 +60,3 @@ MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_DELIVERY_H */

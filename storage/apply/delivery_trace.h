@@ -1,6 +1,5 @@
 /* What the trace says of a delivery to our own users (storage/queue/trace.h), from LEVEL_TRACE on. */
-#ifndef STORAGE_APPLY_DELIVERY_TRACE_H
-#define STORAGE_APPLY_DELIVERY_TRACE_H
+#pragma once
 
 #include "storage/apply/delivery.h"
 #include "storage/queue/trace.h"
@@ -19,5 +18,3 @@ MUST_CHECK enum err delivery_trace(struct op_context *ox, const struct delivery 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_DELIVERY_TRACE_H */

@@ -1,6 +1,5 @@
 /* Shared by the operations that add accounts to the directory, or remove them. */
-#ifndef STORAGE_APPLY_DIR_OP_H
-#define STORAGE_APPLY_DIR_OP_H
+#pragma once
 
 #include "storage/apply/op.h"
 #include "storage/directory/cluster.h"
@@ -47,5 +46,3 @@ MUST_CHECK enum err dir_op_name_del(struct op_context *ox, const struct dir_name
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_DIR_OP_H */

@@ -7,8 +7,7 @@
  * From LEVEL_QUOTA on the last two of the random bytes are the warnings: 78 u8 quota_percent, bit 7: holds   79 u8
  * full_percent
  */
-#ifndef STORAGE_APPLY_ENTRY_H
-#define STORAGE_APPLY_ENTRY_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -50,5 +49,3 @@ MUST_CHECK enum err entry_decode(struct slice data, struct entry_head *out, stru
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_ENTRY_H */

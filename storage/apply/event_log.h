@@ -1,6 +1,5 @@
 /* Changes to announce, kept until the transaction they belong to is durable. The volume's thread only. */
-#ifndef STORAGE_APPLY_EVENT_LOG_H
-#define STORAGE_APPLY_EVENT_LOG_H
+#pragma once
 
 #include "storage/apply/fsm.h"
 
@@ -33,5 +32,3 @@ const struct storage_event *event_log_take(struct event_log *l, size_t *out_n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_EVENT_LOG_H */

@@ -1,8 +1,7 @@
 /* Operations record here what happens to an account's folders, for NOTIFY (storage/mailbox/folder_log.h). An event has
  * the folder's name, attributes and rights as they are at the call, so a reader needs nothing that may have changed
  * since. Each function takes the entry's MODSEQ of the account. Below LEVEL_NOTIFY they do nothing. For commit only. */
-#ifndef STORAGE_APPLY_FOLDER_EVENT_H
-#define STORAGE_APPLY_FOLDER_EVENT_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err folder_event_owners(struct op_context *ox, struct op_account
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_FOLDER_EVENT_H */

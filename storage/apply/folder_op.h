@@ -1,6 +1,5 @@
 /* Shared by the operations that make or delete folders. */
-#ifndef STORAGE_APPLY_FOLDER_OP_H
-#define STORAGE_APPLY_FOLDER_OP_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -56,5 +55,3 @@ MUST_CHECK enum err folder_hide(struct op_context *ox, struct op_mailbox *m, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_FOLDER_OP_H */

@@ -1,7 +1,6 @@
 /* Which folders have a special use, from LEVEL_SPECIAL_FOLDERS on: a use follows the known names
  * (proto/rpc/special_use.h), and ends below Trash. All of this sees the entry's own changes. */
-#ifndef STORAGE_APPLY_FOLDER_USE_H
-#define STORAGE_APPLY_FOLDER_USE_H
+#pragma once
 
 #include "proto/rpc/special_use.h"
 #include "storage/apply/op.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err folder_use_renamed(struct op_context *ox, struct op_account 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_FOLDER_USE_H */

@@ -1,7 +1,6 @@
 /* The state machine of one shard: applies log entries to the store (repl_fsm of replication/group.h). One thread, the
  * volume's. */
-#ifndef STORAGE_APPLY_FSM_H
-#define STORAGE_APPLY_FSM_H
+#pragma once
 
 #include "proto/rpc/frame.h"
 #include "replication/group.h"
@@ -50,5 +49,3 @@ const struct queue_event *storage_fsm_queue_events(struct storage_fsm *f, size_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_FSM_H */

@@ -1,6 +1,5 @@
 /* Shared by the operations that add and split shards. */
-#ifndef STORAGE_APPLY_GROWTH_OP_H
-#define STORAGE_APPLY_GROWTH_OP_H
+#pragma once
 
 #include "proto/schema/growth.pb-c.h"
 #include "storage/apply/op.h"
@@ -19,5 +18,3 @@ MUST_CHECK enum err growth_op_commit(struct op_context *ox, const void *request,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_GROWTH_OP_H */

@@ -2,8 +2,7 @@
  * target shard: a fixed head, then the packed OpDeliver or OpSend to send there, whose body the leader reads from
  * (index, ordinal) and sends along or stages there. A handoff holds a reference to the body. One to the shard itself
  * waits for room in full mailboxes. */
-#ifndef STORAGE_APPLY_HANDOFF_H
-#define STORAGE_APPLY_HANDOFF_H
+#pragma once
 
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/op.h"
@@ -60,5 +59,3 @@ bool handoff_row_body(struct slice key, struct slice value, struct body_ref *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_HANDOFF_H */

@@ -1,7 +1,6 @@
 /* The part of OpQueueChange (op/queue_change.c) that concerns handoffs. Those of one message have the index of its
  * entry, and are changed together. A handoff keeps its name, so it is applied once even if an attempt is under way. */
-#ifndef STORAGE_APPLY_HANDOFF_CHANGE_H
-#define STORAGE_APPLY_HANDOFF_CHANGE_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChang
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_HANDOFF_CHANGE_H */

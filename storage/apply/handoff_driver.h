@@ -1,7 +1,6 @@
 /* What the leader of a handoff's source decides, without threads, sockets and clocks. It finds handoffs and ends them
  * by housekeeping.h. now_ms is its wall clock, and level the cluster's. */
-#ifndef STORAGE_APPLY_HANDOFF_DRIVER_H
-#define STORAGE_APPLY_HANDOFF_DRIVER_H
+#pragma once
 
 #include "storage/apply/housekeeping.h"
 
@@ -33,5 +32,3 @@ bool handoff_driver_may_lack_forwarding(const struct handoff_due *due, uint64_t 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_HANDOFF_DRIVER_H */

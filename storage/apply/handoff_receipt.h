@@ -5,8 +5,7 @@
  *   source(4)                           le64 the fence: the source's last end at the latest release
  *   source(4) index(8) slot(4), long    a receipt: status and result, as in a dedupe record
  *   0(4)                                le64 the latest entry that took a handoff and made one for another shard */
-#ifndef STORAGE_APPLY_HANDOFF_RECEIPT_H
-#define STORAGE_APPLY_HANDOFF_RECEIPT_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -72,5 +71,3 @@ bool handoff_receipt_row_is_valid(struct slice rest, struct slice value);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_HANDOFF_RECEIPT_H */

@@ -1,6 +1,5 @@
 /* What a handoff is waiting for, as `ctl queue list` and the metrics tell it. */
-#ifndef STORAGE_APPLY_HANDOFF_STATE_H
-#define STORAGE_APPLY_HANDOFF_STATE_H
+#pragma once
 
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/housekeeping.h"
@@ -16,5 +15,3 @@ static inline Pb__QueueItem__State handoff_state(const struct handoff_due *due, 
     }
     return handoff_due_waits(due, from) ? PB__QUEUE_ITEM__STATE__QUOTA : PB__QUEUE_ITEM__STATE__HANDOFF;
 }
-
-#endif /* STORAGE_APPLY_HANDOFF_STATE_H */

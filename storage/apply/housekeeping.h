@@ -1,7 +1,6 @@
 /* What the leader has to do by itself, found in a read snapshot: handoffs to deliver (ARCHITECTURE, section 6.6) and
  * whether a step of OpPurge or OpKeptDrop is due. */
-#ifndef STORAGE_APPLY_HOUSEKEEPING_H
-#define STORAGE_APPLY_HOUSEKEEPING_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -81,5 +80,3 @@ MUST_CHECK enum err housekeeping_kept_get(struct kv_txn *t, const uint8_t prefix
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_HOUSEKEEPING_H */

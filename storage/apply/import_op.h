@@ -1,7 +1,6 @@
 /* Shared by the operations that import a remote account's mail. No session sees that mail, so all messages of a mailbox
  * have one MODSEQ, the mailbox's created_modseq, and changes leave no trace in its change index or its history. */
-#ifndef STORAGE_APPLY_IMPORT_OP_H
-#define STORAGE_APPLY_IMPORT_OP_H
+#pragma once
 
 #include "storage/apply/remote_op.h"
 #include "storage/mailbox/imported.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err import_op_stamp(struct op_context *ox, const struct op_mailb
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_IMPORT_OP_H */

@@ -1,8 +1,7 @@
 /* Lazy expunge (deploy/docs/adr/0007): messages that leave a mailbox for good become kept rows (storage/mailbox/kept.h)
  * when the leader says so in the entry, OpUndelete makes them messages again, and OpKeptDrop deletes the old ones. Only
  * in commit, but for lazy_expunge_name. */
-#ifndef STORAGE_APPLY_LAZY_EXPUNGE_H
-#define STORAGE_APPLY_LAZY_EXPUNGE_H
+#pragma once
 
 #include "storage/apply/op.h"
 #include "storage/mailbox/kept.h"
@@ -48,5 +47,3 @@ MUST_CHECK enum err lazy_expunge_forget_account(struct op_context *ox, struct ac
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_LAZY_EXPUNGE_H */

@@ -2,8 +2,7 @@
  * and what the destination answered last, a mover makes the next request. The caller sends that request and reports the
  * answer. Several requests may be out at a time, in order. A mover can be lost: a new one asks the destination how far
  * it is. One thread at a time. */
-#ifndef STORAGE_APPLY_MOVER_H
-#define STORAGE_APPLY_MOVER_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/rpc/method.h"
@@ -84,5 +83,3 @@ bool mover_answered(struct mover *m, const struct mover_request *r, enum err sta
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_MOVER_H */

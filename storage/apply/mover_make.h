@@ -1,6 +1,5 @@
 /* Make the requests of a mover. Those that copy record in the mover how far the copy is. */
-#ifndef STORAGE_APPLY_MOVER_MAKE_H
-#define STORAGE_APPLY_MOVER_MAKE_H
+#pragma once
 
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/mover.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err mover_make_step(const struct mover *m, uint32_t to, bool for
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_MOVER_MAKE_H */

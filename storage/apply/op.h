@@ -8,8 +8,7 @@
  * Refusals are any error but ERR_NOMEM, ERR_FULL, ERR_CORRUPT and ERR_IO, which mean that the store failed: an
  * operation must not give those for what is wrong with its request. Nothing here looks at a clock, randomness or
  * pointer order: time and random bits come in the entry. */
-#ifndef STORAGE_APPLY_OP_H
-#define STORAGE_APPLY_OP_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -286,5 +285,3 @@ MUST_CHECK enum err op_strings(struct op_context *ox, char *const *strings, size
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_OP_H */

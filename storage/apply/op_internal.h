@@ -1,6 +1,5 @@
 /* Runs an operation on an entry: what storage_fsm and storage_precheck share. */
-#ifndef STORAGE_APPLY_OP_INTERNAL_H
-#define STORAGE_APPLY_OP_INTERNAL_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -34,5 +33,3 @@ MUST_CHECK enum err op_context_flush(struct op_context *ox);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_OP_INTERNAL_H */

@@ -1,8 +1,7 @@
 /* Carries out what a recipient's Sieve scripts have decided (proto/schema/outcome.proto), in place of the one copy of a
  * delivery. All that can be wrong with an outcome is found when it is unpacked, whatever the account holds. So the
  * entry that first takes the mail refuses a bad one, and no handoff is refused for its outcome later. */
-#ifndef STORAGE_APPLY_OUTCOME_H
-#define STORAGE_APPLY_OUTCOME_H
+#pragma once
 
 #include "proto/rpc/outcome.h"
 #include "storage/apply/op.h"
@@ -44,5 +43,3 @@ bool outcome_lacks_room(const struct store *s, uint64_t now_ms, const Pb__Recipi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_OUTCOME_H */

@@ -2,8 +2,7 @@
  * that a record decodes and describes a body of this size. Apply cannot check that, since it calls no codec. The bytes
  * of the request alone decide, so a refusal needs no entry (deploy/docs/adr/0005). Frames are not decoded: the frontend
  * has compared them with the octets, and each has a checksum. Any thread. */
-#ifndef STORAGE_APPLY_PACKED_CHECK_H
-#define STORAGE_APPLY_PACKED_CHECK_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err storage_packed_check(unsigned method, struct slice request, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_PACKED_CHECK_H */

@@ -2,8 +2,7 @@
  * committed first, by an OpDeliver with `pending`, as inactive handoffs in a table of their own. The entry of the main
  * delivery activates it: the rows become handoffs of that entry. So it is delivered if, and only if, the recipient has
  * taken the main message. */
-#ifndef STORAGE_APPLY_PENDING_H
-#define STORAGE_APPLY_PENDING_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err pending_expire(struct op_context *ox);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_PENDING_H */

@@ -1,6 +1,5 @@
 /* What the leader asks about a write request before it proposes an entry. */
-#ifndef STORAGE_APPLY_PRECHECK_H
-#define STORAGE_APPLY_PRECHECK_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -27,5 +26,3 @@ bool storage_issue_ok(uint64_t issue_ms, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_PRECHECK_H */

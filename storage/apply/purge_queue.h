@@ -1,7 +1,6 @@
 /* The queue of what OpPurge has to delete: hidden mailboxes and whole accounts. A row each: SHARD_PURGE account
  * mailbox; mailbox 0 is the whole account. */
-#ifndef STORAGE_APPLY_PURGE_QUEUE_H
-#define STORAGE_APPLY_PURGE_QUEUE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err purge_queue_del(const struct store *s, struct account_id a, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_PURGE_QUEUE_H */

@@ -1,7 +1,6 @@
 /* The steps of OpPurge, each bounded to one entry. What is purged is hidden already, and a repeated step just purges
  * more, so nothing is recorded for retries. */
-#ifndef STORAGE_APPLY_PURGE_STEPS_H
-#define STORAGE_APPLY_PURGE_STEPS_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err purge_shard(struct op_context *ox);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_PURGE_STEPS_H */

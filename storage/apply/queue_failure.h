@@ -1,7 +1,6 @@
 /* Decides who is notified of a failed recipient (deploy/docs/NOTICES.md): the sender, else the account that the mail
  * was for. If neither can be told, the mail is held. From LEVEL_NOTICES on. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_FAILURE_H
-#define STORAGE_APPLY_QUEUE_FAILURE_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 
@@ -39,5 +38,3 @@ uint64_t queue_undeliverable_site(const struct queue_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_FAILURE_H */

@@ -1,7 +1,6 @@
 /* What becomes of a parcel's recipients: they wait, are held, or leave the queue, and their sender is told as NOTIFY
  * asks (RFC 3461, 5.2). For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_LIFETIME_H
-#define STORAGE_APPLY_QUEUE_LIFETIME_H
+#pragma once
 
 #include "storage/apply/queue_notice.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err queue_parcel_obey(struct queue_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_LIFETIME_H */

@@ -1,7 +1,6 @@
 /* Counts what an account sends and what of it fails, and holds the account beyond its limits. Not for account 0. For
  * commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_LIMITS_H
-#define STORAGE_APPLY_QUEUE_LIMITS_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err queue_limits_reset(struct op_context *ox, struct account_id 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_LIMITS_H */

@@ -1,6 +1,5 @@
 /* Replies and notices as the queue stores them. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_NOTICE_H
-#define STORAGE_APPLY_QUEUE_NOTICE_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 
@@ -26,5 +25,3 @@ MUST_CHECK enum err queue_notice_add(struct queue_mail *m, const Pb__QueueParcel
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_NOTICE_H */

@@ -1,7 +1,6 @@
 /* Parcels as they are stored. They are written only here, which keeps the index, the totals and the node's events in
  * step with them. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_ROW_H
-#define STORAGE_APPLY_QUEUE_ROW_H
+#pragma once
 
 #include "storage/queue/parcel.h"
 
@@ -24,5 +23,3 @@ MUST_CHECK enum err queue_row_delete(struct queue_work *q, struct parcel_id id, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_ROW_H */

@@ -1,6 +1,5 @@
 /* The queue's rows of an account that comes into the shard, or leaves it. */
-#ifndef STORAGE_APPLY_QUEUE_TRANSIT_H
-#define STORAGE_APPLY_QUEUE_TRANSIT_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 #include "storage/mailbox/moving.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err queue_purge(struct op_context *ox, const struct op_account *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_TRANSIT_H */

@@ -1,6 +1,5 @@
 /* The queue's rows while an entry changes them. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_QUEUE_WORK_H
-#define STORAGE_APPLY_QUEUE_WORK_H
+#pragma once
 
 #include "storage/apply/op.h"
 #include "storage/apply/queue_row.h"
@@ -83,5 +82,3 @@ MUST_CHECK enum err queue_parcel_drop(struct queue_parcel *p, const char *reason
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUEUE_WORK_H */

@@ -1,7 +1,6 @@
 /* What an account's quota lets in (deploy/docs/operating/quota.md). The checks answer ERR_QUOTA. Entries below
  * LEVEL_QUOTA have one rule for everything: that of quota_check. */
-#ifndef STORAGE_APPLY_QUOTA_H
-#define STORAGE_APPLY_QUOTA_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err quota_check_copy(struct op_context *ox, const struct op_mail
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_QUOTA_H */

@@ -1,6 +1,5 @@
 /* What operations may do with an account that is remote or held (storage/mailbox/remote.h). */
-#ifndef STORAGE_APPLY_REMOTE_OP_H
-#define STORAGE_APPLY_REMOTE_OP_H
+#pragma once
 
 #include "storage/apply/op.h"
 #include "storage/mailbox/remote.h"
@@ -24,5 +23,3 @@ MUST_CHECK enum err remote_op_guard_folders(struct op_context *ox, const struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_REMOTE_OP_H */

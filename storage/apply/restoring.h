@@ -1,7 +1,6 @@
 /* A shard into which a backup is restored while its group runs (deploy/docs/adr/0008): its row, and what it refuses
  * meanwhile. OpRestore takes it through the phases in their order; storage/backup/backup_load.c sends the steps. */
-#ifndef STORAGE_APPLY_RESTORING_H
-#define STORAGE_APPLY_RESTORING_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -59,5 +58,3 @@ bool restoring_keeps(struct shard_id shard, struct slice key);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_RESTORING_H */

@@ -1,7 +1,6 @@
 /* The steps of OpRestore that empty a shard and fill it with a backup's rows and entries (restoring.h). The checks only
  * read, and refuse with ERR_INVAL; what has passed them fails only when the store does. */
-#ifndef STORAGE_APPLY_RESTORING_LOAD_H
-#define STORAGE_APPLY_RESTORING_LOAD_H
+#pragma once
 
 #include "storage/apply/op.h"
 #include "storage/apply/restoring.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err restoring_entries_apply(struct op_context *ox, struct restor
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_RESTORING_LOAD_H */

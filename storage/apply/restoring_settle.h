@@ -1,8 +1,7 @@
 /* The steps of OpRestore, from ACCOUNTS to HANDOFFS_DONE, by which shards that were saved at different moments are made
  * to agree (storage/backup/backup_settle.h). A restore into a directory takes them without entries. Their `data` is an
  * array of one of these structs, little-endian. */
-#ifndef STORAGE_APPLY_RESTORING_SETTLE_H
-#define STORAGE_APPLY_RESTORING_SETTLE_H
+#pragma once
 
 #include "proto/schema/restore.pb-c.h"
 #include "storage/mailbox/row.h"
@@ -58,5 +57,3 @@ MUST_CHECK enum err restoring_settle(const struct store *s, struct shard_id shar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_RESTORING_SETTLE_H */

@@ -1,7 +1,6 @@
 /* The messages that an operation meets: at most OP_UIDS_MAX rows of a mailbox with their flags, and the results that
  * name them. */
-#ifndef STORAGE_APPLY_ROWS_H
-#define STORAGE_APPLY_ROWS_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_ROWS_H */

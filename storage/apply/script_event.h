@@ -1,7 +1,6 @@
 /* Tells a frontend, in the result of its write, that a script of the user's is due (RFC 6785). So an account without
  * one costs no further call, and no frontend has to remember which accounts have one. */
-#ifndef STORAGE_APPLY_SCRIPT_EVENT_H
-#define STORAGE_APPLY_SCRIPT_EVENT_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err op_script_event(struct op_context *ox, const struct op_mailb
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SCRIPT_EVENT_H */

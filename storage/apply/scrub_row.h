@@ -1,7 +1,6 @@
 /* What a scrub asks about a row of the state (volume_scrub.state_row in replication/volume_health.h). Checksums show
  * only what is there, so a body that has gone missing is found by the row that names it. */
-#ifndef STORAGE_APPLY_SCRUB_ROW_H
-#define STORAGE_APPLY_SCRUB_ROW_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SCRUB_ROW_H */

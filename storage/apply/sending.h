@@ -1,6 +1,5 @@
 /* The steps of OpSend (op/send.c) beside the delivery to mailboxes. */
-#ifndef STORAGE_APPLY_SENDING_H
-#define STORAGE_APPLY_SENDING_H
+#pragma once
 
 #include "storage/apply/delivery.h"
 #include "storage/apply/queue_work.h"
@@ -55,5 +54,3 @@ MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SENDING_H */

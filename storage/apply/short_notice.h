@@ -1,7 +1,6 @@
 /* Short notices of our own are stored in a full mailbox too, since its user hears of nothing else. Anybody can cause
  * them, so an account takes only SHORT_NOTICES_MAX of them in 30 days. A duplicate record counts them. */
-#ifndef STORAGE_APPLY_SHORT_NOTICE_H
-#define STORAGE_APPLY_SHORT_NOTICE_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err short_notice_admit(struct op_context *ox, const struct op_ac
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SHORT_NOTICE_H */

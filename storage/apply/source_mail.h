@@ -1,7 +1,6 @@
 /* Mail for remote and held accounts (deploy/docs/QUEUE.md). It waits in the recipient's own queue, under the site
  * QUEUE_SITE_REMOTE_NAME. source_turn.h keeps it in order. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_SOURCE_MAIL_H
-#define STORAGE_APPLY_SOURCE_MAIL_H
+#pragma once
 
 #include "storage/apply/delivery.h"
 
@@ -21,5 +20,3 @@ MUST_CHECK enum err source_mail_resume(struct op_context *ox, struct account_id 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SOURCE_MAIL_H */

@@ -1,8 +1,7 @@
 /* The order and the lifetime of the mail that source_mail.h has queued. One message of an account has the turn, and may
  * be leased. The others are WAITING with the due time QUEUE_DUE_NEVER. So the mail keeps its order, and a change of the
  * account's state touches one parcel. For commit: only the store can fail. */
-#ifndef STORAGE_APPLY_SOURCE_TURN_H
-#define STORAGE_APPLY_SOURCE_TURN_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 #include "storage/queue/source_queue.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err source_turn_check_late(const struct queue_parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SOURCE_TURN_H */

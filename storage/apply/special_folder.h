@@ -1,6 +1,5 @@
 /* The folder that serves a special use, for operations that must have one. It is made if the account has none. */
-#ifndef STORAGE_APPLY_SPECIAL_FOLDER_H
-#define STORAGE_APPLY_SPECIAL_FOLDER_H
+#pragma once
 
 #include "storage/apply/op.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err special_folder_open(struct op_context *ox, struct op_account
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SPECIAL_FOLDER_H */

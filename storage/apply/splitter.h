@@ -1,7 +1,6 @@
 /* Says which accounts of a split begin to move next (deploy/docs/adr/0016), from a snapshot of its source and without
  * threads and sockets. A splitter can be lost: a new one finds the accounts that are left. One thread at a time. */
-#ifndef STORAGE_APPLY_SPLITTER_H
-#define STORAGE_APPLY_SPLITTER_H
+#pragma once
 
 #include "storage/directory/growth.h"
 #include "storage/mailbox/shard_size.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err splitter_halve(const struct store *s, struct shard_id shard,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SPLITTER_H */

@@ -7,8 +7,7 @@
  *
  * A staged message is a reservation with a whole body, and beside it the OpAppend that describes the message. A later
  * OpAppend stores several of them at once. Its body may also be the attachment of the entry that has staged it. */
-#ifndef STORAGE_APPLY_STAGING_H
-#define STORAGE_APPLY_STAGING_H
+#pragma once
 
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/row.h"
@@ -70,5 +69,3 @@ MUST_CHECK enum err stage_mail_get(const struct store *s, uint64_t index, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_STAGING_H */

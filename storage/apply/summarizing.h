@@ -1,8 +1,7 @@
 /* How mailboxes from before LEVEL_SUMMARIES get their summaries (storage/mailbox/summary.h). A shard's leader looks
  * through the mailboxes in a snapshot, and proposes OpSummarize for the first one that needs it. All progress is in the
  * mailboxes' rows, so a leader may begin anywhere. Budgets count rows. */
-#ifndef STORAGE_APPLY_SUMMARIZING_H
-#define STORAGE_APPLY_SUMMARIZING_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -31,5 +30,3 @@ MUST_CHECK enum err summarizing_extend(const struct store *s, struct summarizing
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_SUMMARIZING_H */

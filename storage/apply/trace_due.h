@@ -1,6 +1,5 @@
 /* Whether the leader has to propose a step of OpTraceDrop, found in a read snapshot. */
-#ifndef STORAGE_APPLY_TRACE_DUE_H
-#define STORAGE_APPLY_TRACE_DUE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err trace_drop_due(const struct store *s, uint64_t wall_ms, uint
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_TRACE_DUE_H */

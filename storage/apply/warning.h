@@ -1,8 +1,7 @@
 /* Warnings to a user: that the mailbox is nearly full or full, or that outgoing mail is held. A warning is a notice in
  * the account's queue, of a message without content (QUEUE_FLAG_WARNING). The entry that has the cause queues it. A
  * relay writes the text, and the entry that stores that message removes the notice. So each arrives once. */
-#ifndef STORAGE_APPLY_WARNING_H
-#define STORAGE_APPLY_WARNING_H
+#pragma once
 
 #include "storage/apply/queue_work.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err warning_percent_get(const struct store *s, struct account_id
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_APPLY_WARNING_H */

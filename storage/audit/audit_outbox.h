@@ -1,7 +1,6 @@
 /* The audit lines of an account shard, on their way to the directory. A row's key is its position. Positions rise, and
  * follow the entries' time, so they do not begin anew when the outbox has been empty. */
-#ifndef STORAGE_AUDIT_AUDIT_OUTBOX_H
-#define STORAGE_AUDIT_AUDIT_OUTBOX_H
+#pragma once
 
 #include "storage/audit/audit_rows.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err audit_outbox_drop(const struct store *s, uint64_t before);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_AUDIT_AUDIT_OUTBOX_H */

@@ -1,8 +1,7 @@
 /* The directory's audit lines. Each has an owner: its tenant, or else its domain, or else the cluster. Sizes are
  * counted for each owner, so one cannot push out another's lines. The lines that one user has caused are also counted
  * apart, and get only a part of the owner's size. Reading fails with ERR_CORRUPT for a bad row. */
-#ifndef STORAGE_AUDIT_AUDIT_ROWS_H
-#define STORAGE_AUDIT_AUDIT_ROWS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/audit.pb-c.h"
@@ -67,5 +66,3 @@ MUST_CHECK enum err audit_rows_drop(const struct store *s, uint64_t before_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_AUDIT_AUDIT_ROWS_H */

@@ -4,8 +4,7 @@
  * picked from the files. What an entry does to several accounts at once depends on all of them. So if the log has such
  * an entry about this account, the rows of the whole shard come along and every entry is applied, but still without
  * the other accounts' bodies, and without the records of their mail in the base. It blocks. */
-#ifndef STORAGE_BACKUP_BACKUP_ACCOUNT_H
-#define STORAGE_BACKUP_BACKUP_ACCOUNT_H
+#pragma once
 
 #include "proto/base/kv.h"
 #include "storage/backup/backup_input.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err backup_account_fill(const struct backup_account_config *cfg,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_ACCOUNT_H */

@@ -1,7 +1,6 @@
 /* What the files of a backup say about the order of the shards' entries around a time: which entries follow from an
  * entry of another shard. For backup_cuts.c. It blocks. */
-#ifndef STORAGE_BACKUP_BACKUP_CAUSES_H
-#define STORAGE_BACKUP_BACKUP_CAUSES_H
+#pragma once
 
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_input.h"
@@ -34,5 +33,3 @@ struct backup_causes {
  * a backup ends only when it has all causes. Errors as backup_input_read. The caller ends *out after those too. */
 MUST_CHECK enum err backup_causes_read(const struct backup_input *in, struct backup_causes *out, struct buf *why);
 void backup_causes_fini(struct backup_causes *c);
-
-#endif /* STORAGE_BACKUP_BACKUP_CAUSES_H */

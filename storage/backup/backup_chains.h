@@ -5,8 +5,7 @@
  *     20261207T091502Z.unfinished     being written or removed
  *
  * Entries with other names are left alone. All functions block, and give their reasons in why. */
-#ifndef STORAGE_BACKUP_BACKUP_CHAINS_H
-#define STORAGE_BACKUP_BACKUP_CHAINS_H
+#pragma once
 
 #include "storage/backup/backup_set.h"
 
@@ -44,5 +43,3 @@ MUST_CHECK enum err backup_chain_verify(const char *folder, uint64_t began_s, ui
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_CHAINS_H */

@@ -2,8 +2,7 @@
  * could have an effect whose cause another lacks: an account could have left it before it has arrived in the other. The
  * log then ends before the effect. A base cannot be cut, so for an effect in a base the other log goes on to the cause.
  */
-#ifndef STORAGE_BACKUP_BACKUP_CUTS_H
-#define STORAGE_BACKUP_BACKUP_CUTS_H
+#pragma once
 
 #include "storage/backup/backup_input.h"
 
@@ -19,5 +18,3 @@ MUST_CHECK enum err backup_cuts_find(const struct backup_input *in, uint64_t **o
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_CUTS_H */

@@ -1,6 +1,5 @@
 /* Finds good copies of a node's damaged bodies and rows in a backup. It blocks. */
-#ifndef STORAGE_BACKUP_BACKUP_DAMAGED_H
-#define STORAGE_BACKUP_BACKUP_DAMAGED_H
+#pragma once
 
 #include "proto/schema/damage.pb-c.h"
 #include "storage/backup/backup_input.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err backup_lacks_state(const struct backup_input *in, bool *out,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_DAMAGED_H */

@@ -1,6 +1,5 @@
 /* The entries of a log file's block, and what they say. */
-#ifndef STORAGE_BACKUP_BACKUP_ENTRIES_H
-#define STORAGE_BACKUP_BACKUP_ENTRIES_H
+#pragma once
 
 #include "replication/log/saved.h"
 #include "storage/apply/entry.h"
@@ -50,5 +49,3 @@ MUST_CHECK enum err backup_entry_cause(const struct repl_entry *entry, struct ba
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_ENTRIES_H */

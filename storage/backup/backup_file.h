@@ -11,8 +11,7 @@
  *
  * A crc covers its record in front of it, a block's its stored bytes too. A block's content is whole records: rows of a
  * copy (replication/copy/copy.h) or entries (replication/log/saved.h). */
-#ifndef STORAGE_BACKUP_BACKUP_FILE_H
-#define STORAGE_BACKUP_BACKUP_FILE_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -91,5 +90,3 @@ void backup_reader_free(struct backup_reader *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_FILE_H */

@@ -1,6 +1,5 @@
 /* Sizes and places of a backup file's records (backup_file.h), shared by its writer and reader. */
-#ifndef STORAGE_BACKUP_BACKUP_FORMAT_H
-#define STORAGE_BACKUP_BACKUP_FORMAT_H
+#pragma once
 
 #include "storage/backup/backup_file.h"
 
@@ -11,5 +10,3 @@
 #define BACKUP_END_BYTES 56
 #define BACKUP_TAG_BLOCK 'B'
 #define BACKUP_TAG_END 'E'
-
-#endif /* STORAGE_BACKUP_BACKUP_FORMAT_H */

@@ -1,8 +1,7 @@
 /* Finds the shards that a run has to save again because of handoffs that no log shows: a base does not say which ones
  * have ended, nor where its deliveries came from (README.md). For backup_take.c and backup_pull.c. Threads may work on
  * different shards at the same time. */
-#ifndef STORAGE_BACKUP_BACKUP_HANDOFFS_H
-#define STORAGE_BACKUP_BACKUP_HANDOFFS_H
+#pragma once
 
 #include "replication/offline/load.h"
 #include "storage/backup/backup_entries.h"
@@ -48,5 +47,3 @@ void backup_handoffs_last_passed_on(struct backup_handoffs *h, struct shard_id s
 /* At the run's end: why a restore may lose or double a handoff of this shard. NULL: it cannot. latest_ms: the time of
  * the latest file. */
 const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id shard, uint64_t latest_ms);
-
-#endif /* STORAGE_BACKUP_BACKUP_HANDOFFS_H */

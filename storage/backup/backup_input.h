@@ -1,7 +1,6 @@
 /* What a shard is restored from: the rows of a base, then the entries up to the time that is wanted. It blocks. Threads
  * may share an input. `why` names the file, the offset and the reason. */
-#ifndef STORAGE_BACKUP_BACKUP_INPUT_H
-#define STORAGE_BACKUP_BACKUP_INPUT_H
+#pragma once
 
 #include "replication/log/saved.h"
 #include "storage/backup/backup_set.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err backup_input_bytes(const struct backup_input *in, struct sha
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_INPUT_H */

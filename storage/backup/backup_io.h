@@ -1,6 +1,5 @@
 /* A backup's files on a file system. All functions block. */
-#ifndef STORAGE_BACKUP_BACKUP_IO_H
-#define STORAGE_BACKUP_BACKUP_IO_H
+#pragma once
 
 #include "storage/backup/backup_set.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err backup_source_raw_bytes(const char *dir, const struct backup
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_IO_H */

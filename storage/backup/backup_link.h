@@ -1,7 +1,6 @@
 /* The way to a running cluster, for what takes a backup of it or restores one into it. ctl implements it by RPC, and
  * the simulator by stepping its nodes. All functions block. A link belongs to one thread. */
-#ifndef STORAGE_BACKUP_BACKUP_LINK_H
-#define STORAGE_BACKUP_BACKUP_LINK_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -47,5 +46,3 @@ static inline MUST_CHECK enum err backup_each_in_order(const struct backup_link 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_LINK_H */

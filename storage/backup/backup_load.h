@@ -1,8 +1,7 @@
 /* Restores a backup into a running, empty cluster (deploy/docs/adr/0008). Each shard's input goes from the files to its
  * leader; only the directory is put together here, in memory. All progress is in the cluster, so a run may be broken
  * off and repeated, also beside another one. It blocks. */
-#ifndef STORAGE_BACKUP_BACKUP_LOAD_H
-#define STORAGE_BACKUP_BACKUP_LOAD_H
+#pragma once
 
 #include "storage/backup/backup_input.h"
 #include "storage/backup/backup_link.h"
@@ -44,5 +43,3 @@ MUST_CHECK enum err backup_load(const struct backup_link *l, const struct backup
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_LOAD_H */

@@ -1,7 +1,6 @@
 /* A set of numbers, such as accounts or indexes: first they are added, then sorted, then looked up. All zero is an
  * empty one. */
-#ifndef STORAGE_BACKUP_BACKUP_NUMBERS_H
-#define STORAGE_BACKUP_BACKUP_NUMBERS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,5 +27,3 @@ bool backup_numbers_has(const struct backup_numbers *s, uint64_t number);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_NUMBERS_H */

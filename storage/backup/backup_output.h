@@ -1,6 +1,5 @@
 /* A file of a backup that is being written, for backup_pull.c. Errors are explained. */
-#ifndef STORAGE_BACKUP_BACKUP_OUTPUT_H
-#define STORAGE_BACKUP_BACKUP_OUTPUT_H
+#pragma once
 
 #include "storage/backup/backup_pull.h"
 
@@ -24,5 +23,3 @@ void backup_output_drop(struct backup_output *o);
 
 /* Names the shard and the error, unless a reason is given already. */
 MUST_CHECK enum err backup_pull_explain(const struct backup_pull *p, const char *what, enum err e);
-
-#endif /* STORAGE_BACKUP_BACKUP_OUTPUT_H */

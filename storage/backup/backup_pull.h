@@ -1,7 +1,6 @@
 /* One file of a backup that is being taken: a shard's state or its log, asked of its leader. For backup_take.c. Threads
  * may pull different shards at the same time. */
-#ifndef STORAGE_BACKUP_BACKUP_PULL_H
-#define STORAGE_BACKUP_BACKUP_PULL_H
+#pragma once
 
 #include <pthread.h>
 
@@ -51,5 +50,3 @@ MUST_CHECK enum err backup_pull_handoffs(const struct backup_pull *p, const stru
 MUST_CHECK enum err backup_pull_until(const struct backup_pull *p, uint64_t index);
 /* The files of a shard that did not exist until a time. Its log goes on from them. */
 MUST_CHECK enum err backup_pull_absence(const struct backup_pull *p, uint64_t until_ms);
-
-#endif /* STORAGE_BACKUP_BACKUP_PULL_H */

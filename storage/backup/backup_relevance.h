@@ -1,6 +1,5 @@
 /* How a saved entry concerns one account (backup_account.h). */
-#ifndef STORAGE_BACKUP_BACKUP_RELEVANCE_H
-#define STORAGE_BACKUP_BACKUP_RELEVANCE_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "replication/log/entry.h"
@@ -14,5 +13,3 @@ enum backup_relevance {
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_relevance_of(const struct repl_entry *entry, struct account_id account,
                                         enum backup_relevance *out);
-
-#endif /* STORAGE_BACKUP_BACKUP_RELEVANCE_H */

@@ -1,8 +1,7 @@
 /* Restores shards from a backup's directory into a store (replication/offline/restore.h), and verifies a directory
  * without a store. Offline: no other process has the store open. All functions block. why names the file, the offset
  * and the reason. */
-#ifndef STORAGE_BACKUP_BACKUP_RESTORE_H
-#define STORAGE_BACKUP_BACKUP_RESTORE_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "proto/base/kv.h"
@@ -75,5 +74,3 @@ MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_RESTORE_H */

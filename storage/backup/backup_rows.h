@@ -1,7 +1,6 @@
 /* The rows in a base's block. Chunks and pieces of bodies have checksums of their own, which older programs did not
  * look at when they took a backup. */
-#ifndef STORAGE_BACKUP_BACKUP_ROWS_H
-#define STORAGE_BACKUP_BACKUP_ROWS_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err backup_rows_sound(struct slice rows, enum err (*take)(void *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_ROWS_H */

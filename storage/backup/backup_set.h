@@ -21,8 +21,7 @@
  * program that could not warn of that refuses the backup.
  *
  * Only one process may use a directory at a time (backup_dir_lock). */
-#ifndef STORAGE_BACKUP_BACKUP_SET_H
-#define STORAGE_BACKUP_BACKUP_SET_H
+#pragma once
 
 #include "storage/backup/backup_file.h"
 
@@ -130,5 +129,3 @@ void backup_time_text(uint64_t wall_ms, char out[BACKUP_TIME_BYTES]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_SET_H */

@@ -6,8 +6,7 @@
  *
  * The shards are asked by OpRestore (storage/apply/restoring_settle.h). A run may be broken off and repeated, also
  * beside another one: each comes to the same decisions. It keeps 40 bytes for each account in memory. */
-#ifndef STORAGE_BACKUP_BACKUP_SETTLE_H
-#define STORAGE_BACKUP_BACKUP_SETTLE_H
+#pragma once
 
 #include "proto/schema/restore.pb-c.h"
 #include "storage/backup/backup_link.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err backup_settle(const struct backup_link *l, uint64_t attempt,
 /* Sends one step. *out is valid until the link's next call. */
 MUST_CHECK enum err backup_step_send(const struct backup_link *l, struct shard_id shard, const Pb__OpRestore *step,
                                      const Pb__OpRestoreResult **out, struct buf *why);
-
-#endif /* STORAGE_BACKUP_BACKUP_SETTLE_H */

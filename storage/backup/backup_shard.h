@@ -1,6 +1,5 @@
 /* A shard that is being restored, in a store of this process. backup_restore.c has the functions. */
-#ifndef STORAGE_BACKUP_BACKUP_SHARD_H
-#define STORAGE_BACKUP_BACKUP_SHARD_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -35,5 +34,3 @@ MUST_CHECK enum err backup_shard_ahead(struct backup_shard *x);
 /* Makes the replica a group. */
 MUST_CHECK enum err backup_shard_end(struct backup_shard *x);
 void backup_shard_fini(struct backup_shard *x);
-
-#endif /* STORAGE_BACKUP_BACKUP_SHARD_H */

@@ -1,7 +1,6 @@
 /* Takes a backup of a running cluster, or of some of its shards, into a directory or a stream (README.md has the
  * order). The caller writes the manifest. */
-#ifndef STORAGE_BACKUP_BACKUP_TAKE_H
-#define STORAGE_BACKUP_BACKUP_TAKE_H
+#pragma once
 
 #include "storage/backup/backup_link.h"
 #include "storage/backup/backup_set.h"
@@ -46,5 +45,3 @@ MUST_CHECK enum err backup_take_stream_end(const struct backup_take_config *cfg)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_BACKUP_BACKUP_TAKE_H */

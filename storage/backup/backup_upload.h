@@ -1,8 +1,7 @@
 /* Sends a shard's rows and entries to its leader, as the steps ROWS to LOADED of OpRestore. They are cut into the same
  * pages on every run, so pages that the shard has taken are left out, and two runs at once send the same. For
  * backup_load.c. */
-#ifndef STORAGE_BACKUP_BACKUP_UPLOAD_H
-#define STORAGE_BACKUP_BACKUP_UPLOAD_H
+#pragma once
 
 #include "storage/backup/backup_load.h"
 #include "storage/backup/backup_shard.h"
@@ -24,5 +23,3 @@ struct backup_upload {
 MUST_CHECK enum err backup_upload_files(struct backup_upload *u, const struct backup_input *in);
 /* From a shard that is restored in this process. */
 MUST_CHECK enum err backup_upload_shard(struct backup_upload *u, struct backup_shard *from);
-
-#endif /* STORAGE_BACKUP_BACKUP_UPLOAD_H */

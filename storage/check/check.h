@@ -1,7 +1,6 @@
 /* Offline verification of a shard's state (`pillarbox ctl check`). Walks every row and every body once, and checks that
  * checksums, references, counters and indexes agree in both directions. Reads only. */
-#ifndef STORAGE_CHECK_CHECK_H
-#define STORAGE_CHECK_CHECK_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -36,5 +35,3 @@ bool storage_check_is_loading(struct kv_txn *t, const uint8_t prefix[5]);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_CHECK_CHECK_H */

@@ -1,6 +1,5 @@
 /* Shared by the files of storage_check: the context, counters of references, and the functions of each file. */
-#ifndef STORAGE_CHECK_CHECK_INTERNAL_H
-#define STORAGE_CHECK_CHECK_INTERNAL_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/hmap.h"
@@ -135,5 +134,3 @@ MUST_CHECK enum err check_bodies(struct check_run *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_CHECK_CHECK_INTERNAL_H */

@@ -1,6 +1,5 @@
 /* The domains whose names an alias domain has too (resolve.h). */
-#ifndef STORAGE_DIRECTORY_ALIAS_DOMAINS_H
-#define STORAGE_DIRECTORY_ALIAS_DOMAINS_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err dir_target_domains_have(const struct store *s, const struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_ALIAS_DOMAINS_H */

@@ -1,7 +1,6 @@
 /* Who has written an alias last, so that `account import --prune` removes only what an import has made. An alias
  * without a row has ORIGIN_OTHER. The row goes with its alias (dir_alias_del). */
-#ifndef STORAGE_DIRECTORY_ALIAS_ORIGIN_H
-#define STORAGE_DIRECTORY_ALIAS_ORIGIN_H
+#pragma once
 
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/directory.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err dir_alias_origin_put(const struct store *s, const struct dir
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_ALIAS_ORIGIN_H */

@@ -1,7 +1,6 @@
 /* The cluster's settings and its pinned shards, in the directory: keys 'v' (one packed ClusterRow) and 'p' shard(4) (a
  * packed ShardRow each), proto/schema/read.proto. */
-#ifndef STORAGE_DIRECTORY_CLUSTER_H
-#define STORAGE_DIRECTORY_CLUSTER_H
+#pragma once
 
 #include "proto/rpc/level.h"
 #include "proto/schema/read.pb-c.h"
@@ -50,5 +49,3 @@ MUST_CHECK enum err dir_pins_get(const struct store *s, struct arena *a, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_CLUSTER_H */

@@ -2,8 +2,7 @@
  *
  * Below LEVEL_GROWTH one row, 'c', has them all. The first change at that level gives each shard two rows of its own:
  * 'C' shard(4) with its count, and 'O' count(4) shard(4), by which the shard with the fewest is found. */
-#ifndef STORAGE_DIRECTORY_COUNTS_H
-#define STORAGE_DIRECTORY_COUNTS_H
+#pragma once
 
 #include "storage/directory/growth.h"
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err dir_counts_agree(const struct store *s, const struct dir_cou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_COUNTS_H */

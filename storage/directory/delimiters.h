@@ -1,6 +1,5 @@
 /* The delimiters of addresses' details, as the directory has them. */
-#ifndef STORAGE_DIRECTORY_DELIMITERS_H
-#define STORAGE_DIRECTORY_DELIMITERS_H
+#pragma once
 
 #include "proto/message/detail.h"
 #include "storage/directory/directory.h"
@@ -14,5 +13,3 @@ MUST_CHECK enum err dir_delimiters_get(const struct store *s, struct arena *a, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_DELIMITERS_H */

@@ -3,8 +3,7 @@
  * The entry that takes a domain, or one of its users, from a customer also stores a departure. The row stays until a
  * command has told all shards, so any later command can finish what an interrupted one has left.
  * ReadDomains lists departures, and an OpScopeRevoke with a serial ends one in the directory. */
-#ifndef STORAGE_DIRECTORY_DEPARTURES_H
-#define STORAGE_DIRECTORY_DEPARTURES_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -40,5 +39,3 @@ bool departures_row_valid(struct slice rest, struct slice value);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_DEPARTURES_H */

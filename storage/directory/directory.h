@@ -2,8 +2,7 @@
  * either part; keys go by domain first, so that a domain's names are one range (storage/README.md has the tables).
  * An address with an empty local part ("@example.test") names the domain's catch-all, or makes it an alias domain
  * (resolve.h): aliases only. */
-#ifndef STORAGE_DIRECTORY_DIRECTORY_H
-#define STORAGE_DIRECTORY_DIRECTORY_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "storage/mailbox/key.h"
@@ -115,5 +114,3 @@ MUST_CHECK enum err dir_account_decode(struct slice value, struct dir_account *o
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_DIRECTORY_H */

@@ -2,8 +2,7 @@
  * the two then has a setting that names the other (DomainRename in proto/schema/tenant.proto). Both are written in one
  * entry, and they last until the rename is finished, or one of the domains is removed or gets another owner.
  * Domains are as they are stored. */
-#ifndef STORAGE_DIRECTORY_DOMAIN_RENAME_H
-#define STORAGE_DIRECTORY_DOMAIN_RENAME_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err dir_domain_rename_cancel(const struct store *s, struct arena
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_DOMAIN_RENAME_H */

@@ -1,8 +1,7 @@
 /* Who has left an address or a login name (SETTING_FORMER_HOLDER). A source knows mailboxes only by such names, so
  * `account import` must not give it to the name's next holder. The setting outlasts the user and the domain, and has
  * only hashes. It is written for users whom a panel knows, and for all users as long as there is a source. */
-#ifndef STORAGE_DIRECTORY_FORMER_HOLDERS_H
-#define STORAGE_DIRECTORY_FORMER_HOLDERS_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err dir_former_holder_put(const struct store *s, const char *use
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_FORMER_HOLDERS_H */

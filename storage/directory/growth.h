@@ -1,7 +1,6 @@
 /* What the cluster's settings say of its growth (deploy/docs/adr/0016): the shards that are being founded, the splits
  * under way, and which shards are large. It is stored as ClusterRow.growth, so every node has it with its tables. */
-#ifndef STORAGE_DIRECTORY_GROWTH_H
-#define STORAGE_DIRECTORY_GROWTH_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "storage/mailbox/key.h"
@@ -76,5 +75,3 @@ void dir_growth_set_large(struct dir_growth *g, struct shard_id shard, bool larg
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_GROWTH_H */

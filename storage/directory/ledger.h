@@ -1,8 +1,7 @@
 /* The counts of the domains and tenants that one operation changes. Its prepare enters what goes and then what comes,
  * and checks the limits; its commit stores the ledger. So a change within one tenant needs no room under a limit.
  * Domains that are not counted are passed over. A ledger is zero at first, and lies in the operation's arena. */
-#ifndef STORAGE_DIRECTORY_LEDGER_H
-#define STORAGE_DIRECTORY_LEDGER_H
+#pragma once
 
 #include "storage/directory/tenants.h"
 
@@ -45,5 +44,3 @@ MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, const struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_LEDGER_H */

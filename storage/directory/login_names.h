@@ -1,7 +1,6 @@
 /* Leads from a login name, in lower case, to the address of the user whose SETTING_LOGIN_NAMES has it. The rows are
  * written with that setting (settings.c), so they follow a rename and go with their user. */
-#ifndef STORAGE_DIRECTORY_LOGIN_NAMES_H
-#define STORAGE_DIRECTORY_LOGIN_NAMES_H
+#pragma once
 
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err dir_login_names_del(const struct store *s, const Pb__Setting
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_LOGIN_NAMES_H */

@@ -4,8 +4,7 @@
  * Ids are given in order from 2 on (1 is the node that made the cluster) and never again: a removed row stays, and when
  * there are too many of those the lowest goes, never row 1 nor the highest. So the next id is the highest plus one, and
  * an id from 2 up to the highest without a row was removed long ago. */
-#ifndef STORAGE_DIRECTORY_NODES_H
-#define STORAGE_DIRECTORY_NODES_H
+#pragma once
 
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
@@ -61,5 +60,3 @@ bool dir_node_address_set(char **field, char *address);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_NODES_H */

@@ -6,8 +6,7 @@
  * The entry that begins a yielding adds a domain ASIDE for the same owner, and a verb renames the names into that. The
  * entry that removes the empty domain adds it for the claimant. So the claimant never has it with a name, a setting or
  * a token of the former owner's, and nobody else can add it in between. */
-#ifndef STORAGE_DIRECTORY_PENDING_H
-#define STORAGE_DIRECTORY_PENDING_H
+#pragma once
 
 #include "storage/directory/tenants.h"
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err dir_pending_any(const struct store *s, bool *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_PENDING_H */

@@ -1,7 +1,6 @@
 /* Where the planner wants each shard, in the directory: key 'P' shard(4), value a packed ShardPlan
  * (proto/schema/placement.proto). */
-#ifndef STORAGE_DIRECTORY_PLANS_H
-#define STORAGE_DIRECTORY_PLANS_H
+#pragma once
 
 #include "proto/schema/placement.pb-c.h"
 #include "storage/directory/cluster.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err dir_plans_get(const struct store *s, struct arena *a, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_PLANS_H */

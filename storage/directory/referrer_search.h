@@ -1,6 +1,5 @@
 /* Finds referrers in the directory's index (referrers.h). It may find some more than are asked for. */
-#ifndef STORAGE_DIRECTORY_REFERRER_SEARCH_H
-#define STORAGE_DIRECTORY_REFERRER_SEARCH_H
+#pragma once
 
 #include "storage/directory/referrers.h"
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err dir_referrer_search_run(const struct dir_referrer_search *q)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_REFERRER_SEARCH_H */

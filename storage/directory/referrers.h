@@ -6,8 +6,7 @@
  *
  * Apply knows nothing of IDNA. So all addresses whose domain is not written in ASCII are indexed as if they were in one
  * domain, and every search reads that one too. */
-#ifndef STORAGE_DIRECTORY_REFERRERS_H
-#define STORAGE_DIRECTORY_REFERRERS_H
+#pragma once
 
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
@@ -48,5 +47,3 @@ void dir_referrers_key(struct key *k, const struct store *s, enum dir_referrer_k
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_REFERRERS_H */

@@ -1,6 +1,5 @@
 /* The rows of one referrer, for the files of the index (referrers.h). */
-#ifndef STORAGE_DIRECTORY_REFERRERS_INTERNAL_H
-#define STORAGE_DIRECTORY_REFERRERS_INTERNAL_H
+#pragma once
 
 #include "storage/directory/referrers.h"
 
@@ -25,5 +24,3 @@ void referrers_state_key(struct key *k, const struct store *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_REFERRERS_INTERNAL_H */

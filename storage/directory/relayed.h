@@ -1,8 +1,7 @@
 /* Relayed domains: domains of ours whose addresses go on to another server unless they are users or aliases here. The
  * domain's setting RECIPIENTS says so. A list of the names that go on is spread by a hash over the setting's buckets,
  * so that it may have a few hundred thousand names and a look-up reads a few of them. */
-#ifndef STORAGE_DIRECTORY_RELAYED_H
-#define STORAGE_DIRECTORY_RELAYED_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err dir_relayed_get(const struct store *s, struct arena *a, stru
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_RELAYED_H */

@@ -1,8 +1,7 @@
 /* Today's name of each account that was ever renamed or brought back. A rename changes the directory first and the
  * account's shard afterwards. A move between shards may end at any time, and names the account as its shard knew it
  * then. This table leads such a move to the right name, and a second restore to the name that the first one gave. */
-#ifndef STORAGE_DIRECTORY_RENAMED_H
-#define STORAGE_DIRECTORY_RENAMED_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err dir_renamed_del(const struct store *s, struct account_id a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_RENAMED_H */

@@ -3,8 +3,7 @@
  * Senders decide what is counted, so space is rationed by bytes. A report has a bound. The first half of a day's space
  * is first come, first served. The second half is divided evenly among groups of domains, by a hash of their last two
  * labels: somebody who invents any number of subdomains uses up the share of one group only. */
-#ifndef STORAGE_DIRECTORY_REPORTS_H
-#define STORAGE_DIRECTORY_REPORTS_H
+#pragma once
 
 #include "proto/schema/report.pb-c.h"
 #include "storage/directory/directory.h"
@@ -47,5 +46,3 @@ MUST_CHECK enum err dir_report_row_decode(struct slice value, struct arena *a, P
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_REPORTS_H */

@@ -13,8 +13,7 @@
  * is local to a sender is left to the caller, who gets its domain's row.
  *
  * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
-#ifndef STORAGE_DIRECTORY_RESOLVE_H
-#define STORAGE_DIRECTORY_RESOLVE_H
+#pragma once
 
 #include "storage/directory/tenants.h"
 
@@ -71,5 +70,3 @@ MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_RESOLVE_H */

@@ -3,8 +3,7 @@
  * The request has the directory's serial from that time (ScopeCheck in proto/schema/tenant.proto). A revocation refuses
  * all of one tenant's requests with a lower serial. The directory stores one in the entry that changes an owner, and
  * account shards get theirs by OpScopeRevoke (departures.h). Tenant 0 stands for all domains without one. */
-#ifndef STORAGE_DIRECTORY_REVOCATIONS_H
-#define STORAGE_DIRECTORY_REVOCATIONS_H
+#pragma once
 
 #include "proto/schema/tenant.pb-c.h"
 #include "storage/mailbox/key.h"
@@ -43,5 +42,3 @@ MUST_CHECK enum err revocations_domain_added(const struct store *s, struct slice
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_REVOCATIONS_H */

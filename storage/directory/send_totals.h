@@ -1,6 +1,5 @@
 /* The directory's counters (storage/queue/send_counter.h) of all users of a domain, and of the cluster. */
-#ifndef STORAGE_DIRECTORY_SEND_TOTALS_H
-#define STORAGE_DIRECTORY_SEND_TOTALS_H
+#pragma once
 
 #include "storage/directory/directory.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err dir_send_total_del(const struct store *s, struct slice domai
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_SEND_TOTALS_H */

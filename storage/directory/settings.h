@@ -1,7 +1,6 @@
 /* The directory's settings (proto/schema/setting.proto): one row for each kind and name. A setting that is named after
  * a domain or a user exists only as long as that owner does. */
-#ifndef STORAGE_DIRECTORY_SETTINGS_H
-#define STORAGE_DIRECTORY_SETTINGS_H
+#pragma once
 
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
@@ -79,5 +78,3 @@ MUST_CHECK enum err dir_settings_del_user(const struct store *s, struct arena *a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_SETTINGS_H */

@@ -1,7 +1,6 @@
 /* The directory's rows that make up the cluster's tables (proto/rpc/tables.h). The kinds are ordered by how many rows
  * they may have, and `last` is the last kind that a caller needs. */
-#ifndef STORAGE_DIRECTORY_TABLES_H
-#define STORAGE_DIRECTORY_TABLES_H
+#pragma once
 
 #include "proto/rpc/tables.h"
 #include "proto/schema/read.pb-c.h"
@@ -24,5 +23,3 @@ MUST_CHECK enum err dir_tables_map(const struct tables *t, Pb__TableKind last, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_TABLES_H */

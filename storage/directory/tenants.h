@@ -1,7 +1,6 @@
 /* Tenants, the rows of domains with their owners, and the quotas that are reserved for users (storage/README.md has the
  * tables). Operations change the counts through ledger.h. */
-#ifndef STORAGE_DIRECTORY_TENANTS_H
-#define STORAGE_DIRECTORY_TENANTS_H
+#pragma once
 
 #include "proto/schema/tenant.pb-c.h"
 #include "storage/directory/directory.h"
@@ -107,5 +106,3 @@ MUST_CHECK enum err dir_quota_del(const struct store *s, const struct dir_name *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_TENANTS_H */

@@ -1,7 +1,6 @@
 /* How TLS with other domains' servers went: a row for each day, domain, policy, host and result, the oldest day first.
  */
-#ifndef STORAGE_DIRECTORY_TLS_COUNTS_H
-#define STORAGE_DIRECTORY_TLS_COUNTS_H
+#pragma once
 
 #include "proto/schema/tls_report.pb-c.h"
 #include "storage/directory/directory.h"
@@ -31,5 +30,3 @@ MUST_CHECK enum err dir_tls_count_decode(struct slice rest, struct slice value, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_TLS_COUNTS_H */

@@ -1,8 +1,7 @@
 /* Whether a token counts, and what it covers. Tokens are deleted with their scope or mailbox. A domain that gets
  * another owner may have too many for that, so each token has the epoch of its names, and counts only while that is the
  * same. */
-#ifndef STORAGE_DIRECTORY_TOKEN_STATE_H
-#define STORAGE_DIRECTORY_TOKEN_STATE_H
+#pragma once
 
 #include "storage/directory/tokens.h"
 
@@ -35,5 +34,3 @@ MUST_CHECK enum err dir_tokens_rename(const struct store *s, struct arena *a, co
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_TOKEN_STATE_H */

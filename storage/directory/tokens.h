@@ -1,8 +1,7 @@
 /* The API's tokens, links, sessions and grants (proto/schema/token.proto). Each has a row by its id, one by its expiry,
  * and one at each of its places: its scope, and its mailbox. token_state.h says whether one still counts. Apply refuses
  * by these bounds, so changing one takes a new level. */
-#ifndef STORAGE_DIRECTORY_TOKENS_H
-#define STORAGE_DIRECTORY_TOKENS_H
+#pragma once
 
 #include "proto/schema/token.pb-c.h"
 #include "storage/directory/directory.h"
@@ -77,5 +76,3 @@ size_t dir_token_keys(const struct store *s, const Pb__Token *t, struct key out[
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_DIRECTORY_TOKENS_H */

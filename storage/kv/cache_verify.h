@@ -3,8 +3,7 @@
  * are verified once in a transaction.
  *
  * The calls that return ERR_CORRUPT read the map, and may fault (map_guard.h). */
-#ifndef STORAGE_KV_CACHE_VERIFY_H
-#define STORAGE_KV_CACHE_VERIFY_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "storage/kv/lmdb_page.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err cache_verify_del(struct cache_verify *v, struct slice key);
 MUST_CHECK enum err cache_verify_commit(struct cache_verify *v);
 /* After a delete that left the tree with fewer leaves, and maybe fewer branches. */
 void cache_verify_merged(struct cache_verify *v, bool branches);
-
-#endif /* STORAGE_KV_CACHE_VERIFY_H */

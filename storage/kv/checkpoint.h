@@ -8,8 +8,7 @@
  *
  * The file, PATH-checkpoint, has two slots of one block, written in turn. A torn write leaves the older slot, and its
  * log records still exist: they are overwritten only after the newer slot is flushed. */
-#ifndef STORAGE_KV_CHECKPOINT_H
-#define STORAGE_KV_CHECKPOINT_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -66,5 +65,3 @@ MUST_CHECK enum err checkpoint_restore(int fd, const struct checkpoint *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_CHECKPOINT_H */

@@ -2,8 +2,7 @@
  * too, as the log's records have them. A reader that needs them lays them over its snapshot of LMDB (overlay.h).
  *
  * The writer only appends. Readers sort what is new, so that commits which nobody reads cost no index. */
-#ifndef STORAGE_KV_HIDDEN_H
-#define STORAGE_KV_HIDDEN_H
+#pragma once
 
 #include <pthread.h>
 
@@ -47,5 +46,3 @@ struct hidden_snapshots {
 };
 /* A read transaction with all commits that were made before the call. Errors of `begin`, ERR_NOMEM. */
 MUST_CHECK enum err hidden_begin(struct hidden *h, const struct hidden_snapshots *of, struct kv_txn **out);
-
-#endif /* STORAGE_KV_HIDDEN_H */

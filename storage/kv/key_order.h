@@ -1,7 +1,6 @@
 /* The order of keys: that of slice_cmp, and LMDB's default. A search compares a dozen short keys, and for those the
  * call of memcmp costs more than the comparison. */
-#ifndef STORAGE_KV_KEY_ORDER_H
-#define STORAGE_KV_KEY_ORDER_H
+#pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/base/slice.h"
@@ -22,5 +21,3 @@ static inline int key_order(struct slice a, struct slice b)
     }
     return get_be64(a.p + at) < get_be64(b.p + at) ? -1 : 1;
 }
-
-#endif /* STORAGE_KV_KEY_ORDER_H */

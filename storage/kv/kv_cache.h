@@ -13,8 +13,7 @@
  *
  * Unlike in kv.h, a value from kv_get is valid only until the transaction's next kv_get: a search reads much of the
  * file, and would keep a copy of it all. Cursors read at most 256 MiB between two writes (ERR_NOMEM). */
-#ifndef STORAGE_KV_KV_CACHE_H
-#define STORAGE_KV_KV_CACHE_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -39,5 +38,3 @@ const char *kv_cache_broken(struct kv *kv);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_KV_CACHE_H */

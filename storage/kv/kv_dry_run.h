@@ -1,8 +1,7 @@
 /* A write transaction that changes nothing, on any thread. It reads a snapshot, sees its own writes, and forgets them
  * at its end. It also reads the pages that the real writes would need, which is what it is for: the writer then finds
  * them in memory. */
-#ifndef STORAGE_KV_KV_DRY_RUN_H
-#define STORAGE_KV_KV_DRY_RUN_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err kv_dry_run_begin(struct kv_txn *snapshot, struct kv_txn **ou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_KV_DRY_RUN_H */

@@ -7,8 +7,7 @@
  *
  * A failed fsync, EIO or a fatal environment aborts the process (ARCHITECTURE, section 8); ENOSPC and MDB_MAP_FULL are
  * ERR_FULL. flush_delay_ms (benchmarks only) sleeps N ms in each flush: one in a commit. */
-#ifndef STORAGE_KV_KV_LMDB_H
-#define STORAGE_KV_KV_LMDB_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
@@ -40,5 +39,3 @@ __attribute__((noreturn, cold)) void kv_lmdb_stop_damaged(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_KV_LMDB_H */

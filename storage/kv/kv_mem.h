@@ -1,8 +1,7 @@
 /* kv in memory, with crash semantics, for unit tests and the simulator: a committed transaction is durable, an open one
  * vanishes at a crash, and faults can be injected. Snapshots of read transactions are isolated from later writes and
  * cost one reference (storage/kv/mem_tree.h). One thread only. */
-#ifndef STORAGE_KV_KV_MEM_H
-#define STORAGE_KV_KV_MEM_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -37,5 +36,3 @@ uint64_t kv_mem_operations(const struct kv *kv);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_KV_MEM_H */

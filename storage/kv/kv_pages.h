@@ -5,8 +5,7 @@
  * number and kind, that its nodes lie within it, that keys ascend over the whole tree, that no page is used twice or
  * also free, and that the counters of the meta page are right. storage/check and replication/offline verify the rows.
  * Blocks while it reads the whole tree, without large values. Memory: one bit for each page of the file. */
-#ifndef STORAGE_KV_KV_PAGES_H
-#define STORAGE_KV_KV_PAGES_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err kv_pages_verify(const char *path, const struct kv_pages_conf
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_KV_PAGES_H */

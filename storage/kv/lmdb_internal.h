@@ -7,8 +7,7 @@
  * checkpoint (checkpoint.h): the writer's thread begins a read transaction of that state and switches the log to its
  * other file. The checkpoint's thread then flushes the volume's file, writes the checkpoint, and ends the read
  * transaction of the checkpoint before. */
-#ifndef STORAGE_KV_LMDB_INTERNAL_H
-#define STORAGE_KV_LMDB_INTERNAL_H
+#pragma once
 
 #include <lmdb.h>
 #include <pthread.h>
@@ -189,5 +188,3 @@ void lmdb_checkpoint_soon(struct lmdb_kv *kv);
 void lmdb_checkpoint_now(struct lmdb_kv *kv);
 /* Makes the last checkpoint, so that the next start has nothing to carry out, and ends the thread. */
 void lmdb_checkpoint_stop(struct lmdb_kv *kv);
-
-#endif /* STORAGE_KV_LMDB_INTERNAL_H */

@@ -1,7 +1,6 @@
 /* A read transaction's steps from row to row within one leaf, without a call of LMDB, which costs several times as
  * much. LMDB's cursor stays behind meanwhile, and has to catch up before it is used again. */
-#ifndef STORAGE_KV_LMDB_LEAF_H
-#define STORAGE_KV_LMDB_LEAF_H
+#pragma once
 
 #include <lmdb.h>
 
@@ -44,5 +43,3 @@ static inline bool lmdb_leaf_next(struct lmdb_leaf *w, struct slice *out_key, st
 
 /* Moves LMDB's cursor to the row that was given last. Returns LMDB's code. */
 MUST_CHECK int lmdb_leaf_end(struct lmdb_leaf *w, MDB_cursor *cursor);
-
-#endif /* STORAGE_KV_LMDB_LEAF_H */

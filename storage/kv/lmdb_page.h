@@ -12,8 +12,7 @@
  * Nodes are padded to an even size. LMDB does not use the first key of a branch. The pad of the first db is the size of
  * a page. A row of the free list has a transaction's number as its key; its value is a count and so many page numbers,
  * descending (8 each). */
-#ifndef STORAGE_KV_LMDB_PAGE_H
-#define STORAGE_KV_LMDB_PAGE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -158,5 +157,3 @@ static inline const uint8_t *lmdb_map_page(const struct lmdb_map *map, uint64_t 
 }
 /* Whether the overflow pages of a value of this size begin at `first`, which lies in the map. */
 bool lmdb_overflow_is_sound(const struct lmdb_map *map, uint64_t first, uint64_t value_n);
-
-#endif /* STORAGE_KV_LMDB_PAGE_H */

@@ -1,8 +1,7 @@
 /* Survives a fault of code that reads a mapped file which may be damaged or cut short. The process's handlers of
  * SIGSEGV and SIGBUS stay in charge of every fault outside of a guarded call. Any thread; a call costs no system call.
  */
-#ifndef STORAGE_KV_MAP_GUARD_H
-#define STORAGE_KV_MAP_GUARD_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -22,5 +21,3 @@ void map_guard_give_up(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_MAP_GUARD_H */

@@ -3,8 +3,7 @@
  * so a tree's shape depends on its content only. Not thread-safe.
  *
  * A tree is a struct mem_node * (NULL = empty) that its holder owns one reference of. */
-#ifndef STORAGE_KV_MEM_TREE_H
-#define STORAGE_KV_MEM_TREE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -42,5 +41,3 @@ MUST_CHECK enum err mem_tree_del(struct mem_node **root, struct slice key, int64
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_MEM_TREE_H */

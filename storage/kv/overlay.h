@@ -1,8 +1,7 @@
 /* A transaction that reads another one as if some changes had been made in it. Readers see hidden commits so
  * (hidden.h), and a dry run its own writes (kv_dry_run.h). The owner embeds the struct, and puts these functions into
  * its struct kv_ops. */
-#ifndef STORAGE_KV_OVERLAY_H
-#define STORAGE_KV_OVERLAY_H
+#pragma once
 
 #include "proto/base/kv.h"
 
@@ -40,5 +39,3 @@ void overlay_prefetch(struct kv_cursor *cursor, size_t pairs);
 void overlay_within(struct kv_cursor *cursor, struct slice prefix);
 /* Of the row that the cursor gave last. */
 struct slice overlay_cursor_key(struct kv_cursor *cursor);
-
-#endif /* STORAGE_KV_OVERLAY_H */

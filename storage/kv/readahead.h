@@ -4,8 +4,7 @@
  * A thread scans once one of its transactions has used many pages and has had to read some from the disk. From then on,
  * a window of the file is read whole when the thread uses several of its pages, or at the first one while that keeps
  * paying. The scan ends when the thread has read nothing for a second. All state is the calling thread's own. */
-#ifndef STORAGE_KV_READAHEAD_H
-#define STORAGE_KV_READAHEAD_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -19,5 +18,3 @@ void readahead_record(const void *p);
 void readahead_fetch(const void *p, size_t n);
 /* What the thread has read from disks since it began, pages that it has asked for included. */
 uint64_t readahead_read_bytes(void);
-
-#endif /* STORAGE_KV_READAHEAD_H */

@@ -15,8 +15,7 @@
  * takes back the one before it, which LMDB could not commit because the disk was full.
  *
  * One thread. Nothing here is shared with readers. */
-#ifndef STORAGE_KV_WAL_H
-#define STORAGE_KV_WAL_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -102,5 +101,3 @@ MUST_CHECK enum err wal_change_next(struct slice *io_payload, struct wal_change 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_KV_WAL_H */

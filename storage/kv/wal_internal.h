@@ -1,6 +1,5 @@
 /* The write-ahead log's layout and state, shared by wal.c (writing) and wal_replay.c (reading after a start). */
-#ifndef STORAGE_KV_WAL_INTERNAL_H
-#define STORAGE_KV_WAL_INTERNAL_H
+#pragma once
 
 #include "storage/kv/wal.h"
 
@@ -42,5 +41,3 @@ struct wal_head {
 
 /* Bytes of a record on disk. */
 uint64_t wal_record_bytes(size_t payload_n);
-
-#endif /* STORAGE_KV_WAL_INTERNAL_H */

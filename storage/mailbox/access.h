@@ -1,8 +1,7 @@
 /* What a guest may do in another user's account (RFC 4314). The descriptor of each read and operation has a rule, which
  * is checked in the snapshot or the entry of the work, before that begins. A descriptor without one is the owner's
  * alone. */
-#ifndef STORAGE_MAILBOX_ACCESS_H
-#define STORAGE_MAILBOX_ACCESS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/rights.h"
@@ -63,5 +62,3 @@ MUST_CHECK enum err guest_rights(const struct store *s, const struct guest *g, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_ACCESS_H */

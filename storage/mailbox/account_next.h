@@ -1,6 +1,5 @@
 /* The accounts of a shard, one after the other. */
-#ifndef STORAGE_MAILBOX_ACCOUNT_NEXT_H
-#define STORAGE_MAILBOX_ACCOUNT_NEXT_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err account_next(const struct store *s, uint64_t from, struct ac
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_ACCOUNT_NEXT_H */

@@ -2,8 +2,7 @@
  * comes from a backup. Clients may have seen UIDs and MODSEQs that it does not know. Numbers given from now on are
  * higher than any of those, so that no UID, and no UIDL, ever names another message, and UIDVALIDITY can stay. The
  * expunge history is forgotten: clients that ask for changes since an earlier MODSEQ get the whole set of UIDs. */
-#ifndef STORAGE_MAILBOX_AHEAD_H
-#define STORAGE_MAILBOX_AHEAD_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err ahead_accounts(const struct store *s, uint32_t accounts, str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_AHEAD_H */

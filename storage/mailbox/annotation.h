@@ -3,8 +3,7 @@
  * account without entries has none.
  *
  * Names are given in any case and stored in lower case. They must be valid (proto/rpc/metadata.h). */
-#ifndef STORAGE_MAILBOX_ANNOTATION_H
-#define STORAGE_MAILBOX_ANNOTATION_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/metadata.h"
@@ -66,5 +65,3 @@ MUST_CHECK enum err annotation_next(struct annotation_place at, struct slice pre
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_ANNOTATION_H */

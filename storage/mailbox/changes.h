@@ -1,7 +1,6 @@
 /* What changed in a mailbox after a MODSEQ: new rows at its end, changed rows by the change index, expunged UIDs by the
  * history. */
-#ifndef STORAGE_MAILBOX_CHANGES_H
-#define STORAGE_MAILBOX_CHANGES_H
+#pragma once
 
 #include "storage/mailbox/message.h"
 
@@ -41,5 +40,3 @@ MUST_CHECK enum err changes_uids(const struct store *s, struct account_id a, uin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_CHANGES_H */

@@ -6,8 +6,7 @@
  *
  * Callers pass only bodies that the state names. So bytes that are missing are reported for repair (repl_body_report).
  */
-#ifndef STORAGE_MAILBOX_CONTENT_H
-#define STORAGE_MAILBOX_CONTENT_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -45,5 +44,3 @@ MUST_CHECK enum err content_chunk(const struct store *s, struct body_ref body, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_CONTENT_H */

@@ -2,8 +2,7 @@
  *
  * That frame is recognised by its stored bytes, all of which are compared, and not by its place. So it is never served
  * for other octets, whichever stores, replicas and restores a thread meets. */
-#ifndef STORAGE_MAILBOX_CONTENT_FRAME_H
-#define STORAGE_MAILBOX_CONTENT_FRAME_H
+#pragma once
 
 #include "proto/pack/blob.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err frame_reader_read(struct frame_reader *r, const struct pack_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_CONTENT_FRAME_H */

@@ -2,8 +2,7 @@
  * such as whom a vacation reply has gone to. Quota warnings use them too, and in account 0 OpSend. A record is found by
  * its key, and an index lists the records by expiry. An expired one counts as missing, also while its rows are still
  * there. Keys have OUTCOME_KEY_BYTES. */
-#ifndef STORAGE_MAILBOX_DUP_RECORDS_H
-#define STORAGE_MAILBOX_DUP_RECORDS_H
+#pragma once
 
 #include "proto/rpc/outcome.h"
 #include "storage/mailbox/key.h"
@@ -42,5 +41,3 @@ void dup_record_time_key(struct key *k, const struct store *s, struct account_id
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_DUP_RECORDS_H */

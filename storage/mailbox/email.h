@@ -2,8 +2,7 @@
  * changes; references to it are counted in a row of their own that exists only from two on, so that an ordinary
  * delivery writes none. Bodies are counted the same way across the shard; at zero the body is killed (replication drops
  * its chunks when the log and the retention allow). */
-#ifndef STORAGE_MAILBOX_EMAIL_H
-#define STORAGE_MAILBOX_EMAIL_H
+#pragma once
 
 #include "proto/pack/record.h"
 #include "storage/mailbox/row.h"
@@ -79,5 +78,3 @@ MUST_CHECK enum err thread_drop(const struct store *s, struct account_id a, cons
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_EMAIL_H */

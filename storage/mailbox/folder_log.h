@@ -1,8 +1,7 @@
 /* An account's last folder events (FolderEvent of folder_changes.proto), by the MODSEQ of their entries. The events of
  * one entry are dropped together. One more row says how far back the log reaches, also for each reader: the owner, a
  * grantee or anyone misses only the events that it would have been told of. An account without events has none. */
-#ifndef STORAGE_MAILBOX_FOLDER_LOG_H
-#define STORAGE_MAILBOX_FOLDER_LOG_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -53,5 +52,3 @@ void folder_log_walk_close(struct folder_log_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_FOLDER_LOG_H */

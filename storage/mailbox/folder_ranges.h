@@ -1,6 +1,5 @@
 /* The part of an account's folders and subscriptions that a list is asked for: FolderRange of read.proto. */
-#ifndef STORAGE_MAILBOX_FOLDER_RANGES_H
-#define STORAGE_MAILBOX_FOLDER_RANGES_H
+#pragma once
 
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/tree.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err folder_ranges_next(struct folder_ranges r, struct tree_scan 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_FOLDER_RANGES_H */

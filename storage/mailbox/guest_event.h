@@ -1,6 +1,5 @@
 /* Folder events as a guest is told of them. The rights that count are those which the event has recorded. */
-#ifndef STORAGE_MAILBOX_GUEST_EVENT_H
-#define STORAGE_MAILBOX_GUEST_EVENT_H
+#pragma once
 
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
@@ -18,5 +17,3 @@ bool guest_event_mask(const Pb__Actor *actor, Pb__FolderEvent *io);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_GUEST_EVENT_H */

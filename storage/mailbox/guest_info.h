@@ -1,6 +1,5 @@
 /* Mailboxes as a guest is told of them. */
-#ifndef STORAGE_MAILBOX_GUEST_INFO_H
-#define STORAGE_MAILBOX_GUEST_INFO_H
+#pragma once
 
 #include "storage/mailbox/access.h"
 #include "storage/mailbox/info.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err guest_info_list(const struct store *s, const struct guest *g
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_GUEST_INFO_H */

@@ -1,8 +1,7 @@
 /* The source's folders as the import has left them. A row lies under the folder's UIDVALIDITY and the mailbox that was
  * made for it, and has le32 mark, u8 bytes of the stamp, the stamp, and the name. It outlives a mailbox that the user
  * deletes, so that late mail is taken only once. */
-#ifndef STORAGE_MAILBOX_IMPORTED_H
-#define STORAGE_MAILBOX_IMPORTED_H
+#pragma once
 
 #include "proto/rpc/migration.h"
 #include "storage/mailbox/name.h"
@@ -49,5 +48,3 @@ MUST_CHECK enum err imported_has(const struct store *s, struct account_id a, uin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_IMPORTED_H */

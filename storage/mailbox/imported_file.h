@@ -1,8 +1,7 @@
 /* What the importer has seen of a source's Maildir files. An entry has IMPORT_FILE_BYTES: the first
  * IMPORT_FILE_KEY_BYTES are its row's key, and the others the value. Only the importer knows what they mean. The rows
  * belong to the account, so they outlast whatever its user does with messages and mailboxes. */
-#ifndef STORAGE_MAILBOX_IMPORTED_FILE_H
-#define STORAGE_MAILBOX_IMPORTED_FILE_H
+#pragma once
 
 #include "proto/rpc/migration.h"
 #include "storage/mailbox/key.h"
@@ -25,5 +24,3 @@ MUST_CHECK enum err imported_file_list(const struct store *s, struct account_id 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_IMPORTED_FILE_H */

@@ -1,7 +1,6 @@
 /* Whether an account does without the full-text index. The switch is replicated, although each node's index is its own:
  * an empty row that exists only while the index is off. */
-#ifndef STORAGE_MAILBOX_INDEX_SWITCH_H
-#define STORAGE_MAILBOX_INDEX_SWITCH_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err index_switch_put(const struct store *s, struct account_id a,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_INDEX_SWITCH_H */

@@ -1,6 +1,5 @@
 /* A mailbox as clients are told of it: MailboxInfo of read.proto, from its row and its place in the tree. */
-#ifndef STORAGE_MAILBOX_INFO_H
-#define STORAGE_MAILBOX_INFO_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/read.pb-c.h"
@@ -41,5 +40,3 @@ MUST_CHECK enum err info_list(const struct store *s, struct account_id a, const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_INFO_H */

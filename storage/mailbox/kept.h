@@ -5,8 +5,7 @@
  * Rows: account 'z' ms(8) mailbox(4) uid(4), long: struct kept_row, the mailbox's name, then each keyword's length (1)
  * and name. A row (ms, account) of the shard finds the oldest ones. Totals of the account and of the shard exist
  * unless they are zero. */
-#ifndef STORAGE_MAILBOX_KEPT_H
-#define STORAGE_MAILBOX_KEPT_H
+#pragma once
 
 #include "storage/mailbox/keyword.h"
 
@@ -89,5 +88,3 @@ void kept_walk_close(struct kept_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_KEPT_H */

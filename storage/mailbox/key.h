@@ -3,8 +3,7 @@
  * account is one range and a delivery touches few pages.
  *
  * struct store is a transaction and a prefix: a view, owns nothing. One thread at a time. */
-#ifndef STORAGE_MAILBOX_KEY_H
-#define STORAGE_MAILBOX_KEY_H
+#pragma once
 
 #include "proto/base/assert.h"
 #include "proto/base/buf.h"
@@ -249,5 +248,3 @@ MUST_CHECK enum err store_del_long(const struct store *s, const struct key *k);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_KEY_H */

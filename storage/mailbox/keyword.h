@@ -4,8 +4,7 @@
  *
  * The table never shrinks. Once it has more than KEYWORDS_UNCOUNTED names, the mailbox counts how many messages have
  * each keyword (mailbox_row.counted, keyword_use.c), and a new name takes the number of one that no message has. */
-#ifndef STORAGE_MAILBOX_KEYWORD_H
-#define STORAGE_MAILBOX_KEYWORD_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/flags.h"
@@ -73,5 +72,3 @@ MUST_CHECK enum err keyword_uses_make(const struct store *s, struct account_id a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_KEYWORD_H */

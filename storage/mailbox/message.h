@@ -2,8 +2,7 @@
  * history, email references, overflow rows and POP3 entries stay in step. The account's and the mailbox's rows are the
  * caller's copies: it puts them once, and flushes the summary, when the operation is through. Only store errors come
  * back; whether a change is allowed is checked before. */
-#ifndef STORAGE_MAILBOX_MESSAGE_H
-#define STORAGE_MAILBOX_MESSAGE_H
+#pragma once
 
 #include "proto/base/uidset.h"
 #include "storage/mailbox/email.h"
@@ -79,5 +78,3 @@ void message_walk_close(struct message_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_MESSAGE_H */

@@ -1,7 +1,6 @@
 /* Moves of accounts between shards (deploy/docs/adr/0010): the source's row of a move, which its leader drives, and
  * the destination's row of what arrives. Little-endian structs, as in row.h. */
-#ifndef STORAGE_MAILBOX_MOVING_H
-#define STORAGE_MAILBOX_MOVING_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -115,5 +114,3 @@ _Static_assert(offsetof(struct arrival_row, cursor) == ARRIVAL_HEAD_BYTES, "rows
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_MOVING_H */

@@ -1,7 +1,6 @@
 /* Mailbox names: UTF-8, '/' between components, at most 255 bytes a component and 16 deep; INBOX in any case is INBOX,
  * also as the first component. Here names are octets; spelling.h knows their normal forms. */
-#ifndef STORAGE_MAILBOX_NAME_H
-#define STORAGE_MAILBOX_NAME_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err name_casefold_same(struct arena *a, struct slice x, struct s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_NAME_H */

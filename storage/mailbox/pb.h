@@ -1,6 +1,5 @@
 /* protobuf-c with our memory: messages are unpacked into an arena and packed into a buf. */
-#ifndef STORAGE_MAILBOX_PB_H
-#define STORAGE_MAILBOX_PB_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -38,5 +37,3 @@ static inline struct slice pb_slice(ProtobufCBinaryData b)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_PB_H */

@@ -1,8 +1,7 @@
 /* What POP3 shows of an imported message: its place in the maildrop and its UIDL, as the former server had them. A row
  * is le32 place and the UIDL. Only mailboxes with mailbox_row.imported have such rows, and each goes with its message.
  */
-#ifndef STORAGE_MAILBOX_POP3_ENTRY_H
-#define STORAGE_MAILBOX_POP3_ENTRY_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -37,5 +36,3 @@ MUST_CHECK enum err pop3_entry_put(const struct store *s, struct account_id a, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_POP3_ENTRY_H */

@@ -1,7 +1,6 @@
 /* Where an account's mail is served: one row with a packed Remote (proto/schema/migration.proto). An account without
  * the row is local and not held. */
-#ifndef STORAGE_MAILBOX_REMOTE_H
-#define STORAGE_MAILBOX_REMOTE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/migration.pb-c.h"
@@ -33,5 +32,3 @@ static inline bool remote_has_copy(const Pb__Remote *r, const struct mailbox_row
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_REMOTE_H */

@@ -4,8 +4,7 @@
  *
  * From the first removal at LEVEL_REMOVED_NAMES on, each also has a row in SHARD_REMOVED_NAMES. Accounts that were
  * removed earlier get none, so that index is whole only when they are gone. It ends with the last account. */
-#ifndef STORAGE_MAILBOX_RESTORABLE_H
-#define STORAGE_MAILBOX_RESTORABLE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -44,5 +43,3 @@ MUST_CHECK enum err restorable_index_verify(const struct store *s, const struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_RESTORABLE_H */

@@ -1,8 +1,7 @@
 /* The rights that an owner has given (RFC 4314). They hang at nodes of the folder tree, so they follow a renamed
  * folder. Only mailboxes have them, and the root, node 0, whose rights new folders at the top copy. Each grantee has a
  * row with its address, and one more row has the account's totals. */
-#ifndef STORAGE_MAILBOX_RIGHTS_H
-#define STORAGE_MAILBOX_RIGHTS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/rights.h"
@@ -78,5 +77,3 @@ MUST_CHECK enum err rights_copy_check(struct rights_place from, size_t copies, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_RIGHTS_H */

@@ -1,7 +1,6 @@
 /* The fixed-size rows of the mail store: little-endian structs without padding, copied in and out as they are. get:
  * ERR_NOTFOUND, ERR_CORRUPT (wrong size or version). */
-#ifndef STORAGE_MAILBOX_ROW_H
-#define STORAGE_MAILBOX_ROW_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -168,5 +167,3 @@ MUST_CHECK enum err message_decode(struct slice rest, struct slice value, uint32
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_ROW_H */

@@ -1,7 +1,6 @@
 /* An account's Sieve scripts (proto/schema/script.proto). Each has a row under its version, and its content in rows of
  * SCRIPT_DATA_BYTES. A draft is a script whose content is not whole yet. One more row names the active script. */
-#ifndef STORAGE_MAILBOX_SCRIPT_H
-#define STORAGE_MAILBOX_SCRIPT_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/script.h"
@@ -72,5 +71,3 @@ MUST_CHECK enum err script_active_put(const struct store *s, struct account_id a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SCRIPT_H */

@@ -1,7 +1,6 @@
 /* The name and the credentials of an account, in a row of their own that deliveries never write:
  * u64 version | u16 name bytes | name | packed Credentials. */
-#ifndef STORAGE_MAILBOX_SECRET_H
-#define STORAGE_MAILBOX_SECRET_H
+#pragma once
 
 #include "proto/rpc/namespace.h"
 #include "storage/mailbox/key.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err secret_namespace(const struct store *s, struct account_id a,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SECRET_H */

@@ -1,8 +1,7 @@
 /* The size of a shard as splits see it: the mail of the accounts that live in it, as their quotas count it, and 1 KiB
  * for each message and account, so that empty accounts are spread too. It falls as soon as an account has left, unlike
  * the bytes on the disk. Each call seeks once for each account. */
-#ifndef STORAGE_MAILBOX_SHARD_SIZE_H
-#define STORAGE_MAILBOX_SHARD_SIZE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -31,5 +30,3 @@ MUST_CHECK enum err shard_size_next(const struct store *s, uint64_t from, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SHARD_SIZE_H */

@@ -1,7 +1,6 @@
 /* A guest's pointers to the owners who may share something with it. A pointer gives no right: it only tells LIST whom
  * to ask. */
-#ifndef STORAGE_MAILBOX_SHARE_POINTER_H
-#define STORAGE_MAILBOX_SHARE_POINTER_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/rights.pb-c.h"
@@ -33,5 +32,3 @@ bool share_pointer_is_valid(struct slice rest, struct slice value);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SHARE_POINTER_H */

@@ -1,8 +1,7 @@
 /* The RFC822.SIZE that an imported message has at a source which estimates it, so that a later run of the import knows
  * the message again. A row is that size as le32. Only mailboxes with mailbox_row.imported have such rows, and each goes
  * with its message. */
-#ifndef STORAGE_MAILBOX_SIZE_ESTIMATE_H
-#define STORAGE_MAILBOX_SIZE_ESTIMATE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err size_estimate_put(const struct store *s, struct account_id a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SIZE_ESTIMATE_H */

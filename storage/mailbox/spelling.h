@@ -1,7 +1,6 @@
 /* How an account spells a mailbox's name. A folder keeps the octets that it was made with, but programs write an accent
  * composed (NFC) or decomposed (NFD, as macOS does), and both must find the same folder. */
-#ifndef STORAGE_MAILBOX_SPELLING_H
-#define STORAGE_MAILBOX_SPELLING_H
+#pragma once
 
 #include "storage/mailbox/tree.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err spelling_key(struct slice name, struct arena *arena, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SPELLING_H */

@@ -1,7 +1,6 @@
 /* Subscriptions are full names, independent of mailboxes (RFC 3501, 6.3.6). Keyed by a hash of the name and a sequence
  * number for names that collide, since a name may be longer than a key. */
-#ifndef STORAGE_MAILBOX_SUBSCRIPTION_H
-#define STORAGE_MAILBOX_SUBSCRIPTION_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 
@@ -26,5 +25,3 @@ MUST_CHECK enum err subscription_check(const struct store *s, struct account_id 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SUBSCRIPTION_H */

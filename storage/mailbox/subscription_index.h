@@ -1,8 +1,7 @@
 /* An account's subscriptions in the order of their names, so that a part of them can be listed. An account has this
  * index whole or not at all. It gets it with a subscription at LEVEL_SUBSCRIBED_NAMES, if it has many; from then on,
  * entries of every level keep it exact. */
-#ifndef STORAGE_MAILBOX_SUBSCRIPTION_INDEX_H
-#define STORAGE_MAILBOX_SUBSCRIPTION_INDEX_H
+#pragma once
 
 #include "proto/rpc/folder_range.h"
 #include "storage/mailbox/folder_ranges.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err subscription_index_walk(const struct subscription_walk *w, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SUBSCRIPTION_INDEX_H */

@@ -9,8 +9,7 @@
  * The sets cover the UIDs below mailbox_row.summarized. A mailbox from before LEVEL_SUMMARIES begins with 0 there, and
  * OpSummarize raises it in steps. Changes go by that field and not by their entry's level, since a leader that has not
  * yet heard of the level may write after one that has. */
-#ifndef STORAGE_MAILBOX_SUMMARY_H
-#define STORAGE_MAILBOX_SUMMARY_H
+#pragma once
 
 #include "proto/base/uidset.h"
 #include "proto/rpc/flags.h"
@@ -81,5 +80,3 @@ MUST_CHECK enum err summary_edit_flush(struct summary_edit *e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_SUMMARY_H */

@@ -1,7 +1,6 @@
 /* The folder tree of an account: (parent node, name) -> node and mailbox, and node -> (parent node, name) for the way
  * up. A node without a mailbox is \NoSelect. Renaming moves one node: its children come along. Node 0 is the root. */
-#ifndef STORAGE_MAILBOX_TREE_H
-#define STORAGE_MAILBOX_TREE_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 #include "storage/mailbox/name.h"
@@ -81,5 +80,3 @@ void tree_scan_close(struct tree_scan *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_TREE_H */

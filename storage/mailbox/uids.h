@@ -1,7 +1,6 @@
 /* The UIDs of a mailbox's messages, a page at a time. They come from its summary (summary.h) at the cost of the runs
  * that are returned. Until the summary is whole they come from a walk over the message rows. */
-#ifndef STORAGE_MAILBOX_UIDS_H
-#define STORAGE_MAILBOX_UIDS_H
+#pragma once
 
 #include "proto/base/uidset.h"
 #include "storage/mailbox/row.h"
@@ -36,5 +35,3 @@ MUST_CHECK enum err uids_read(const struct uids_query *q, struct uidset *out, ui
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_MAILBOX_UIDS_H */

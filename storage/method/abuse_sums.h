@@ -1,7 +1,6 @@
 /* What frontends have counted of clients, in a leader's memory only. A fixed table: when a key's row is full, the
  * smallest count in it is forgotten. Thread-safe. */
-#ifndef STORAGE_METHOD_ABUSE_SUMS_H
-#define STORAGE_METHOD_ABUSE_SUMS_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -32,5 +31,3 @@ uint32_t abuse_sums_update(struct abuse_sums *s, const struct guard_count *count
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_ABUSE_SUMS_H */

@@ -1,6 +1,5 @@
 /* What ReadAccount and ReadAccounts say of an account. */
-#ifndef STORAGE_METHOD_ACCOUNT_ANSWER_H
-#define STORAGE_METHOD_ACCOUNT_ANSWER_H
+#pragma once
 
 #include "storage/method/read.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err account_answer(struct read_context *rc, struct account_id a,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_ACCOUNT_ANSWER_H */

@@ -1,7 +1,6 @@
 /* What this node has done in each minute of the last hour, for `ctl cluster history`. It is only in memory. Any thread;
  * counting takes no lock, except once a minute. */
-#ifndef STORAGE_METHOD_ACTIVITY_H
-#define STORAGE_METHOD_ACTIVITY_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err activity_report(struct activity *a, uint64_t wall_ms, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_ACTIVITY_H */

@@ -1,6 +1,5 @@
 /* Reads of the directory at a replica that need not lead it (replication/replica_read.h). */
-#ifndef STORAGE_METHOD_DIRECTORY_REPLICA_H
-#define STORAGE_METHOD_DIRECTORY_REPLICA_H
+#pragma once
 
 #include "replication/volume.h"
 #include "storage/method/method.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err directory_replica_begin(struct volume *v, uint64_t index, st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_DIRECTORY_REPLICA_H */

@@ -1,6 +1,5 @@
 /* Answers read requests by the methods of storage/method/read/, on the threads of storage/node's readers. */
-#ifndef STORAGE_METHOD_METHOD_H
-#define STORAGE_METHOD_METHOD_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -65,5 +64,3 @@ MUST_CHECK enum err storage_method_run(struct read_context *rc, unsigned method,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_METHOD_H */

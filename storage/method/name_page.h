@@ -1,6 +1,5 @@
 /* A page of rows whose keys end in a name, for lists that a search may thin out. */
-#ifndef STORAGE_METHOD_NAME_PAGE_H
-#define STORAGE_METHOD_NAME_PAGE_H
+#pragma once
 
 #include "storage/method/read.h"
 
@@ -28,5 +27,3 @@ bool name_page_matches(struct slice text, const char *word);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_NAME_PAGE_H */

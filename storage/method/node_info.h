@@ -1,7 +1,6 @@
 /* What the methods STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB ask their node. storage/node provides the
  * functions in every read context. Called from reader threads. */
-#ifndef STORAGE_METHOD_NODE_INFO_H
-#define STORAGE_METHOD_NODE_INFO_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/id.h"
@@ -96,5 +95,3 @@ struct node_info {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_NODE_INFO_H */

@@ -1,8 +1,7 @@
 /* The maildrop locks of POP3 (RFC 1939, 4) as leases in the leader's memory: an account has at most one, with a random
  * token. They end with the lease, an unlock, or a change of term: the holder takes its lock again under the new one.
  * Thread-safe. */
-#ifndef STORAGE_METHOD_POP3_LOCKS_H
-#define STORAGE_METHOD_POP3_LOCKS_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -36,5 +35,3 @@ void pop3_locks_release(struct pop3_locks *p, struct account_id a, struct slice 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_POP3_LOCKS_H */

@@ -3,8 +3,7 @@
  * A report is kept for an hour. That of a process which has ended is kept too, marked so: another node may have missed
  * the end. A process also counts as ended once a later one has taken its place. That one has the same role, and either
  * the same name and address, or both are pods. Each process replaces one at most. */
-#ifndef STORAGE_METHOD_PROCESS_TABLE_H
-#define STORAGE_METHOD_PROCESS_TABLE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/health.pb-c.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err process_table_page(struct process_table *t, uint32_t from, u
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_PROCESS_TABLE_H */

@@ -1,7 +1,6 @@
 /* The leases of proxied sessions (proto/schema/proxy.proto) that this node has granted as a leader. In memory only, so
  * it also knows how long a shard may have leases that another leader has granted. Times are monotonic. Thread-safe. */
-#ifndef STORAGE_METHOD_PROXY_TABLE_H
-#define STORAGE_METHOD_PROXY_TABLE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -40,5 +39,3 @@ bool proxy_table_busy(struct proxy_table *t, struct shard_id shard, struct proxy
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_PROXY_TABLE_H */

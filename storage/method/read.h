@@ -1,8 +1,7 @@
 /* A read method, and what read methods share. Each has a file of its own, storage/method/read/<name>.c, with the
  * descriptor STORAGE_METHOD(<name>); the build makes the table of them. A method runs on a reader's thread over one
  * short snapshot, and depends on nothing but that and the read context. */
-#ifndef STORAGE_METHOD_READ_H
-#define STORAGE_METHOD_READ_H
+#pragma once
 
 #include "proto/rpc/flags.h"
 #include "proto/schema/read.pb-c.h"
@@ -118,5 +117,3 @@ MUST_CHECK enum err overflow_add(struct overflow_columns *o, const struct store 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_READ_H */

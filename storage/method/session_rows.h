@@ -1,6 +1,5 @@
 /* The sessions of one list of the session table, in the order of their numbers. Not thread-safe. */
-#ifndef STORAGE_METHOD_SESSION_ROWS_H
-#define STORAGE_METHOD_SESSION_ROWS_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -43,5 +42,3 @@ Pb__SessionRow session_row_show(const struct session_row *row, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_SESSION_ROWS_H */

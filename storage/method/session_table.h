@@ -1,8 +1,7 @@
 /* The sessions that run on all frontends, and the accounts whose sessions were kicked. There is a list for each
  * frontend and shard. Every few seconds a frontend tells the shard's leader what has changed in it, or all of it in
  * pages (frontend/backend/sessions.c). In memory only. Thread-safe. */
-#ifndef STORAGE_METHOD_SESSION_TABLE_H
-#define STORAGE_METHOD_SESSION_TABLE_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -73,5 +72,3 @@ bool session_table_kicked(struct session_table *t, struct account_id a, uint64_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_METHOD_SESSION_TABLE_H */

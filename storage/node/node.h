@@ -3,8 +3,7 @@
  * In: RPC requests. Writes (method <= METHOD_WRITE_MAX) become proposals in the volume's inbox; reads go to the reader
  * pool, which answers from LMDB snapshots. Out: replies, change hints. Threads: one writer a volume, `readers` readers,
  * RPC's own; requests from within the process come on their callers'. */
-#ifndef STORAGE_NODE_NODE_H
-#define STORAGE_NODE_NODE_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -45,5 +44,3 @@ struct node_table *node_members(struct node *n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_NODE_H */

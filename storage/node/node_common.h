@@ -1,6 +1,5 @@
 /* What all components of a node use and nobody changes: it is filled while the node starts, before its threads run. */
-#ifndef STORAGE_NODE_NODE_COMMON_H
-#define STORAGE_NODE_NODE_COMMON_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "proto/base/kv.h"
@@ -59,5 +58,3 @@ static inline void node_shards_grow(const struct node_common *n, uint32_t accoun
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_NODE_COMMON_H */

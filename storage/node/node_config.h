@@ -1,6 +1,5 @@
 /* How a storage node is to run. */
-#ifndef STORAGE_NODE_NODE_CONFIG_H
-#define STORAGE_NODE_NODE_CONFIG_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -73,5 +72,3 @@ struct node_config {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_NODE_CONFIG_H */

@@ -19,8 +19,7 @@
  *     token 0123456789abcdef0123456789abcdef
  *
  * One process at a time, but node_dir_found may meet a node that waits: node.id is then one's or the other's. */
-#ifndef STORAGE_NODE_NODE_DIR_H
-#define STORAGE_NODE_NODE_DIR_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -97,5 +96,3 @@ uint64_t node_dir_free_bytes(const char *path);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_NODE_DIR_H */

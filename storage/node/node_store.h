@@ -1,6 +1,5 @@
 /* Opens the store of a node, and checks that it belongs to this node and is complete. */
-#ifndef STORAGE_NODE_NODE_STORE_H
-#define STORAGE_NODE_NODE_STORE_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -24,5 +23,3 @@ MUST_CHECK enum err node_store_whole(const struct node_common *n, struct buf *wh
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_NODE_STORE_H */

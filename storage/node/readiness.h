@@ -2,8 +2,7 @@
  * about their groups, with a method that older programs have too, and checks the answers by ready_rules.h. The node
  * becomes ready when all has been well for a moment, and stays so until a fault has lasted longer than an election or a
  * busy spell. */
-#ifndef STORAGE_NODE_READINESS_H
-#define STORAGE_NODE_READINESS_H
+#pragma once
 
 #include "storage/node/requests/facts.h"
 
@@ -30,5 +29,3 @@ bool readiness_is_ready(struct readiness *r, struct buf *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_READINESS_H */

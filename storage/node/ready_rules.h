@@ -1,7 +1,6 @@
 /* Whether a node does its part in one shard, so that the next node may stop (deploy/docs/CLUSTER.md, Readiness). Pure:
  * what the shard's leader says and what the node knows go in, the verdict comes out. */
-#ifndef STORAGE_NODE_READY_RULES_H
-#define STORAGE_NODE_READY_RULES_H
+#pragma once
 
 #include "storage/method/node_info.h"
 
@@ -51,5 +50,3 @@ bool ready_is_needed(const struct node_group_info *group, struct node_id self);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_READY_RULES_H */

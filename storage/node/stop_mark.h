@@ -1,8 +1,7 @@
 /* The file node.stopping in the data directory, by which `pillarbox prestop` tells its node that Kubernetes stops the
  * pod. The hook locks a byte of it for each state, so a hook that is killed leaves nothing behind, and a full disk is
  * no obstacle. The file's time says when the last hook ended, which covers the moment until the node has stopped. */
-#ifndef STORAGE_NODE_STOP_MARK_H
-#define STORAGE_NODE_STOP_MARK_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -31,5 +30,3 @@ bool stop_mark_is_delayed(const char *data_dir);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_STOP_MARK_H */

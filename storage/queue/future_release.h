@@ -3,8 +3,7 @@
  * Limits count mail when it is accepted, so without a bound here the allowance of weeks could leave in one moment. And
  * copies for local recipients count in no quota until their release. A message counts here until the day (UTC) of its
  * release is over, whatever becomes of it. Apply refuses by these bounds, so changing one takes a new level. */
-#ifndef STORAGE_QUEUE_FUTURE_RELEASE_H
-#define STORAGE_QUEUE_FUTURE_RELEASE_H
+#pragma once
 
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
@@ -46,5 +45,3 @@ MUST_CHECK enum err future_release_take(struct future_release *scheduled, uint64
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_FUTURE_RELEASE_H */

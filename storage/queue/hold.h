@@ -1,7 +1,6 @@
 /* Holds of accounts: one row keeps all mail of an account from leaving, but not its notices. The hold of account 0
  * stops the shard's queue: while it is there, no parcel is leased, warned of or expired. */
-#ifndef STORAGE_QUEUE_HOLD_H
-#define STORAGE_QUEUE_HOLD_H
+#pragma once
 
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/key.h"
@@ -29,5 +28,3 @@ MUST_CHECK enum err hold_del(const struct store *s, struct account_id a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_HOLD_H */

@@ -1,7 +1,6 @@
 /* Parcels: recipients of one queued message that are leased, sent and retried together. A parcel's row is a fixed
  * head and a packed QueueParcel. Reading fails with ERR_CORRUPT for a row that cannot be read. */
-#ifndef STORAGE_QUEUE_PARCEL_H
-#define STORAGE_QUEUE_PARCEL_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/queue.h"
@@ -115,5 +114,3 @@ enum err queue_account_state(uint32_t state);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_PARCEL_H */

@@ -1,7 +1,6 @@
 /* What apply tells the node of new work in the queue. Events are hints where to look in the index: one may name a
  * parcel that is gone, or whose transaction was aborted. The volume's thread only. */
-#ifndef STORAGE_QUEUE_QUEUE_EVENT_H
-#define STORAGE_QUEUE_QUEUE_EVENT_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -39,5 +38,3 @@ MUST_CHECK enum err queue_events_push(struct queue_events *l, struct queue_event
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUE_EVENT_H */

@@ -1,7 +1,6 @@
 /* Which mail an operator means. Addresses are compared without regard to case, and in both spellings of a domain. Pure;
  * the arena is scratch. */
-#ifndef STORAGE_QUEUE_QUEUE_FILTER_H
-#define STORAGE_QUEUE_QUEUE_FILTER_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -25,5 +24,3 @@ const char *queue_filter_sender(const Pb__QueueMessage *message);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUE_FILTER_H */

@@ -1,7 +1,6 @@
 /* The shard's index of parcels: one row for each, ordered by site, subqueue, due time and id. So the parcels of one
  * site are never read on the way to those of another, and ready parcels of one account lie together. */
-#ifndef STORAGE_QUEUE_QUEUE_INDEX_H
-#define STORAGE_QUEUE_QUEUE_INDEX_H
+#pragma once
 
 #include "storage/queue/parcel.h"
 
@@ -46,5 +45,3 @@ MUST_CHECK enum err queue_index_next(struct scan *sc, struct queue_index_entry *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUE_INDEX_H */

@@ -1,8 +1,7 @@
 /* What a customer sees of the queue and of the trace (deploy/docs/operating/queue.md). A sender's address proves
  * nothing, so mail is a customer's by the address that is responsible for it, or by a recipient. A NULL scope is
  * everybody's. Pure. */
-#ifndef STORAGE_QUEUE_QUEUE_SCOPE_H
-#define STORAGE_QUEUE_QUEUE_SCOPE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -26,5 +25,3 @@ char *queue_scope_responsible(const Pb__TraceEvent *event);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUE_SCOPE_H */

@@ -1,7 +1,6 @@
 /* How much a shard has queued, in one row, so that gauges need no scan. It counts all rows of the shard: while an
  * account moves, both shards count its mail. */
-#ifndef STORAGE_QUEUE_QUEUE_TOTALS_H
-#define STORAGE_QUEUE_QUEUE_TOTALS_H
+#pragma once
 
 #include "storage/queue/parcel.h"
 
@@ -28,5 +27,3 @@ void queue_totals_remove(struct queue_totals *totals, const struct parcel_row *r
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUE_TOTALS_H */

@@ -1,7 +1,6 @@
 /* Queued messages: what the parcels of one email share. The row is a fixed head and a packed QueueMessage. It holds a
  * reference to the email, which names the body (email_get), and goes with the last parcel. */
-#ifndef STORAGE_QUEUE_QUEUED_H
-#define STORAGE_QUEUE_QUEUED_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/rpc/queue.h"
@@ -52,5 +51,3 @@ MUST_CHECK enum err queued_bytes_put(const struct store *s, struct account_id a,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_QUEUED_H */

@@ -4,8 +4,7 @@
  * of it is out of the window. So no span of an hour or a day ever has more than the limit, and a message may count for
  * one bucket longer than it has to. Only mail that may leave is counted: held mail leaves on an operator's word.
  * Times are those of entries. A clock that steps back frees nothing. */
-#ifndef STORAGE_QUEUE_SEND_COUNTER_H
-#define STORAGE_QUEUE_SEND_COUNTER_H
+#pragma once
 
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
@@ -60,5 +59,3 @@ Pb__QueueLimits send_counter_used(const struct send_counter *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_SEND_COUNTER_H */

@@ -1,7 +1,6 @@
 /* The state of the mail that waits for a remote or held account (apply/source_mail.h): one row, as this struct. The
  * account has it from its first such message on. */
-#ifndef STORAGE_QUEUE_SOURCE_QUEUE_H
-#define STORAGE_QUEUE_SOURCE_QUEUE_H
+#pragma once
 
 #include "storage/queue/parcel.h"
 
@@ -38,5 +37,3 @@ MUST_CHECK enum err source_queue_deliveries(const struct store *s, struct accoun
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_SOURCE_QUEUE_H */

@@ -1,8 +1,7 @@
 /* A shard's bounded history of mail. Rows are packed TraceEvents, and stay in the shard where they
  * happened. A row's key is the number of bytes that were appended before it: so rows lie in the order of apply, and the
  * size of the history needs no row of its own. */
-#ifndef STORAGE_QUEUE_TRACE_H
-#define STORAGE_QUEUE_TRACE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -66,5 +65,3 @@ MUST_CHECK enum err trace_row_event(const struct trace_row *row, struct arena *a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_QUEUE_TRACE_H */

@@ -1,7 +1,6 @@
 /* Which of a shard's parcels for one site go next. Priorities and retries are served by weighted round robin.
  * Within a priority the senders are served round robin, alternately from their oldest and their newest message. */
-#ifndef STORAGE_SCHEDULER_PICK_H
-#define STORAGE_SCHEDULER_PICK_H
+#pragma once
 
 #include "storage/queue/queue_index.h"
 
@@ -43,5 +42,3 @@ MUST_CHECK enum err pick_parcels(const struct store *s, const struct pick_reques
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SCHEDULER_PICK_H */

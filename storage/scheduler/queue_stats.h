@@ -1,7 +1,6 @@
 /* What is queued in the shards that a scheduler's node leads, for gauges. Totals are up to a second old; the oldest
  * message and the sites are those of each shard's last expiry scan. */
-#ifndef STORAGE_SCHEDULER_QUEUE_STATS_H
-#define STORAGE_SCHEDULER_QUEUE_STATS_H
+#pragma once
 
 #include "storage/scheduler/scheduler.h"
 #include "storage/queue/queue_totals.h"
@@ -38,5 +37,3 @@ void queue_stats_rank(struct queue_stats_site largest[QUEUE_STATS_SITES], const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SCHEDULER_QUEUE_STATS_H */

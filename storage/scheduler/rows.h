@@ -1,6 +1,5 @@
 /* Queries about the queue's rows that several of the scheduler's files need. */
-#ifndef STORAGE_SCHEDULER_ROWS_H
-#define STORAGE_SCHEDULER_ROWS_H
+#pragma once
 
 #include "storage/queue/queue_index.h"
 
@@ -19,5 +18,3 @@ Pb__QueueRef rows_ref(const struct parcel *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SCHEDULER_ROWS_H */

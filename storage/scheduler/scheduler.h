@@ -3,8 +3,7 @@
  *
  * It has no thread, clock or socket. Its host, a node or the simulator, tells it what happened and then calls
  * dispatch_run. All that it knows may be lost at any time, at the cost of a delay. One thread at a time. */
-#ifndef STORAGE_SCHEDULER_SCHEDULER_H
-#define STORAGE_SCHEDULER_SCHEDULER_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/rpc/method.h"
@@ -109,5 +108,3 @@ bool scheduler_drain(struct scheduler *sched);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SCHEDULER_SCHEDULER_H */

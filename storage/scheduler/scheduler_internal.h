@@ -7,8 +7,7 @@
  * affair.
  *
  * Times are monotonic unless their name says "wall". */
-#ifndef STORAGE_SCHEDULER_SCHEDULER_INTERNAL_H
-#define STORAGE_SCHEDULER_SCHEDULER_INTERNAL_H
+#pragma once
 
 #include "proto/base/hmap.h"
 #include "proto/base/minmax.h"
@@ -390,5 +389,3 @@ void lease_watch_restart(struct scheduler_shard *sh);
 /* The shard may have a new lease. */
 void lease_watch_expect(const struct scheduler *sched, struct scheduler_shard *sh);
 void lease_watch_done(const struct scheduler *sched, struct scheduler_shard *sh, enum err status);
-
-#endif /* STORAGE_SCHEDULER_SCHEDULER_INTERNAL_H */

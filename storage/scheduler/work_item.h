@@ -1,7 +1,6 @@
 /* A work item is a parcel on its way to a relay. It is read before its lease is proposed, and kept until the relay has
  * it. */
-#ifndef STORAGE_SCHEDULER_WORK_ITEM_H
-#define STORAGE_SCHEDULER_WORK_ITEM_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "storage/queue/parcel.h"
@@ -38,5 +37,3 @@ bool work_item_follows_notice(const struct list *items, const struct work_item *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SCHEDULER_WORK_ITEM_H */

@@ -10,8 +10,7 @@
  * also the MIME headers of parts, with the decoded names of attachments. Of a message with more parts than the parser
  * tells apart (message.h) the whole body is searched undecoded, too. Memory: the key tree in the arena, and about half
  * a MiB of buffers for a message of any size, 2 MiB when its record lacks some of its parts. */
-#ifndef STORAGE_SEARCH_SEARCH_H
-#define STORAGE_SEARCH_SEARCH_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -113,5 +112,3 @@ void search_fini(struct search *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SEARCH_SEARCH_H */

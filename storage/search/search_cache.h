@@ -3,8 +3,7 @@
  * An email never changes, and its account never gives its number again. So a value is never wrong, as long as the
  * shard's history goes on: a key names the replica, the term and the last restore. Values lie in blocks of neighbouring
  * emails, and the blocks that were unused for longest make room. Any thread may call, with cursors of its own. */
-#ifndef STORAGE_SEARCH_SEARCH_CACHE_H
-#define STORAGE_SEARCH_SEARCH_CACHE_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
@@ -50,5 +49,3 @@ void search_cache_release(struct search_cache_cursor *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SEARCH_SEARCH_CACHE_H */

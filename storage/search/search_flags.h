@@ -1,6 +1,5 @@
 /* Limits a search for unseen or deleted messages to those that the mailbox's summary names. */
-#ifndef STORAGE_SEARCH_SEARCH_FLAGS_H
-#define STORAGE_SEARCH_SEARCH_FLAGS_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 #include "storage/search/search.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err search_narrow_by_flags(struct search *s, const Pb__SearchKey
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SEARCH_SEARCH_FLAGS_H */

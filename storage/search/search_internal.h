@@ -1,6 +1,5 @@
 /* What the files of search/ share: the compiled key, the message under evaluation, and the steps between them. */
-#ifndef STORAGE_SEARCH_SEARCH_INTERNAL_H
-#define STORAGE_SEARCH_SEARCH_INTERNAL_H
+#pragma once
 
 #include "proto/message/field.h"
 #include "proto/message/canon.h"
@@ -164,5 +163,3 @@ MUST_CHECK enum err search_scan(struct search *s, struct search_message *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SEARCH_SEARCH_INTERNAL_H */

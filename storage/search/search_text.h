@@ -1,6 +1,5 @@
 /* The text of emails as SEARCH compares it, for the full-text index. It comes from the code that feeds the matcher. */
-#ifndef STORAGE_SEARCH_SEARCH_TEXT_H
-#define STORAGE_SEARCH_SEARCH_TEXT_H
+#pragma once
 
 #include "storage/mailbox/row.h"
 #include "storage/text/text_zone.h"
@@ -27,5 +26,3 @@ MUST_CHECK enum err search_source_read(struct search_source *source, const struc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_SEARCH_SEARCH_TEXT_H */

@@ -3,8 +3,7 @@
  * The words' blob is "\0WORD\0WORD\0". The postings' blob has a varint for each word in turn. An odd one says that one
  * email has the word: half of it is the step from the place of the last such word. Half of an even one is the length of
  * a list (text_list.h) that follows. Words are in the order of their first emails, so most steps are 0 or 1. */
-#ifndef STORAGE_TEXT_TEXT_BLOCK_H
-#define STORAGE_TEXT_TEXT_BLOCK_H
+#pragma once
 
 #include "storage/text/text_list.h"
 
@@ -44,5 +43,3 @@ static inline bool text_block_place(struct text_block *b, uint64_t *out)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_BLOCK_H */

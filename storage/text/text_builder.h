@@ -1,7 +1,6 @@
 /* A segment in the making, in memory. Emails are added in ascending order, from their text (text_email.c) or from older
  * segments (text_merge.c); text_encode.c makes the content. After an error a builder is only good for fini. */
-#ifndef STORAGE_TEXT_TEXT_BUILDER_H
-#define STORAGE_TEXT_TEXT_BUILDER_H
+#pragma once
 
 #include "storage/mailbox/email.h"
 #include "storage/text/text_segment.h"
@@ -88,5 +87,3 @@ MUST_CHECK enum err text_builder_encode(struct text_builder *b, struct text_head
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_BUILDER_H */

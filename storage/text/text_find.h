@@ -1,6 +1,5 @@
 /* Looks for a string in text. */
-#ifndef STORAGE_TEXT_TEXT_FIND_H
-#define STORAGE_TEXT_TEXT_FIND_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -14,5 +13,3 @@ size_t text_find(struct slice hay, struct slice needle);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_FIND_H */

@@ -5,8 +5,7 @@
  * Work has two phases. text_index_step and text_index_check read a snapshot of the shard and make a change in memory;
  * text_index_commit writes it, after the snapshot has ended. One thread does all of this, one change at a time. Each
  * function begins and ends its own transactions of `index`. Besides the errors named: those of the two stores. */
-#ifndef STORAGE_TEXT_TEXT_INDEX_H
-#define STORAGE_TEXT_TEXT_INDEX_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "storage/mailbox/key.h"
@@ -94,5 +93,3 @@ struct text_use {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_INDEX_H */

@@ -1,8 +1,7 @@
 /* Ascending numbers as Rice-coded gaps. The bits are little-endian: five for the parameter k, then for each number the
  * gap's upper part as that many zeros and a one, and its lower k bits. Zeros fill the last byte. The empty list has no
  * bytes. */
-#ifndef STORAGE_TEXT_TEXT_LIST_H
-#define STORAGE_TEXT_TEXT_LIST_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/bytes.h"
@@ -65,5 +64,3 @@ static inline bool text_list_next(struct text_list *l, uint64_t *out)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_LIST_H */

@@ -1,6 +1,5 @@
 /* Which emails of one segment can have a needle. */
-#ifndef STORAGE_TEXT_TEXT_MATCH_H
-#define STORAGE_TEXT_TEXT_MATCH_H
+#pragma once
 
 #include "storage/text/text_segment.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err text_match(struct text_segment *s, enum text_zone zone, stru
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_MATCH_H */

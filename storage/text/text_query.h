@@ -3,8 +3,7 @@
  *
  * A segment is looked into when the first of its emails is asked about, for all needles at once. So a search that
  * continues in a further call pays for the segments ahead of it only. Memory: 12 bytes for each email of those. */
-#ifndef STORAGE_TEXT_TEXT_QUERY_H
-#define STORAGE_TEXT_TEXT_QUERY_H
+#pragma once
 
 #include "storage/text/text_index.h"
 #include "storage/text/text_zone.h"
@@ -42,5 +41,3 @@ static inline unsigned text_answer_zones(uint64_t answer, unsigned needle)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_QUERY_H */

@@ -1,7 +1,6 @@
 /* A segment in the index's store: its rows, and how it is read. README.md has the format. Whatever is wrong with a
  * segment is ERR_CORRUPT. */
-#ifndef STORAGE_TEXT_TEXT_SEGMENT_H
-#define STORAGE_TEXT_TEXT_SEGMENT_H
+#pragma once
 
 #include "storage/text/text_index.h"
 #include "storage/text/text_zone.h"
@@ -107,5 +106,3 @@ static inline uint32_t text_segment_number(const struct text_segment *s, uint32_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_SEGMENT_H */

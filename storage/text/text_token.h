@@ -7,8 +7,7 @@
  *
  * A gram is a hash of two ideographs, or of four characters of a word if they could be part of an ordinary word or of a
  * number. A tenth of the places in base64 have a gram, and 99 % of English words have at least one. */
-#ifndef STORAGE_TEXT_TEXT_TOKEN_H
-#define STORAGE_TEXT_TEXT_TOKEN_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -44,5 +43,3 @@ bool text_looks_random(struct slice run);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_TOKEN_H */

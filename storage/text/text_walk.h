@@ -1,6 +1,5 @@
 /* The numbers of the emails that an account has within a range. */
-#ifndef STORAGE_TEXT_TEXT_WALK_H
-#define STORAGE_TEXT_TEXT_WALK_H
+#pragma once
 
 #include "storage/mailbox/key.h"
 
@@ -23,5 +22,3 @@ void text_walk_close(struct text_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_TEXT_TEXT_WALK_H */

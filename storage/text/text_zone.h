@@ -1,6 +1,5 @@
 /* The two zones of a mail's text, which the index keeps apart. */
-#ifndef STORAGE_TEXT_TEXT_ZONE_H
-#define STORAGE_TEXT_TEXT_ZONE_H
+#pragma once
 
 enum text_zone {
     TEXT_ZONE_HEADER, /* the header, and the MIME headers of parts */
@@ -12,5 +11,3 @@ enum text_zone {
 #define TEXT_IN_HEADER (1u << TEXT_ZONE_HEADER)
 #define TEXT_IN_BODY (1u << TEXT_ZONE_BODY)
 #define TEXT_IN_BOTH (TEXT_IN_HEADER | TEXT_IN_BODY)
-
-#endif /* STORAGE_TEXT_TEXT_ZONE_H */

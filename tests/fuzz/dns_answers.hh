@@ -1,7 +1,6 @@
 /* DNS that answers from a fuzzer's input. Each line is the answer to the next question, with '|' between its records.
  * An empty line says that there is no such name, and "!" that no answer came. */
-#ifndef TESTS_FUZZ_DNS_ANSWERS_HH
-#define TESTS_FUZZ_DNS_ANSWERS_HH
+#pragma once
 
 #include "frontend/dns/dns_packet.h"
 #include "frontend/verify/resolver.h"
@@ -66,5 +65,3 @@ inline bool is_domain_or_empty(const char *text)
 {
     return *text == '\0' || domain_name_valid(slice_str(text), DOMAIN_DNS);
 }
-
-#endif /* TESTS_FUZZ_DNS_ANSWERS_HH */

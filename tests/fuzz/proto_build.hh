@@ -1,7 +1,6 @@
 /* Packed messages out of fuzz input. Random bytes seldom are a message whose lengths fit and whose ids are there; here
  * a few bytes choose what each field of a descriptor holds, likely values first. */
-#ifndef TESTS_FUZZ_PROTO_BUILD_HH
-#define TESTS_FUZZ_PROTO_BUILD_HH
+#pragma once
 
 #include <cstdint>
 #include <string>
@@ -166,5 +165,3 @@ inline std::string build(const ProtobufCMessageDescriptor *d, Input *in, const W
 }
 
 } // namespace proto_build
-
-#endif /* TESTS_FUZZ_PROTO_BUILD_HH */

@@ -1,7 +1,6 @@
 /* A shard without Raft, filled once, for targets that change or read it: each input works in a transaction that is
  * forgotten afterwards. */
-#ifndef TESTS_FUZZ_SHARD_BUILD_HH
-#define TESTS_FUZZ_SHARD_BUILD_HH
+#pragma once
 
 #include <cstdio>
 #include <cstdlib>
@@ -531,5 +530,3 @@ class Shard
 };
 
 } // namespace shard_build
-
-#endif /* TESTS_FUZZ_SHARD_BUILD_HH */

@@ -1,6 +1,5 @@
 /* What smtp_fuzz and lmtp_fuzz share: oracles for the parsers, and sessions against scripted storage. */
-#ifndef TESTS_FUZZ_SMTP_SESSION_FUZZ_HH
-#define TESTS_FUZZ_SMTP_SESSION_FUZZ_HH
+#pragma once
 
 #include <cstdlib>
 
@@ -239,5 +238,3 @@ inline void fuzz_session(const struct conn_proto &proto, uint8_t how, slice in)
     s.close();
     must(fake().uploads_open == 0);
 }
-
-#endif /* TESTS_FUZZ_SMTP_SESSION_FUZZ_HH */

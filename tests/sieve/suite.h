@@ -1,6 +1,5 @@
 // Runs one .svtest file: a Sieve script with the commands of the extension "vnd.dovecot.testsuite".
-#ifndef TESTS_SIEVE_SUITE_H
-#define TESTS_SIEVE_SUITE_H
+#pragma once
 
 #include <string>
 #include <vector>
@@ -19,5 +18,3 @@ struct Report {
 };
 
 Report run_suite(const std::string &path);
-
-#endif // TESTS_SIEVE_SUITE_H

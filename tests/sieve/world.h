@@ -1,6 +1,5 @@
 // What a .svtest script sees around it: a message with its envelope, an account in memory, and the mail that was sent.
-#ifndef TESTS_SIEVE_WORLD_H
-#define TESTS_SIEVE_WORLD_H
+#pragma once
 
 #include <list>
 #include <map>
@@ -74,5 +73,3 @@ class World
     sieve_host host_ = {};
     sieve_limits limits_ = sieve_limits_default;
 };
-
-#endif // TESTS_SIEVE_WORLD_H

@@ -1,6 +1,5 @@
 /* The bytes of a body in the toy state machines. */
-#ifndef TESTS_SIM_BODY_HH
-#define TESTS_SIM_BODY_HH
+#pragma once
 
 #include <cstdint>
 #include <cstring>
@@ -20,5 +19,3 @@ inline std::string body_of(uint64_t id, size_t n)
     body.resize(n);
     return body;
 }
-
-#endif /* TESTS_SIM_BODY_HH */

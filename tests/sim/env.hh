@@ -1,6 +1,5 @@
 /* The numbers that a run of a simulator takes from its environment, such as PB_SIM_SEEDS. */
-#ifndef TESTS_SIM_ENV_HH
-#define TESTS_SIM_ENV_HH
+#pragma once
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -15,5 +14,3 @@ inline uint64_t env(const char *name, uint64_t otherwise)
 }
 
 } // namespace sim
-
-#endif /* TESTS_SIM_ENV_HH */

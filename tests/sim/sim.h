@@ -7,8 +7,7 @@
  *     sim::run(seed, &w, o);        // EXPECTs inside w.check() and w.answered()
  *
  * or, for a scripted test, drive a sim::Node directly. The same seed gives the same run: print it in SCOPED_TRACE. */
-#ifndef TESTS_SIM_SIM_H
-#define TESTS_SIM_SIM_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -130,5 +129,3 @@ struct Options {
 void run(uint64_t seed, Workload *w, const Options &o);
 
 } // namespace sim
-
-#endif /* TESTS_SIM_SIM_H */

@@ -1,6 +1,5 @@
 /* Mail in the forms in which frontends send it (proto/pack), for unit tests, simulators and fuzzers. One thread. */
-#ifndef TESTS_SUPPORT_PACKED_MAIL_HH
-#define TESTS_SUPPORT_PACKED_MAIL_HH
+#pragma once
 
 #include <memory>
 #include <string>
@@ -121,5 +120,3 @@ inline enum err chunk_apply(const struct repl_fsm &fsm, struct kv_txn *t, const 
 }
 
 } // namespace packed_mail
-
-#endif /* TESTS_SUPPORT_PACKED_MAIL_HH */

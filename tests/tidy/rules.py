@@ -267,12 +267,10 @@ def hand_made(tree):
 
 
 def guards(tree):
-    """A header's guard is its path."""
+    """A header begins with #pragma once."""
     for path in tree.select((".h", ".hh")):
-        want = re.sub(r"[^A-Za-z0-9]", "_", path).upper()
-        text = tree.text(path)
-        if not re.search(rf"^#ifndef {want}\n#define {want}\n", text, re.M):
-            yield f"{path}:1: the include guard is not {want}"
+        if not tree.code(path).lstrip().startswith("#pragma once\n"):
+            yield f"{path}:1: its first directive is not #pragma once"
 
 
 def unfinished(tree):

@@ -23,7 +23,7 @@ from tree import Tree
 SOUND = {
     "proto/base/mem.c": '#include "proto/base/mem.h"\n\n#include <stdlib.h>\n\nvoid *mem_new(unsigned long n)\n{\n'
                         '    return malloc(n);\n}\n',
-    "proto/base/mem.h": "#ifndef PROTO_BASE_MEM_H\n#define PROTO_BASE_MEM_H\nvoid *mem_new(unsigned long n);\n#endif\n",
+    "proto/base/mem.h": "#pragma once\nvoid *mem_new(unsigned long n);\n",
     "storage/kv/kv_lmdb.c": '#include <lmdb.h>\n#include "proto/base/mem.h"\n',
     "frontend/net/tls_load.c": "#include <openssl/ssl.h>\n",
     "proto/rpc/tls.c": "#include <openssl/ssl.h>\n",
@@ -31,8 +31,8 @@ SOUND = {
     "frontend/imap/cmd/idle.c": "const struct imap_cmd imap_cmd_idle = {0};\n",
     "frontend/imap/CMakeLists.txt": "pb_table(pb_imap frontend/imap/cmd imap_cmd imap_cmd)\n",
     "deploy/program/main.c": '/* strcpy( in a comment */\nconst char *text = "malloc(1)";\n',
-    "proto/base/log.h": "#ifndef PROTO_BASE_LOG_H\n#define PROTO_BASE_LOG_H\n#define log_info(event, ...) LOG_AT(1, event, __VA_ARGS__)\n"
-                        "#define log_warn(event, ...) LOG_AT(2, event, __VA_ARGS__)\n#endif\n",
+    "proto/base/log.h": "#pragma once\n#define log_info(event, ...) LOG_AT(1, event, __VA_ARGS__)\n"
+                        "#define log_warn(event, ...) LOG_AT(2, event, __VA_ARGS__)\n",
     "proto/rpc/refusal.c": 'void refuse(int n, const char *event)\n{\n    log_warn(event, "refused");\n}\n',
     "storage/store.c": 'METRIC_GAUGE(full, "pillarbox_store_full", "1: full");\n\nvoid f(int up)\n{\n    refuse(up, "rpc.refused");\n'
                        '    log_info(up ? "peer.up" : "peer.down", "not.this");\n    struct line l = {.event = "smtp.message"};\n}\n',
@@ -44,7 +44,7 @@ SOUND = {
 
 
 def guarded(text):
-    return f"#ifndef STORAGE_X_H\n#define STORAGE_X_H\n{text}#endif\n"
+    return f"#pragma once\n{text}"
 
 
 def function_of(lines):
@@ -178,7 +178,7 @@ class Rules(Case):
         self.fails(documented.addresses, "frontend/pop3/a.c", 'log_info("a.b", "x", LOG_STR("ip", ip));\nlog_warn("a.c", "ip");\n', "a.c:2:")
 
     def test_a_wrong_guard_is_found(self):
-        self.fails(rules.guards, "storage/x.h", "#ifndef X_H\n#define X_H\n#endif\n", "STORAGE_X_H")
+        self.fails(rules.guards, "storage/x.h", "#ifndef X_H\n#define X_H\n#endif\n", "#pragma once")
 
     def test_every_word_for_unfinished_work_is_found(self):
         for word in ["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]:

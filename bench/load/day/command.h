@@ -1,6 +1,5 @@
 /* Writes the commands of a session, and reads from the answers what later commands need. */
-#ifndef BENCH_LOAD_DAY_COMMAND_H
-#define BENCH_LOAD_DAY_COMMAND_H
+#pragma once
 
 #include "bench/load/day/session.h"
 
@@ -16,5 +15,3 @@ void command_learn(struct session *s, struct slice line);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_COMMAND_H */

@@ -1,6 +1,5 @@
 /* A provider's day (bench/README.md): steps in which clients arrive at a fixed rate, whatever the server does. */
-#ifndef BENCH_LOAD_DAY_DAY_H
-#define BENCH_LOAD_DAY_DAY_H
+#pragma once
 
 #include "bench/load/day/inputs.h"
 #include "bench/load/day/plan.h"
@@ -31,5 +30,3 @@ void day_run(const struct options *o);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_DAY_H */

@@ -2,8 +2,7 @@
  *
  * accounts  a line "MESSAGES PASSWORD" for each user, from u0001 on
  * pool      for each message a line "BYTES FROM_BYTES FILED WORD" and its bytes, with dots doubled for SMTP */
-#ifndef BENCH_LOAD_DAY_INPUTS_H
-#define BENCH_LOAD_DAY_INPUTS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -49,5 +48,3 @@ const struct pool_message *inputs_message(const struct inputs *in, struct rng *r
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_INPUTS_H */

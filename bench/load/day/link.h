@@ -1,7 +1,6 @@
 /* A client's connection, plain or with TLS, that never blocks. Each handshake is a full one, and the server's
  * certificate is taken on trust (no_secrecy.c). */
-#ifndef BENCH_LOAD_DAY_LINK_H
-#define BENCH_LOAD_DAY_LINK_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -33,5 +32,3 @@ bool link_receive(struct link *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_LINK_H */

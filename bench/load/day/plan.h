@@ -1,6 +1,5 @@
 /* What a day computes: when its clients arrive, whether a step has held, and the rate of the next step. */
-#ifndef BENCH_LOAD_DAY_PLAN_H
-#define BENCH_LOAD_DAY_PLAN_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -79,5 +78,3 @@ uint64_t climb_seconds(const struct climb *c, uint64_t seconds);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_PLAN_H */

@@ -5,8 +5,7 @@
  *   $h  the first 50 UIDs of the last SORT; without any the step is left out
  *   $s  one of the newest 50 messages, $f what changes its flag, $e the last message
  *   $n  the messages that a phone has not fetched, $q its UIDVALIDITY and modseq */
-#ifndef BENCH_LOAD_DAY_SCRIPTS_H
-#define BENCH_LOAD_DAY_SCRIPTS_H
+#pragma once
 
 #include "bench/load/day/plan.h"
 #include "bench/load/work.h"
@@ -29,5 +28,3 @@ extern const struct script script_new_phone;
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_SCRIPTS_H */

@@ -1,7 +1,6 @@
 /* One client of a day. It runs a script, and counts its time or its failure in the day's counters.
  * A phone lives as long as the day. Any other session is freed when its script has ended. */
-#ifndef BENCH_LOAD_DAY_SESSION_H
-#define BENCH_LOAD_DAY_SESSION_H
+#pragma once
 
 #include "bench/load/day/inputs.h"
 #include "bench/load/day/link.h"
@@ -60,5 +59,3 @@ void session_fail(struct session *s, const char *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* BENCH_LOAD_DAY_SESSION_H */

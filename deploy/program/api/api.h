@@ -1,6 +1,5 @@
 /* The HTTP API (README.md), as the protocol of listeners that all run on one event loop. */
-#ifndef DEPLOY_PROGRAM_API_API_H
-#define DEPLOY_PROGRAM_API_API_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "frontend/http/http_server.h"
@@ -33,5 +32,3 @@ void api_close(struct api *a);
 
 /* Appends the OpenAPI document. It needs no server. */
 MUST_CHECK enum err api_describe(struct buf *out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_API_API_H */

@@ -1,6 +1,5 @@
 /* An answer before it is sent, and the problems (RFC 9457) that it can tell of. Pure. */
-#ifndef DEPLOY_PROGRAM_API_API_ANSWER_H
-#define DEPLOY_PROGRAM_API_API_ANSWER_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -68,5 +67,3 @@ void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const cha
 MUST_CHECK enum err api_answer_add(struct api_answer *a, const char *name, struct slice value);
 /* The same for a string, or null for NULL. */
 MUST_CHECK enum err api_answer_add_text(struct api_answer *a, const char *name, const char *text);
-
-#endif /* DEPLOY_PROGRAM_API_API_ANSWER_H */

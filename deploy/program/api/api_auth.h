@@ -1,7 +1,6 @@
 /* Who sends a request: by its bearer token, or by the console's cookie (deploy/docs/operating/tokens.md). One struct
  * api_auth serves all threads. */
-#ifndef DEPLOY_PROGRAM_API_API_AUTH_H
-#define DEPLOY_PROGRAM_API_API_AUTH_H
+#pragma once
 
 #include "deploy/program/verbs/tokens/bearer.h"
 
@@ -71,5 +70,3 @@ extern const struct verb_def *const api_auth_verbs[];
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_API_API_AUTH_H */

@@ -1,6 +1,5 @@
 /* One request for a verb. It has a copy of all that it needs, so that a job can outlast its connection. */
-#ifndef DEPLOY_PROGRAM_API_API_CALL_H
-#define DEPLOY_PROGRAM_API_API_CALL_H
+#pragma once
 
 #include "deploy/program/api/api_auth.h"
 #include "deploy/program/api/api_result.h"
@@ -37,5 +36,3 @@ static inline struct api_call *api_call_of(const struct verb *v)
 {
     return (struct api_call *)v->caller->user;
 }
-
-#endif /* DEPLOY_PROGRAM_API_API_CALL_H */

@@ -3,8 +3,7 @@
  * Finding out who sends a request takes a thread. So credentials that were valid last time are remembered, as a hash of
  * their whole text, and count for their tenant at once. All others count for their address until they prove valid.
  * The tables are fixed, and forget. One thread. */
-#ifndef DEPLOY_PROGRAM_API_API_CLIENTS_H
-#define DEPLOY_PROGRAM_API_API_CLIENTS_H
+#pragma once
 
 #include "deploy/program/verbs/caller.h"
 #include "frontend/limits/networks.h"
@@ -45,5 +44,3 @@ void api_clients_count(struct api_clients *all, struct api_client client, uint64
 MUST_CHECK enum err api_clients_upload_begin(struct api_clients *all, struct api_client client, uint64_t connection,
                                              uint64_t mono_ms);
 void api_clients_upload_end(struct api_clients *all, uint64_t connection);
-
-#endif /* DEPLOY_PROGRAM_API_API_CLIENTS_H */

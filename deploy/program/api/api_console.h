@@ -1,6 +1,5 @@
 /* The console's files (deploy/console), which the build puts into the program. */
-#ifndef DEPLOY_PROGRAM_API_API_CONSOLE_H
-#define DEPLOY_PROGRAM_API_API_CONSOLE_H
+#pragma once
 
 #include "frontend/http/http_server.h"
 
@@ -17,5 +16,3 @@ extern const struct console_file console_files[];
 
 /* Answers a request for a path outside /v1. Fails as http_respond does. */
 MUST_CHECK enum err api_console_serve(struct http_exchange *x);
-
-#endif /* DEPLOY_PROGRAM_API_API_CONSOLE_H */

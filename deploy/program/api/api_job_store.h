@@ -2,8 +2,7 @@
  *
  * An id is its owner, one of the owner's slots, and a random part. The first two name the setting, so no tenant has
  * more settings than slots. */
-#ifndef DEPLOY_PROGRAM_API_API_JOB_STORE_H
-#define DEPLOY_PROGRAM_API_API_JOB_STORE_H
+#pragma once
 
 #include "deploy/program/api/api_answer.h"
 
@@ -30,5 +29,3 @@ bool api_job_is_visible(const char *rights, const struct verb *v);
 MUST_CHECK enum err api_job_store_write(struct backend *b, struct api_job_state *io, struct slice document);
 /* Appends the document. That of a job whose process has stopped writing says that it has failed. ERR_NOTFOUND. */
 MUST_CHECK enum err api_job_store_read(struct verb *v, const char *id, struct api_answer *out);
-
-#endif /* DEPLOY_PROGRAM_API_API_JOB_STORE_H */

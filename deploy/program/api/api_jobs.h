@@ -1,7 +1,6 @@
 /* Verbs that may take long (VERB_LONG). They run on threads of their own, and outlast their request. Those that a
  * client has been told of are also in the directory (api_job_store.h). Any thread. */
-#ifndef DEPLOY_PROGRAM_API_API_JOBS_H
-#define DEPLOY_PROGRAM_API_API_JOBS_H
+#pragma once
 
 #include "deploy/program/api/api_call.h"
 #include "deploy/program/api/api_job_store.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err api_jobs_run(struct api_jobs *all, struct api_call **io_call
 
 /* GET /v1/jobs/{id} */
 extern const struct verb_def api_job_verb;
-
-#endif /* DEPLOY_PROGRAM_API_API_JOBS_H */

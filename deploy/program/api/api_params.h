@@ -1,6 +1,5 @@
 /* Takes a verb's arguments from a request's path, query and body. Pure. */
-#ifndef DEPLOY_PROGRAM_API_API_PARAMS_H
-#define DEPLOY_PROGRAM_API_API_PARAMS_H
+#pragma once
 
 #include "deploy/program/api/api_answer.h"
 #include "deploy/program/api/api_routes.h"
@@ -25,5 +24,3 @@ struct api_params {
 /* What it gives lies in the arena. False: *out_problem says what is wrong. */
 bool api_params_take(const struct api_request *r, struct arena *arena, struct api_params *out,
                      struct api_problem *out_problem);
-
-#endif /* DEPLOY_PROGRAM_API_API_PARAMS_H */

@@ -1,7 +1,6 @@
 /* Checks users' passwords for the API with the frontends' own code (frontend/auth), so that hashes, login URLs, sources
  * and the limits on wrong passwords are the same. That code needs fibers, so it has an event loop of its own here. */
-#ifndef DEPLOY_PROGRAM_API_API_PASSWORDS_H
-#define DEPLOY_PROGRAM_API_API_PASSWORDS_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/call.h"
@@ -17,5 +16,3 @@ void api_passwords_close(struct api_passwords *p);
 /* Any thread; it blocks. Errors and *out are those of auth_login. It logs a refusal. */
 MUST_CHECK enum err api_passwords_check(struct api_passwords *p, struct verb *v, const char *user,
                                         struct slice password, const char *client, struct account_ref *out);
-
-#endif /* DEPLOY_PROGRAM_API_API_PASSWORDS_H */

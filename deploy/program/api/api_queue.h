@@ -1,8 +1,7 @@
 /* Threads for work that blocks, at a low priority. Each client has a queue of its own, and the queues take turns. A
  * client gets a further thread only while more are idle than it has. All strangers together get half of the threads at
  * most. Work also waits for the memory that it will take, of which a client has a share. Any thread. */
-#ifndef DEPLOY_PROGRAM_API_API_QUEUE_H
-#define DEPLOY_PROGRAM_API_API_QUEUE_H
+#pragma once
 
 #include <stdint.h>
 
@@ -31,5 +30,3 @@ MUST_CHECK enum err api_queue_open(const char *name, uint32_t threads, struct ap
 void api_queue_close(struct api_queue *q);
 /* ERR_THROTTLED: too much of its client's work waits. ERR_NOMEM. */
 MUST_CHECK enum err api_queue_add(struct api_queue *q, struct api_work *w);
-
-#endif /* DEPLOY_PROGRAM_API_API_QUEUE_H */

@@ -1,6 +1,5 @@
 /* The sink of a verb that the API runs: it gathers all that the verb gives, and makes the answer of it. */
-#ifndef DEPLOY_PROGRAM_API_API_RESULT_H
-#define DEPLOY_PROGRAM_API_API_RESULT_H
+#pragma once
 
 #include <pthread.h>
 
@@ -39,5 +38,3 @@ void api_result_answer(struct api_result *r, const struct api_route *route, cons
                        enum verb_outcome outcome, struct api_answer *out);
 /* Appends the progress as JSON. Any thread. */
 MUST_CHECK enum err api_result_progress(struct api_result *r, struct buf *out);
-
-#endif /* DEPLOY_PROGRAM_API_API_RESULT_H */

@@ -1,6 +1,5 @@
 /* The routes, as the descriptors name them: "PUT|PATCH /v1/users/{address}", and further ones behind ", ". Pure. */
-#ifndef DEPLOY_PROGRAM_API_API_ROUTES_H
-#define DEPLOY_PROGRAM_API_API_ROUTES_H
+#pragma once
 
 #include "deploy/program/verbs/def.h"
 #include "proto/base/buf.h"
@@ -43,5 +42,3 @@ bool api_route_has_members(const struct api_route *r);
 bool api_route_only_shows(const struct api_route *r, const char *member);
 /* Whether the API cuts its list into pages, since the verb does not. */
 bool api_route_is_paged_here(const struct api_route *r);
-
-#endif /* DEPLOY_PROGRAM_API_API_ROUTES_H */

@@ -1,7 +1,6 @@
 /* JSON schemas of parameters and cells, as api_params.c takes them and verbs/json/writer.c writes them. Each function
  * gives a new reference. */
-#ifndef DEPLOY_PROGRAM_API_API_SCHEMA_H
-#define DEPLOY_PROGRAM_API_API_SCHEMA_H
+#pragma once
 
 #include <jansson.h>
 
@@ -16,5 +15,3 @@ json_t *api_schema_of_cells(const struct verb_cell *cells);
 void api_schema_add(json_t *object, const char *name, json_t *member);
 /* Whether a request must have it. */
 bool api_param_is_required(const struct verb_param *p);
-
-#endif /* DEPLOY_PROGRAM_API_API_SCHEMA_H */

@@ -1,6 +1,5 @@
 /* What all requests share. */
-#ifndef DEPLOY_PROGRAM_API_API_STATE_H
-#define DEPLOY_PROGRAM_API_API_STATE_H
+#pragma once
 
 #include "deploy/program/api/api.h"
 #include "deploy/program/api/api_clients.h"
@@ -17,5 +16,3 @@ struct api {
     struct api_queue *queue;
     struct api_jobs *jobs;
 };
-
-#endif /* DEPLOY_PROGRAM_API_API_STATE_H */

@@ -1,7 +1,6 @@
 /* `pillarbox ctl` as a caller of verbs (deploy/program/verbs/caller.h): it gives them files, prompts and the
  * configuration, and prints what they give. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_H
-#define DEPLOY_PROGRAM_CTL_CTL_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/ctl/ctl_document.h"
@@ -51,5 +50,3 @@ static inline enum err ctl_fail_with_error(struct verb *v, enum err e, const str
 
 /* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
 const struct verb_def *ctl_command_next(const struct verb_def *after);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_H */

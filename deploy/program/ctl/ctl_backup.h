@@ -1,6 +1,5 @@
 /* Takes a backup of the cluster, or of some of its shards, into a directory or a stream (storage/backup). */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_BACKUP_H
-#define DEPLOY_PROGRAM_CTL_CTL_BACKUP_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "storage/backup/backup_take.h"
@@ -41,5 +40,3 @@ MUST_CHECK enum err ctl_backup_take(struct ctl_backup *b, struct buf *why);
 void ctl_backup_report(const struct ctl_backup *b);
 /* Warns if the directory lies in a container's own file system, as far as that can be told. */
 void ctl_backup_warn_ephemeral(struct verb *v, const char *dir);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_BACKUP_H */

@@ -1,6 +1,5 @@
 /* Text in aligned columns on stdout. Rows are kept until all widths are known, or until 16 MiB of them wait. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_COLUMNS_H
-#define DEPLOY_PROGRAM_CTL_CTL_COLUMNS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err ctl_columns_cell(struct ctl_columns *t, struct slice text, b
 MUST_CHECK enum err ctl_columns_end_row(struct ctl_columns *t);
 /* Prints the rows. What follows is another table. */
 void ctl_columns_print(struct ctl_columns *t);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_COLUMNS_H */

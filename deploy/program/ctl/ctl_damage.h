@@ -1,6 +1,5 @@
 /* The damage that the nodes know of, for backups and restores. Results lie in the verb's arena. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_DAMAGE_H
-#define DEPLOY_PROGRAM_CTL_CTL_DAMAGE_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/damage.h"
 
@@ -26,5 +25,3 @@ struct ctl_damage_lines {
  * name. */
 MUST_CHECK enum err ctl_damage_lines(struct verb *v, const struct ctl_damage *d, struct ctl_damage_lines *out);
 bool ctl_damage_lines_have(const struct ctl_damage_lines *lines, const char *line);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_DAMAGE_H */

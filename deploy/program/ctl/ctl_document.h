@@ -1,6 +1,5 @@
 /* A verb's result that is a document: on stdout, or in a file that the operator has named. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_DOCUMENT_H
-#define DEPLOY_PROGRAM_CTL_CTL_DOCUMENT_H
+#pragma once
 
 #include <limits.h>
 #include <stdio.h>
@@ -21,5 +20,3 @@ MUST_CHECK enum err ctl_document_write(struct verb *v, struct ctl_document *d, s
 MUST_CHECK enum err ctl_document_close(struct verb *v, struct ctl_document *d);
 /* Removes the draft of a document that was not closed. */
 void ctl_document_fini(struct ctl_document *d);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_DOCUMENT_H */

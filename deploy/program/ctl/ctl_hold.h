@@ -1,7 +1,6 @@
 /* Has all nodes keep their logs while a backup runs (ReadBackupHold). A thread renews the hold, so it ends within a
  * minute after ctl is killed. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_HOLD_H
-#define DEPLOY_PROGRAM_CTL_CTL_HOLD_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -16,5 +15,3 @@ void ctl_hold_close(struct ctl_hold **h);
 bool ctl_hold_is_known(const struct ctl_hold *h);
 /* Why a log may have been trimmed all the same, and what to do. In the arena. */
 const char *ctl_hold_explain(const struct ctl_hold *h, struct arena *arena);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_HOLD_H */

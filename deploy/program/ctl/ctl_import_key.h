@@ -1,11 +1,8 @@
 /* The key for the digests of `account import` (frontend/auth/credentials_digest.h): the file pillarbox/import.key in
  * $XDG_STATE_HOME, or in ~/.local/state. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_IMPORT_KEY_H
-#define DEPLOY_PROGRAM_CTL_CTL_IMPORT_KEY_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
 /* As verb_caller.import_key. */
 MUST_CHECK enum err ctl_import_key(struct verb *v, bool create, struct buf *out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_IMPORT_KEY_H */

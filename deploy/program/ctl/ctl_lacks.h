@@ -1,6 +1,5 @@
 /* What a backup lacks, because it was damaged and no node had a good copy. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_LACKS_H
-#define DEPLOY_PROGRAM_CTL_CTL_LACKS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "storage/backup/backup_set.h"
@@ -11,5 +10,3 @@ MUST_CHECK enum err ctl_lacks_record(struct verb *v, struct backup_set *set, siz
 void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms);
 /* By shard, in the arena: whether its last base lacks something that is not damaged any more. */
 MUST_CHECK enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_LACKS_H */

@@ -1,7 +1,6 @@
 /* ctl's link to the cluster for backups and restores (storage/backup/backup_link.h). It works on shards of different
  * leaders at the same time. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_LINK_H
-#define DEPLOY_PROGRAM_CTL_CTL_LINK_H
+#pragma once
 
 #include "deploy/program/ctl/ctl.h"
 #include "storage/backup/backup_link.h"
@@ -27,5 +26,3 @@ MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t b
 void ctl_link_close(struct ctl_link *l);
 /* As verb_map, from any node that is up; valid until the link's next call. */
 MUST_CHECK enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_LINK_H */

@@ -1,8 +1,7 @@
 /* Prints a verb's result in one of three forms (deploy/docs/operating/ctl.md): lines for scripts, tables for people, or
  * one JSON document. Text may be anything: control characters and bytes that are not UTF-8 never reach the output as
  * they are. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_OUT_H
-#define DEPLOY_PROGRAM_CTL_CTL_OUT_H
+#pragma once
 
 #include "deploy/program/ctl/ctl.h"
 
@@ -16,5 +15,3 @@ void ctl_out_begin(struct verb *v, enum verb_shape shape, const char *name);
 void ctl_out_row(struct verb *v, const struct verb_value *values, size_t n);
 void ctl_out_fields(struct verb *v, const struct verb_value *values, size_t n);
 void ctl_out_end(struct verb *v);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_OUT_H */

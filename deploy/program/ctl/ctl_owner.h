@@ -1,9 +1,6 @@
 /* The owner of the files in a data directory. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_OWNER_H
-#define DEPLOY_PROGRAM_CTL_CTL_OWNER_H
+#pragma once
 
 /* Gives files that root made in a data directory to the directory's owner. Otherwise the node could not open them.
  * Prints what it cannot change. */
 void ctl_owner_keep(const char *dir);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_OWNER_H */

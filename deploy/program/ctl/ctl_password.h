@@ -1,6 +1,5 @@
 /* Secrets that an operator types or pipes in. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_PASSWORD_H
-#define DEPLOY_PROGRAM_CTL_CTL_PASSWORD_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -9,5 +8,3 @@
  * stdin. Says what was wrong: nothing came, more than 1,024 bytes, or two different ones. The slice lies in the arena.
  */
 MUST_CHECK enum err ctl_password(struct arena *arena, const char *what, struct slice *out);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_PASSWORD_H */

@@ -1,7 +1,6 @@
 /* Restoring from a backup (storage/backup): a cluster into an empty directory or into a running empty cluster, or one
  * account's mail into a running one. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
-#define DEPLOY_PROGRAM_CTL_CTL_RESTORE_H
+#pragma once
 
 #include "deploy/program/ctl/ctl_restore_side.h"
 #include "storage/backup/backup_restore.h"
@@ -62,5 +61,3 @@ MUST_CHECK enum err ctl_restore_mail(const struct mail_side *from, uint64_t from
 
 /* Stores the Sieve scripts of the backup that the account does not have, and says a line for each script. */
 MUST_CHECK enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_side *to);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_RESTORE_H */

@@ -1,8 +1,7 @@
 /* Whether a backup fits into a running cluster, and where its shards are to lie. The planner cannot know their sizes
  * before they are there, and evens nothing out during a restore. So the cluster's plans are changed first if one node
  * would get far fuller than another. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_FIT_H
-#define DEPLOY_PROGRAM_CTL_CTL_RESTORE_FIT_H
+#pragma once
 
 #include "deploy/program/ctl/ctl_link.h"
 
@@ -16,5 +15,3 @@ struct restore_sizes {
 MUST_CHECK enum err ctl_restore_fit_check(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why);
 /* The same when the cluster has all the shards; it writes the plans. */
 MUST_CHECK enum err ctl_restore_fit_place(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_RESTORE_FIT_H */

@@ -1,6 +1,5 @@
 /* One account's mail during its restore, in the backup or in the cluster. Both sides answer the same methods. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_RESTORE_SIDE_H
-#define DEPLOY_PROGRAM_CTL_CTL_RESTORE_SIDE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/base/kv.h"
@@ -20,5 +19,3 @@ struct mail_side {
 /* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. */
 MUST_CHECK enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
                                    struct slice body, ProtobufCMessage **out_reply, struct buf *attach);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_RESTORE_SIDE_H */

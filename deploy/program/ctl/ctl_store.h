@@ -1,11 +1,8 @@
 /* The store of a node that does not run. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_STORE_H
-#define DEPLOY_PROGRAM_CTL_CTL_STORE_H
+#pragma once
 
 #include "storage/kv/kv_lmdb.h"
 
 /* As kv_lmdb_open, but rows are read and written with their checksums (replication/log/kv_checked.h). A new store has
  * none until a node adds them. */
 MUST_CHECK enum err ctl_store_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_STORE_H */

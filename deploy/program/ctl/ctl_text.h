@@ -1,6 +1,5 @@
 /* Text that users wrote, made safe for a terminal's line. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_TEXT_H
-#define DEPLOY_PROGRAM_CTL_CTL_TEXT_H
+#pragma once
 
 #include <stdio.h>
 
@@ -16,5 +15,3 @@ enum ctl_reader ctl_text_reader(void);
 /* Prints a text of several lines. It keeps its line ends and tabs. */
 void ctl_text_lines(enum ctl_reader reader, FILE *to, struct slice text);
 MUST_CHECK enum err ctl_text_append(enum ctl_reader reader, struct buf *out, const char *text);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_TEXT_H */

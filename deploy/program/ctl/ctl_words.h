@@ -1,7 +1,6 @@
 /* A verb's parameters on the command line: the line that shows them, and the parser of the words. Both are made from
  * the descriptor, and neither prints. */
-#ifndef DEPLOY_PROGRAM_CTL_CTL_WORDS_H
-#define DEPLOY_PROGRAM_CTL_CTL_WORDS_H
+#pragma once
 
 #include "deploy/program/verbs/caller.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK bool ctl_words_parse(const struct verb_def *def, int argc, char *cons
 bool ctl_flag(int *argc, char **argv, const char *name);
 /* Finds "--name value" in the arguments and removes both; NULL when absent. */
 const char *ctl_option(int *argc, char **argv, const char *name);
-
-#endif /* DEPLOY_PROGRAM_CTL_CTL_WORDS_H */

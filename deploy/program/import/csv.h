@@ -1,6 +1,5 @@
 /* Cuts text into records and cells (RFC 4180), with any separator and with spaces around quotes. */
-#ifndef DEPLOY_PROGRAM_IMPORT_CSV_H
-#define DEPLOY_PROGRAM_IMPORT_CSV_H
+#pragma once
 
 #include "deploy/program/import/reader.h"
 
@@ -21,5 +20,3 @@ struct csv_record {
 
 /* Takes the next record off the lines, of which there must be one. */
 MUST_CHECK enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a, struct csv_record *out);
-
-#endif /* DEPLOY_PROGRAM_IMPORT_CSV_H */

@@ -1,6 +1,5 @@
 /* Writes users and aliases so that import_read reads them back unchanged. */
-#ifndef DEPLOY_PROGRAM_IMPORT_EXPORT_H
-#define DEPLOY_PROGRAM_IMPORT_EXPORT_H
+#pragma once
 
 #include "deploy/program/import/import.h"
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err export_alias(struct export_layout layout, const struct impor
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_IMPORT_EXPORT_H */

@@ -1,6 +1,5 @@
 /* Reads a file of users and aliases (deploy/docs/operating/import.md). One thread; no call blocks. */
-#ifndef DEPLOY_PROGRAM_IMPORT_IMPORT_H
-#define DEPLOY_PROGRAM_IMPORT_IMPORT_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -153,5 +152,3 @@ uint64_t import_unit(struct slice name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_IMPORT_IMPORT_H */

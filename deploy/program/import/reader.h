@@ -1,7 +1,6 @@
 /* Shared by the readers of the formats. A reader cuts a line into the texts of a row; import_row_add gives them their
  * meaning. ERR_INVAL always means that a message was added (import_bad). */
-#ifndef DEPLOY_PROGRAM_IMPORT_READER_H
-#define DEPLOY_PROGRAM_IMPORT_READER_H
+#pragma once
 
 #include "deploy/program/import/import.h"
 
@@ -115,5 +114,3 @@ MUST_CHECK enum err import_map_read(struct import_set *s, struct slice text);
 /* A spreadsheet would run a cell that begins with one of these, or an import would skip it. An export writes an
  * apostrophe before it, which an import takes off. */
 #define IMPORT_GUARDED "=+-@#'"
-
-#endif /* DEPLOY_PROGRAM_IMPORT_READER_H */

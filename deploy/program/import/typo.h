@@ -1,6 +1,5 @@
 /* Domains that look like a slip of the finger. */
-#ifndef DEPLOY_PROGRAM_IMPORT_TYPO_H
-#define DEPLOY_PROGRAM_IMPORT_TYPO_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -15,5 +14,3 @@ bool import_is_typo(const char *a, const char *b);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_IMPORT_TYPO_H */

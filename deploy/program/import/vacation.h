@@ -1,6 +1,5 @@
 /* What a vacation reply may have, for files and for verbs. */
-#ifndef DEPLOY_PROGRAM_IMPORT_VACATION_H
-#define DEPLOY_PROGRAM_IMPORT_VACATION_H
+#pragma once
 
 #include "proto/schema/setting.pb-c.h"
 
@@ -14,5 +13,3 @@ const char *import_vacation_problem(const Pb__Vacation *vacation, const char **o
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_IMPORT_VACATION_H */

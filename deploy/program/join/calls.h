@@ -1,7 +1,6 @@
 /* The calls of a node to a cluster that it is not part of. All of them block. A member passes them on to the shard's
  * leader. They are operations of the first level, so nodes of every version take them. */
-#ifndef DEPLOY_PROGRAM_JOIN_CALLS_H
-#define DEPLOY_PROGRAM_JOIN_CALLS_H
+#pragma once
 
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/join/plan.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err join_group_read(struct rpc_client *c, uint32_t shard,
 /* The first error of `check` (plan.h) or of a shard's leader, over the directory and so many shards. */
 MUST_CHECK enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id node,
                                       enum err (*check)(const struct join_server *, size_t, struct node_id));
-
-#endif /* DEPLOY_PROGRAM_JOIN_CALLS_H */

@@ -1,7 +1,6 @@
 /* A storage node with cluster.start = auto or restore (README.md): it founds or joins a cluster before it serves, and
  * while it serves a thread watches whether it still belongs there. */
-#ifndef DEPLOY_PROGRAM_JOIN_JOIN_H
-#define DEPLOY_PROGRAM_JOIN_JOIN_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -35,5 +34,3 @@ void join_notes(const struct join *j, struct buf *out);
 /* For commands that make a cluster. ERR_EXISTS with the reason: a seed or pod answers that it has one. Those that do
  * not answer are passed over. Blocks for some seconds. */
 MUST_CHECK enum err join_no_cluster_check(const struct config *c, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_JOIN_JOIN_H */

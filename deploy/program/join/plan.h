@@ -1,8 +1,7 @@
 /* What a node with cluster.start = auto or restore does next (README.md has the rules and their reasons). No I/O and no
  * clock: the caller hands in a survey of the other nodes, carries out the step that it gets, and hands in its result.
  * tests/sim/join runs the same code. */
-#ifndef DEPLOY_PROGRAM_JOIN_PLAN_H
-#define DEPLOY_PROGRAM_JOIN_PLAN_H
+#pragma once
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -159,5 +158,3 @@ MUST_CHECK enum err join_group_left(const struct join_server *servers, size_t n,
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_JOIN_PLAN_H */

@@ -1,6 +1,5 @@
 /* Tells the operator what a node waits for: one log line for each change, systemd's status, and the body of /readyz. */
-#ifndef DEPLOY_PROGRAM_JOIN_REASONS_H
-#define DEPLOY_PROGRAM_JOIN_REASONS_H
+#pragma once
 
 #include "deploy/program/join/survey.h"
 
@@ -13,5 +12,3 @@ struct reasons {
 void reasons_tell(struct reasons *r, const struct join_step *step, const struct survey *s);
 /* Appends a line, if there is a reason. Any thread. */
 void reasons_note(const struct reasons *r, struct buf *out);
-
-#endif /* DEPLOY_PROGRAM_JOIN_REASONS_H */

@@ -1,7 +1,6 @@
 /* Asks this node's own address, the seeds, the StatefulSet's pods and the members that have called, all at once, which
  * cluster they have. Connections stay open from one survey to the next. One thread at a time. */
-#ifndef DEPLOY_PROGRAM_JOIN_SURVEY_H
-#define DEPLOY_PROGRAM_JOIN_SURVEY_H
+#pragma once
 
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/join/plan.h"
@@ -40,5 +39,3 @@ const char *survey_answered_as(const struct survey *s, size_t i);
 struct rpc_client *survey_client(const struct survey *s, size_t i);
 /* Why the number of pods was not known. */
 struct slice survey_pods_why(const struct survey *s);
-
-#endif /* DEPLOY_PROGRAM_JOIN_SURVEY_H */

@@ -1,7 +1,6 @@
 /* The RPC port of a node that serves no cluster. It answers surveys with what it is doing, and all other requests with
  * ERR_UNAVAILABLE, so that frontends and members go on to the next node. */
-#ifndef DEPLOY_PROGRAM_JOIN_WAITING_H
-#define DEPLOY_PROGRAM_JOIN_WAITING_H
+#pragma once
 
 #include "deploy/program/join/survey.h"
 
@@ -18,5 +17,3 @@ void waiting_close(struct waiting *w);
 void waiting_update(struct waiting *w, const struct join_plan *plan, const struct join_survey *last);
 /* The members that have asked since it was opened. */
 void waiting_callers(struct waiting *w, struct survey_callers *out);
-
-#endif /* DEPLOY_PROGRAM_JOIN_WAITING_H */

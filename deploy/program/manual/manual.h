@@ -1,11 +1,8 @@
 /* `pillarbox manual NAME`: the manual pages, made from the tables of commands, ctl's commands and keys. */
-#ifndef DEPLOY_PROGRAM_MANUAL_MANUAL_H
-#define DEPLOY_PROGRAM_MANUAL_MANUAL_H
+#pragma once
 
 #include "deploy/program/commands.h"
 
 int manual_run(const struct command *self, int argc, char **argv);
 /* What `pillarbox COMMAND --help` prints. */
 void manual_help_print(const struct command *c);
-
-#endif /* DEPLOY_PROGRAM_MANUAL_MANUAL_H */

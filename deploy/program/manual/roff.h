@@ -1,6 +1,5 @@
 /* Writes man(7) to stdout. Every text is plain: nothing in it is taken as roff. */
-#ifndef DEPLOY_PROGRAM_MANUAL_ROFF_H
-#define DEPLOY_PROGRAM_MANUAL_ROFF_H
+#pragma once
 
 /* The page's head, and its section NAME. */
 void roff_title(const char *name, int section, const char *summary);
@@ -11,5 +10,3 @@ void roff_text(const char *text);
 void roff_item(const char *name, const char *args);
 /* Lines that are shown as they are. */
 void roff_example(const char *lines);
-
-#endif /* DEPLOY_PROGRAM_MANUAL_ROFF_H */

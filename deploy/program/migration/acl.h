@@ -3,8 +3,7 @@
  * Here a user's own rights replace those of anyone, and a user without any has those of anyone. At the source an entry
  * may also take rights away: a negative one (RFC 4314, 2), and in Dovecot an empty one or one for a group, which
  * replaces that of anyone. We do not know who is in a group, so such an entry narrows everybody whom it may concern. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_ACL_H
-#define DEPLOY_PROGRAM_MIGRATION_ACL_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -43,5 +42,3 @@ void acl_narrow(struct acl_entry *io_entries, size_t n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_ACL_H */

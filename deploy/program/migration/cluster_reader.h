@@ -1,6 +1,5 @@
 /* Reads an account of the cluster. For a remote account that is its copy. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/verbs/verb.h"
@@ -14,5 +13,3 @@ MUST_CHECK enum err cluster_reader_open_account(struct verb *v, const struct acc
 /* Gives those of the folder's last n UIDs that are small enough to come in a page, without a `message`. */
 MUST_CHECK enum err cluster_reader_newest(struct mail_reader *r, const struct reader_folder *folder, uint32_t n,
                                           reader_body_fn fn, void *user);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H */

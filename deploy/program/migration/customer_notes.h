@@ -1,7 +1,6 @@
 /* Notes on what a customer would notice of the move. None of them stops a switch, and what cannot be looked up gives no
  * note. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_CUSTOMER_NOTES_H
-#define DEPLOY_PROGRAM_MIGRATION_CUSTOMER_NOTES_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -13,5 +12,3 @@ void customer_notes_take_copy(struct account_job *j);
 void customer_notes_tell(struct account_job *j);
 /* After an import or a dry run: whether the account is over its quota. */
 void customer_notes_tell_quota(struct account_job *j);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_CUSTOMER_NOTES_H */

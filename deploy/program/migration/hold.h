@@ -1,7 +1,6 @@
 /* The hold of an account: while it lasts, neither the source nor the cluster serves it. These functions report their
  * failures as the job's problems. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_HOLD_H
-#define DEPLOY_PROGRAM_MIGRATION_HOLD_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err hold_renew(struct hold *h);
 void hold_release(struct account_job *j);
 
 #define HOLD_POLL_MS 100
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_HOLD_H */

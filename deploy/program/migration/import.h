@@ -1,7 +1,6 @@
 /* Makes a remote account's copy equal to its source (README.md). The job's source is open. All failures are reported as
  * the job's problems; an error is returned only where it is of no use to go on with the account. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_IMPORT_H
-#define DEPLOY_PROGRAM_MIGRATION_IMPORT_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 #include "deploy/program/migration/size_check.h"
@@ -53,5 +52,3 @@ bool import_pop3_entry(const struct reader_message *m, Pb__Pop3Entry *out);
 
 MUST_CHECK enum err import_scripts(struct import *im);
 MUST_CHECK enum err import_rights(struct import *im);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_IMPORT_H */

@@ -1,6 +1,5 @@
 /* The work of one thread on one account: its two sides, and what it has found. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_JOB_H
-#define DEPLOY_PROGRAM_MIGRATION_JOB_H
+#pragma once
 
 #include "deploy/program/migration/run.h"
 #include "proto/rpc/migration.h"
@@ -87,5 +86,3 @@ void job_copy_close(struct job_copy *c);
  */
 MUST_CHECK enum err job_pop3_read(struct account_job *j, struct reader_list *io_inbox, const struct reader_list *known,
                                   struct arena *arena);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_JOB_H */

@@ -1,6 +1,5 @@
 /* Names the mail of a source that the import has not taken, by a count of its own (count/). */
-#ifndef DEPLOY_PROGRAM_MIGRATION_LEFT_BEHIND_H
-#define DEPLOY_PROGRAM_MIGRATION_LEFT_BEHIND_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -20,5 +19,3 @@ void left_behind_find(struct account_job *j);
 void left_behind_count(struct account_job *j);
 /* The same, if it finds no problem. Otherwise it tells nothing, since another import may take that mail. */
 bool left_behind_is_none(struct account_job *j);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_LEFT_BEHIND_H */

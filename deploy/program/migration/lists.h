@@ -1,6 +1,5 @@
 /* Orders and compares what readers give. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_LISTS_H
-#define DEPLOY_PROGRAM_MIGRATION_LISTS_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -35,5 +34,3 @@ MUST_CHECK enum err lists_places_reduce(struct reader_list *io_list, struct aren
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_LISTS_H */

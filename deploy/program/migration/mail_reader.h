@@ -3,8 +3,7 @@
  *
  * A function that fails appends a sentence to `why`, and the reader is then only closed; `list` and `bodies` may still
  * be tried for other folders. What cannot be read is an error, never an empty list. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -203,5 +202,3 @@ static inline void mail_reader_close(struct mail_reader **r)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H */

@@ -1,8 +1,7 @@
 /* A source that has both IMAP and Maildir files. The protocols say what is true, and the files spare the server the
  * reading of bodies. A file is taken only if its UIDVALIDITY, UID, date and size are what the server has said.
  * Scripts come from files if the source has no ManageSieve. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MIXED_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_MIXED_READER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "proto/schema/setting.pb-c.h"
@@ -15,5 +14,3 @@ MUST_CHECK enum err mixed_reader_wrap(const Pb__Source *source, const struct rea
  * them. They lie in the arena. It follows `account`. */
 MUST_CHECK enum err mixed_reader_folders(struct mail_reader *base, Pb__Source__Layout layout, struct arena *arena,
                                          struct reader_account *out, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MIXED_READER_H */

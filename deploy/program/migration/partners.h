@@ -1,7 +1,6 @@
 /* Accounts that share folders with each other. A guest who is still remote would go on working in the old copy of a
  * switched owner's folder, and a switched guest has no access to a remote owner's. So they are switched together. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PARTNERS_H
-#define DEPLOY_PROGRAM_MIGRATION_PARTNERS_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -29,5 +28,3 @@ struct partner_place {
 };
 /* All accounts, group by group, and those with `last` at the end. NULL without memory. */
 struct partner_place *partners_order(struct partners *p);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PARTNERS_H */

@@ -1,7 +1,6 @@
 /* The users' own passwords at a source without a master user: the file of --passwords, with "NAME:PASSWORD" on each
  * line. They stay in this process. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PASSWORDS_H
-#define DEPLOY_PROGRAM_MIGRATION_PASSWORDS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -25,5 +24,3 @@ struct slice passwords_find(const struct passwords *p, const char *name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PASSWORDS_H */

@@ -1,7 +1,6 @@
 /* One run of `mail import`, `mail compare` or `account switch`: its accounts, the threads that share them, and what
  * they count and find. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_RUN_H
-#define DEPLOY_PROGRAM_MIGRATION_RUN_H
+#pragma once
 
 #include <pthread.h>
 
@@ -111,5 +110,3 @@ void run_give_accounts(struct run *r);
 void run_give_messages(struct run *r);
 /* Ends the result. An error if an account has failed. */
 MUST_CHECK enum err run_give_findings(struct run *r);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_RUN_H */

@@ -1,7 +1,6 @@
 /* The Maildir files that a switched account has got, by their unique names (README.md). The switch stores them, and
  * `mail import --late` adds each late file by the request that stores its message. A set is a buffer of entries. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_SEEN_FILES_H
-#define DEPLOY_PROGRAM_MIGRATION_SEEN_FILES_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -63,5 +62,3 @@ MUST_CHECK enum err seen_files_read(struct account_job *j, struct buf *out);
 MUST_CHECK enum err seen_files_store(struct account_job *j, const struct buf *set);
 /* For the switch: makes the account's set what the job has seen, if the cluster's level has sets. */
 MUST_CHECK enum err seen_files_replace(struct account_job *j);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_SEEN_FILES_H */

@@ -1,6 +1,5 @@
 /* The accounts that a command is about: (ADDRESS | DOMAIN | --all | --file FILE). */
-#ifndef DEPLOY_PROGRAM_MIGRATION_SELECTION_H
-#define DEPLOY_PROGRAM_MIGRATION_SELECTION_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/migration.pb-c.h"
@@ -40,5 +39,3 @@ void selection_fini(struct selection *s);
 bool selection_is_given(const struct verb *v);
 /* By the name as it is stored. NULL: it is not selected. */
 struct selected_account *selection_find(const struct selection *s, const char *name);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_SELECTION_H */

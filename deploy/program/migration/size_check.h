@@ -5,8 +5,7 @@
  * message the same way each time. So a copy that is shorter than the size must not be a multipart that is left open.
  * Unless the operator has said that the source estimates, it must also end with a line end, have all the text that
  * BODYSTRUCTURE counts, and the account's other messages must show that the source estimates. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_SIZE_CHECK_H
-#define DEPLOY_PROGRAM_MIGRATION_SIZE_CHECK_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -39,5 +38,3 @@ struct reader_measure *size_check_doubts(const struct size_check *c, size_t *out
 uint32_t size_check_estimate(const struct size_check *c, const struct reader_measure *doubt);
 /* Makes a problem of a doubt without an estimate. */
 void size_check_refuse(const struct size_check *c, const struct reader_measure *doubt);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_SIZE_CHECK_H */

@@ -1,6 +1,5 @@
 /* The folders that a source's --skip-folders names, such as Exchange's calendar, and those below them. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_SKIPPED_FOLDERS_H
-#define DEPLOY_PROGRAM_MIGRATION_SKIPPED_FOLDERS_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 
@@ -8,5 +7,3 @@
 bool skipped_folders_have(const Pb__Source *source, const char *name);
 /* Takes them and their subscriptions out of what the job's source has listed. A note names each that is not empty. */
 void skipped_folders_drop(struct account_job *j, const struct reader_options *options);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_SKIPPED_FOLDERS_H */

@@ -1,6 +1,5 @@
 /* The special folders that an account gets at its switch, because its source lacks them. Storage makes them. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_SPECIAL_FOLDERS_H
-#define DEPLOY_PROGRAM_MIGRATION_SPECIAL_FOLDERS_H
+#pragma once
 
 #include "deploy/program/migration/job.h"
 #include "proto/rpc/namespace.h"
@@ -9,5 +8,3 @@
 MUST_CHECK enum err special_folders_name(struct account_job *j, struct folder_namespace names, Pb__OpRemoteSet *io);
 /* Whether the copy has such a folder under this name, and no mail in it. That is no difference from the source. */
 bool special_folders_is_added(const struct account_job *j, const struct reader_account *copy, const char *name);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_SPECIAL_FOLDERS_H */

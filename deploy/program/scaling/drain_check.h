@@ -1,7 +1,6 @@
 /* Whether the members that stay can take over from those that are scaled away. Members are asked at their own RPC
  * addresses, with the certificate in v->tls. */
-#ifndef DEPLOY_PROGRAM_SCALING_DRAIN_CHECK_H
-#define DEPLOY_PROGRAM_SCALING_DRAIN_CHECK_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/verb.h"
@@ -14,5 +13,3 @@ MUST_CHECK enum err drain_check(struct verb *v, const struct config *cfg, const 
                                 struct buf *why);
 /* The bytes of copies that the members have sent. A member that does not answer counts as 0. */
 uint64_t drain_copy_bytes(struct verb *v, const Pb__ReadMapResult *map);
-
-#endif /* DEPLOY_PROGRAM_SCALING_DRAIN_CHECK_H */

@@ -3,8 +3,7 @@
  *
  * A running node that finds the file does not join the cluster anew, since its pod is about to end. So the next start
  * renames it to node.returned, which lasts until the drain is undone. */
-#ifndef DEPLOY_PROGRAM_SCALING_LEAVING_H
-#define DEPLOY_PROGRAM_SCALING_LEAVING_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err leaving_mark(const char *data_dir, struct buf *why);
 void leaving_return(const char *data_dir);
 bool leaving_has(const char *data_dir, const char *file);
 void leaving_remove(const char *data_dir, const char *file);
-
-#endif /* DEPLOY_PROGRAM_SCALING_LEAVING_H */

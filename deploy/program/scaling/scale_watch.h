@@ -2,8 +2,7 @@
  *
  * A pod that was scaled away cannot report that its node is still a member, so the pods that stay count such members.
  * And if this pod has come back after it was killed in a drain, the thread undoes that drain. */
-#ifndef DEPLOY_PROGRAM_SCALING_SCALE_WATCH_H
-#define DEPLOY_PROGRAM_SCALING_SCALE_WATCH_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "proto/base/buf.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err scale_watch_start(const struct config *c, struct node *n, st
 void scale_watch_notes(const struct scale_watch *w, struct buf *out);
 /* Takes NULL. */
 void scale_watch_stop(struct scale_watch *w);
-
-#endif /* DEPLOY_PROGRAM_SCALING_SCALE_WATCH_H */

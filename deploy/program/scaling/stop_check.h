@@ -2,8 +2,7 @@
  *
  * A hook sets its own mark (storage/node/stop_mark.h) before it asks the other members for theirs, and a member that
  * does not answer counts as gone. So of two hooks that decide at the same moment, at least one counts the other. */
-#ifndef DEPLOY_PROGRAM_SCALING_STOP_CHECK_H
-#define DEPLOY_PROGRAM_SCALING_STOP_CHECK_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/verb.h"
@@ -37,5 +36,3 @@ struct stop_check {
 
 /* Blocks. Members are asked at their own RPC addresses, with the certificate in v->tls. */
 struct stop_check stop_check_run(struct verb *v, const struct stop_request *r);
-
-#endif /* DEPLOY_PROGRAM_SCALING_STOP_CHECK_H */

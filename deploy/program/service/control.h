@@ -4,8 +4,7 @@
  * of the paths of the configuration and the data directory, so a client finds the right one in the kernel's list and
  * calls no other. Anybody may connect; only root and the process's own user are obeyed. The client sends one octet,
  * and gets one octet and a text for people. */
-#ifndef DEPLOY_PROGRAM_SERVICE_CONTROL_H
-#define DEPLOY_PROGRAM_SERVICE_CONTROL_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -54,5 +53,3 @@ size_t control_find(const struct control_name *wanted, struct control_name out[C
  */
 MUST_CHECK enum err control_call(const struct control_name *name, enum control_request request,
                                  enum control_outcome *out_outcome, struct buf *out_text);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_CONTROL_H */

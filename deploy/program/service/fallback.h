@@ -2,8 +2,7 @@
  * names, and starts again with that one if another does not work. Kubernetes gives a pod that is made anew the newest
  * revision, also while a rollout halts at a bad one. Without the variable nothing here has an effect.
  * Only the main thread calls these, but for fallback_explain. */
-#ifndef DEPLOY_PROGRAM_SERVICE_FALLBACK_H
-#define DEPLOY_PROGRAM_SERVICE_FALLBACK_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -26,5 +25,3 @@ bool fallback_is_due(void);
 bool fallback_explain(struct buf *why);
 /* For a command beside a running node: the file that the node runs with. */
 const char *fallback_file_of_node(const char *file);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_FALLBACK_H */

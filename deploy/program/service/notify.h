@@ -1,7 +1,6 @@
 /* Tells systemd how the process is, by datagrams to $NOTIFY_SOCKET (sd_notify(3)). Without that variable all of this
  * does nothing. Any thread may call these between notify_open and notify_close. */
-#ifndef DEPLOY_PROGRAM_SERVICE_NOTIFY_H
-#define DEPLOY_PROGRAM_SERVICE_NOTIFY_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -14,5 +13,3 @@ void notify_close(void);
 __attribute__((format(printf, 1, 2))) void notify_send(const char *fmt, ...);
 /* Sets the line that `systemctl status` shows to "what: detail". The detail may be empty, or have several lines. */
 void notify_status(const char *what, struct slice detail);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_NOTIFY_H */

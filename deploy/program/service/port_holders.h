@@ -2,8 +2,7 @@
  *
  * The kernel tells anybody the owner and the control group of each listening socket (sock_diag(7), by AF_NETLINK). The
  * process itself is known only to root and to its own user; others learn the unit and the processes in it. */
-#ifndef DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H
-#define DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H
+#pragma once
 
 #include "deploy/program/config.h"
 
@@ -16,5 +15,3 @@ enum role_ports {
 
 /* If the reason says that an address is in use, appends a sentence for each of these ports that another process has. */
 void port_holders_explain(const struct config *c, unsigned ports, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_PORT_HOLDERS_H */

@@ -1,10 +1,7 @@
 /* `pillarbox reload`: finds the running processes, has each read its configuration again, and prints its report. */
-#ifndef DEPLOY_PROGRAM_SERVICE_RELOAD_COMMAND_H
-#define DEPLOY_PROGRAM_SERVICE_RELOAD_COMMAND_H
+#pragma once
 
 #include "deploy/program/commands.h"
 
 extern const char reload_command_more[];
 int reload_command_run(const struct command *self, int argc, char **argv);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_RELOAD_COMMAND_H */

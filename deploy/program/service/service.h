@@ -1,7 +1,6 @@
 /* What all roles do between their start and their drain: tell systemd how they are, reload, and wait for the signal to
  * stop. All of it runs on the main thread. */
-#ifndef DEPLOY_PROGRAM_SERVICE_SERVICE_H
-#define DEPLOY_PROGRAM_SERVICE_SERVICE_H
+#pragma once
 
 #include "deploy/program/server_config.h"
 #include "deploy/program/service/port_holders.h"
@@ -30,5 +29,3 @@ void service_failed(const struct config *c, unsigned ports, struct buf *why, enu
 /* Returns when the role is to drain. */
 void service_run(struct service *s);
 void service_end(void);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_SERVICE_H */

@@ -1,6 +1,5 @@
 /* Finds words for the owner of a socket, from /proc and /sys/fs/cgroup. */
-#ifndef DEPLOY_PROGRAM_SERVICE_SOCKET_OWNER_H
-#define DEPLOY_PROGRAM_SERVICE_SOCKET_OWNER_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -13,5 +12,3 @@ struct socket_owner {
 
 /* Appends as much as this user can see: "master (pid 812) of user root in the unit postfix@-.service". */
 void socket_owner_describe(const struct socket_owner *owner, struct buf *out);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_SOCKET_OWNER_H */

@@ -3,8 +3,7 @@
  * During the start it asks for more time as long as the starting thread works or polls. Afterwards it sends WATCHDOG=1
  * each time that all event loops and the store's writer have turned (proto/base/liveness.h). Neither depends on other
  * nodes. A process that waits for its disk counts as healthy: a restart would only add a replay of the log. */
-#ifndef DEPLOY_PROGRAM_SERVICE_WATCHDOG_H
-#define DEPLOY_PROGRAM_SERVICE_WATCHDOG_H
+#pragma once
 
 #include "proto/base/err.h"
 
@@ -14,5 +13,3 @@ MUST_CHECK enum err watchdog_start(void);
 void watchdog_serving(void);
 /* Also without watchdog_start. */
 void watchdog_stop(void);
-
-#endif /* DEPLOY_PROGRAM_SERVICE_WATCHDOG_H */

@@ -1,6 +1,5 @@
 /* `pillarbox setup DOMAIN`: takes a running server from nothing to its first mail (README.md). */
-#ifndef DEPLOY_PROGRAM_SETUP_SETUP_H
-#define DEPLOY_PROGRAM_SETUP_SETUP_H
+#pragma once
 
 #include "deploy/program/commands.h"
 
@@ -11,5 +10,3 @@
 
 extern const char setup_more[];
 int setup_run(const struct command *self, int argc, char **argv);
-
-#endif /* DEPLOY_PROGRAM_SETUP_SETUP_H */

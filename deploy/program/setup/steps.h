@@ -1,6 +1,5 @@
 /* What the steps of `pillarbox setup` share. A step that fails appends the reason to `why`. */
-#ifndef DEPLOY_PROGRAM_SETUP_STEPS_H
-#define DEPLOY_PROGRAM_SETUP_STEPS_H
+#pragma once
 
 #include <sys/stat.h>
 
@@ -108,5 +107,3 @@ void advice_print(struct setup *s);
 MUST_CHECK enum err child_run(const char *const *argv, const char *input, struct buf *out);
 /* The same for `pillarbox ctl` with up to four words. */
 MUST_CHECK enum err child_ctl(const struct setup *s, const char *const words[4], const char *input, struct buf *out);
-
-#endif /* DEPLOY_PROGRAM_SETUP_STEPS_H */

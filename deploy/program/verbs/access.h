@@ -1,6 +1,5 @@
 /* Who may run a verb, and what lies in a caller's scope (deploy/docs/operating/tokens.md). */
-#ifndef DEPLOY_PROGRAM_VERBS_ACCESS_H
-#define DEPLOY_PROGRAM_VERBS_ACCESS_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err verb_scope_require(struct verb *v, const char *param, const 
 /* For verb_run, before any value is checked. In this order: a subject outside the scope is not found; the role must be
  * the verb's; a read-only or suspended caller may only read; each parameter's role and names must be the caller's. */
 MUST_CHECK enum err verb_access_check(struct verb *v);
-
-#endif /* DEPLOY_PROGRAM_VERBS_ACCESS_H */

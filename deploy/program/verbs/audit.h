@@ -7,8 +7,7 @@
  * A state is "name=value name=value", a list of addresses, or "" where there is nothing. It never holds a password, a
  * hash or a key. Of a change that takes several writes, the one that makes it count gets the words; the others are
  * logged by their method alone (audit.step). */
-#ifndef DEPLOY_PROGRAM_VERBS_AUDIT_H
-#define DEPLOY_PROGRAM_VERBS_AUDIT_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 #include "proto/schema/setting.pb-c.h"
@@ -47,5 +46,3 @@ void verb_audit_with_read(struct verb_audit *a);
 
 MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
-
-#endif /* DEPLOY_PROGRAM_VERBS_AUDIT_H */

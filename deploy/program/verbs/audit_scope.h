@@ -1,6 +1,5 @@
 /* Whose an audit line is (audit.h), and who sees it. */
-#ifndef DEPLOY_PROGRAM_VERBS_AUDIT_SCOPE_H
-#define DEPLOY_PROGRAM_VERBS_AUDIT_SCOPE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "proto/schema/audit.pb-c.h"
@@ -19,5 +18,3 @@ struct verb_audit_owner verb_audit_owner_of(const struct verb *v, const char *su
 /* Asks the directory who that is now. The scope lies in `arena`. */
 MUST_CHECK enum err verb_audit_scope_find(struct verb *v, struct verb_audit_owner owner, struct arena *arena,
                                           Pb__AuditScope **out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_AUDIT_SCOPE_H */

@@ -1,6 +1,5 @@
 /* The words that a verb has described (audit.h), until they travel with a request. */
-#ifndef DEPLOY_PROGRAM_VERBS_AUDIT_WORDS_H
-#define DEPLOY_PROGRAM_VERBS_AUDIT_WORDS_H
+#pragma once
 
 #include "deploy/program/verbs/audit_scope.h"
 #include "frontend/backend/backend.h"
@@ -27,5 +26,3 @@ MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, const struct backend_r
 /* True: a read has carried out the changes, and has made no entry that could store their lines. The words then stay
  * for a write. */
 bool verb_audit_answered(struct verb_audit *a, enum method method, enum err status);
-
-#endif /* DEPLOY_PROGRAM_VERBS_AUDIT_WORDS_H */

@@ -1,6 +1,5 @@
 /* A verb's calls to the storage nodes, by the frontends' client (frontend/backend/gateway.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_CALL_H
-#define DEPLOY_PROGRAM_VERBS_CALL_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "frontend/backend/backend.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err verb_backend(struct verb *v, struct backend **out);
 MUST_CHECK enum err verb_map(struct verb *v, const Pb__ReadMapResult **out);
 /* The cluster's number of account shards. */
 MUST_CHECK enum err verb_shards(struct verb *v, uint32_t *out_shards);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CALL_H */

@@ -1,7 +1,6 @@
 /* What the caller of a verb provides: who it is, a sink for all that the verb gives, and the bytes that it asks for.
  * deploy/program/ctl is one caller. Pointers that the sink gets last for the call. */
-#ifndef DEPLOY_PROGRAM_VERBS_CALLER_H
-#define DEPLOY_PROGRAM_VERBS_CALLER_H
+#pragma once
 
 #include "deploy/program/verbs/def.h"
 #include "proto/base/buf.h"
@@ -134,5 +133,3 @@ struct verb_caller {
      * yet, `create` makes it. May be NULL. */
     enum err (*import_key)(struct verb *v, bool create, struct buf *out, struct buf *why);
 };
-
-#endif /* DEPLOY_PROGRAM_VERBS_CALLER_H */

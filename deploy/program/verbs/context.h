@@ -1,6 +1,5 @@
 /* All state of one run of a verb. It belongs to one thread; parallel.h gives other threads copies. */
-#ifndef DEPLOY_PROGRAM_VERBS_CONTEXT_H
-#define DEPLOY_PROGRAM_VERBS_CONTEXT_H
+#pragma once
 
 #include "deploy/program/verbs/caller.h"
 #include "proto/base/arena.h"
@@ -81,5 +80,3 @@ struct verb {
     enum err reported;
     enum verb_outcome outcome;
 };
-
-#endif /* DEPLOY_PROGRAM_VERBS_CONTEXT_H */

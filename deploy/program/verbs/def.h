@@ -1,7 +1,6 @@
 /* A verb's descriptor: what it takes, and what it gives. It is only data. ctl makes its parser, its help, its manual
  * page and its completion from it, and the API its routes and its OpenAPI document. */
-#ifndef DEPLOY_PROGRAM_VERBS_DEF_H
-#define DEPLOY_PROGRAM_VERBS_DEF_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -181,5 +180,3 @@ struct verb_def {
 
 /* All verbs, made by the build. Ends with NULL. */
 extern const struct verb_def *const verbs_table[];
-
-#endif /* DEPLOY_PROGRAM_VERBS_DEF_H */

@@ -3,8 +3,7 @@
  * What `run` returns decides whether the verb has failed. The functions for failures return their error, so a step ends
  * with `return verb_fail(...)`. If `run` returns an error that nobody has reported, verb_run does so by verb_report.
  * `param` is the name of the parameter at fault, or NULL. */
-#ifndef DEPLOY_PROGRAM_VERBS_NOTE_H
-#define DEPLOY_PROGRAM_VERBS_NOTE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -49,5 +48,3 @@ void verb_code(struct verb *v, const char *code);
 #define VERB_NO_USER "there is no such user (see `pillarbox ctl user list`)"
 #define VERB_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
 #define VERB_NO_DOMAIN "its domain is not ours yet (see `pillarbox ctl domain add`)"
-
-#endif /* DEPLOY_PROGRAM_VERBS_NOTE_H */

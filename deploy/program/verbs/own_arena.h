@@ -1,7 +1,6 @@
 /* Gives a verb an empty arena up to the end of a scope. What is allocated there is freed with it, and what the caller
  * has allocated stays, even if the arena is reset. */
-#ifndef DEPLOY_PROGRAM_VERBS_OWN_ARENA_H
-#define DEPLOY_PROGRAM_VERBS_OWN_ARENA_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "proto/base/scope.h"
@@ -26,5 +25,3 @@ static inline void verb_own_arena_end(const struct verb_own_arena *own)
 
 #define VERB_OWN_ARENA(v)                                                                                              \
     __attribute__((unused)) SCOPED(verb_own_arena_end) const struct verb_own_arena own_arena = verb_own_arena_begin(v)
-
-#endif /* DEPLOY_PROGRAM_VERBS_OWN_ARENA_H */

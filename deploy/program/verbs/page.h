@@ -1,7 +1,6 @@
 /* For a verb whose list can be long. It gives the rows behind `after`, up to verb_page_limit, and calls verb_next if
  * more may follow. A page may be short, or empty, and still have a next one. */
-#ifndef DEPLOY_PROGRAM_VERBS_PAGE_H
-#define DEPLOY_PROGRAM_VERBS_PAGE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -20,5 +19,3 @@ size_t verb_page_limit(const struct verb *v);
 /* The `after` of the next page: printable text that names nothing outside the scope. It is copied. ERR_LIMIT: it has
  * VERB_CURSOR_BYTES or more. */
 MUST_CHECK enum err verb_next(struct verb *v, const char *cursor);
-
-#endif /* DEPLOY_PROGRAM_VERBS_PAGE_H */

@@ -1,6 +1,5 @@
 /* For commands with very many steps: threads that share them. */
-#ifndef DEPLOY_PROGRAM_VERBS_PARALLEL_H
-#define DEPLOY_PROGRAM_VERBS_PARALLEL_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -14,5 +13,3 @@ typedef enum err (*verb_step)(struct verb *v, size_t i, void *user);
 /* Runs the steps 0 to n - 1 in any order. The first error is returned, and no step begins after it. A caller with
  * a scope gets two threads at most. */
 MUST_CHECK enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_PARALLEL_H */

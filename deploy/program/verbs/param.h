@@ -1,7 +1,6 @@
 /* The values of a verb's parameters. They were checked before `run` began, and last until it ends. A name that the
  * descriptor does not have is a programmer's error. */
-#ifndef DEPLOY_PROGRAM_VERBS_PARAM_H
-#define DEPLOY_PROGRAM_VERBS_PARAM_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -48,5 +47,3 @@ MUST_CHECK enum err verb_type_check(struct verb *v, const struct verb_param *p, 
 /* For verb_run: the first fills v->given from v->args, in the arena, and the second checks all. */
 MUST_CHECK enum err verb_params_take(struct verb *v, struct arena *arena);
 MUST_CHECK enum err verb_params_check(struct verb *v);
-
-#endif /* DEPLOY_PROGRAM_VERBS_PARAM_H */

@@ -1,7 +1,6 @@
 /* The server itself as a caller, with an operator's rights. Nobody reads its results, and of its notes it keeps the
  * first failure. */
-#ifndef DEPLOY_PROGRAM_VERBS_QUIET_H
-#define DEPLOY_PROGRAM_VERBS_QUIET_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -20,5 +19,3 @@ MUST_CHECK enum err verb_quiet_open(struct verb_quiet *q, const char *name, cons
 void verb_quiet_close(struct verb_quiet *q);
 /* The text of the failure, or else that of the error. It lasts until the next failure, which is kept in its place. */
 const char *verb_quiet_why(struct verb_quiet *q, enum err e);
-
-#endif /* DEPLOY_PROGRAM_VERBS_QUIET_H */

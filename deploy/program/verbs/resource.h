@@ -6,8 +6,7 @@
  *     verb_version(v, new_version);
  *
  * A version is a counter, or a hash of the members that can be set. */
-#ifndef DEPLOY_PROGRAM_VERBS_RESOURCE_H
-#define DEPLOY_PROGRAM_VERBS_RESOURCE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -24,5 +23,3 @@ void verb_version(struct verb *v, uint64_t version);
 uint64_t verb_version_of_texts(uint64_t before, char *const *texts, size_t n);
 /* The thing was made by this run. */
 void verb_created(struct verb *v);
-
-#endif /* DEPLOY_PROGRAM_VERBS_RESOURCE_H */

@@ -5,8 +5,7 @@
  * They are shown in the order in which they are given. A cell may be left out, but all rows of a list have the same
  * ones. A cell that is not declared is a programmer's error. The result begins with its first value, and ends when
  * `run` returns OK. So a verb that fails on the way leaves no valid JSON. */
-#ifndef DEPLOY_PROGRAM_VERBS_RESULT_H
-#define DEPLOY_PROGRAM_VERBS_RESULT_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -59,5 +58,3 @@ bool verb_value_is_empty(const struct verb_value *x);
 bool verb_value_is_left_out(const struct verb_value *x);
 /* Has the rows of a CELL_LIST within a row given to the sink, as a list without a name. */
 void verb_rows_of(struct verb *v, const struct verb_value *list);
-
-#endif /* DEPLOY_PROGRAM_VERBS_RESULT_H */

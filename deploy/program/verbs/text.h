@@ -1,6 +1,5 @@
 /* Texts that verbs put together. */
-#ifndef DEPLOY_PROGRAM_VERBS_TEXT_H
-#define DEPLOY_PROGRAM_VERBS_TEXT_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -17,5 +16,3 @@ const char *verb_option_name(const char *param, char out[64]);
 
 /* What `describe` appends, without spaces at its ends. NULL if that fails, or the arena is full. */
 const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TEXT_H */

@@ -1,6 +1,5 @@
 /* The operator's verbs (README.md). A verb includes this header; a caller runs verbs by it. */
-#ifndef DEPLOY_PROGRAM_VERBS_VERB_H
-#define DEPLOY_PROGRAM_VERBS_VERB_H
+#pragma once
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/call.h"
@@ -19,5 +18,3 @@ void verb_close(struct verb *v);
 /* Checks the caller's rights and the arguments, runs the verb, and reports its error if the verb has not. Blocks. Verbs
  * share nothing, so each thread may run one. */
 enum verb_outcome verb_run(struct verb *v, const struct verb_def *def, const struct verb_arg *args, size_t n_args);
-
-#endif /* DEPLOY_PROGRAM_VERBS_VERB_H */

@@ -1,6 +1,5 @@
 /* Words that suit the reader of a message. */
-#ifndef DEPLOY_PROGRAM_VERBS_WORDING_H
-#define DEPLOY_PROGRAM_VERBS_WORDING_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -13,5 +12,3 @@ const char *verb_size_text(uint64_t bytes, char out[VERB_SIZE_TEXT_BYTES]);
 /* Messages name parameters as ctl does. For a caller of FORM_DATA this puts `quota_unit` in place of --quota-unit, and
  * cuts what does not fit. Returns `out`, or the text itself. Any thread may call it. */
 const char *verb_wording(const struct verb *v, const char *text, char out[VERB_WORDING_BYTES]);
-
-#endif /* DEPLOY_PROGRAM_VERBS_WORDING_H */

@@ -1,7 +1,6 @@
 /* The DNS records that a domain needs, made from what the cluster knows. Pure. Names are spelled as DNS has them,
  * without the final dot. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
@@ -102,5 +101,3 @@ const char *zone_type_name(enum dns_type type);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_H */

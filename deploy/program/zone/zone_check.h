@@ -1,7 +1,6 @@
 /* Compares a record with DNS by what it means to other mail servers: another spelling, a stricter policy or further
  * senders are fine. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H
+#pragma once
 
 #include "deploy/program/zone/zone.h"
 #include "deploy/program/zone/zone_dns.h"
@@ -35,5 +34,3 @@ const char *zone_status_name(enum zone_status status);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_CHECK_H */

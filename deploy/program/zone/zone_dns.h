@@ -1,6 +1,5 @@
 /* How the checks ask DNS. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_DNS_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_DNS_H
+#pragma once
 
 #include "frontend/dns/dns_answer.h"
 #include "frontend/limits/networks.h"
@@ -35,5 +34,3 @@ MUST_CHECK enum err zone_dns_has_text(const struct zone_dns *dns, const char *na
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_DNS_H */

@@ -1,7 +1,6 @@
 /* How the values of the keys public.* are written, in the configuration and in the directory. Pure. Errors are
  * ERR_INVAL, with the reason in why. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H
+#pragma once
 
 #include "deploy/program/zone/zone.h"
 #include "frontend/route/sts_policy.h"
@@ -47,5 +46,3 @@ MUST_CHECK enum err zone_public_check_whole(const Pb__PublicProfile *p, struct b
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_PUBLIC_H */

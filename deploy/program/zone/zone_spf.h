@@ -1,7 +1,6 @@
 /* Whether a domain's SPF record lets our servers send. Unlike a receiver's check (frontend/verify/spf.h), this is about
  * whole networks and no single message, so macros, ptr and exists are not evaluated. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_SPF_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_SPF_H
+#pragma once
 
 #include "deploy/program/zone/zone_dns.h"
 #include "frontend/verify/spf_record.h"
@@ -26,5 +25,3 @@ struct spf_term zone_spf_sender(struct network_address address);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_SPF_H */

@@ -1,6 +1,5 @@
 /* A record in plain sentences, for people who do not know its purpose by name. Pure. */
-#ifndef DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H
-#define DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H
+#pragma once
 
 #include "deploy/program/zone/zone_check.h"
 
@@ -16,5 +15,3 @@ const char *zone_summary(const struct zone_record *r, const struct zone_verdict 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H */

@@ -3,8 +3,7 @@
  * Each message but the last is staged in storage, where nobody sees it. The request of the last one stores them all in
  * one entry. So a single message takes one request, and a frontend that dies leaves only what expires by itself.
  * Several messages are staged at the same time, each on a fiber of its own, so that they share storage's flushes. */
-#ifndef FRONTEND_IMAP_APPEND_IMAP_APPEND_H
-#define FRONTEND_IMAP_APPEND_IMAP_APPEND_H
+#pragma once
 
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/imap_session.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err imap_append(struct imap_session *s, struct imap_command *cmd
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_APPEND_IMAP_APPEND_H */

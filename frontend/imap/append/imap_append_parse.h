@@ -1,7 +1,6 @@
 /* The grammar of the messages of APPEND and REPLACE (RFC 3502, 3516, 4469, 6855). Pure. Messages are streamed, so such
  * a command is parsed a line at a time: a line becomes a list of steps, and a literal's header can only be the last. */
-#ifndef FRONTEND_IMAP_APPEND_IMAP_APPEND_PARSE_H
-#define FRONTEND_IMAP_APPEND_IMAP_APPEND_PARSE_H
+#pragma once
 
 #include "frontend/imap/imap_parse.h"
 
@@ -59,5 +58,3 @@ bool imap_parse_append_line(struct imap_cursor *c, struct imap_append_grammar *g
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_APPEND_IMAP_APPEND_PARSE_H */

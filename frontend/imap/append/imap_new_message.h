@@ -2,8 +2,7 @@
  *
  * Lines are stored with CRLF, also those that a client ends in LF: otherwise the protocols would report different
  * sizes. Binary parts are encoded before that (proto/message/binary.h), so that their octets survive. */
-#ifndef FRONTEND_IMAP_APPEND_IMAP_NEW_MESSAGE_H
-#define FRONTEND_IMAP_APPEND_IMAP_NEW_MESSAGE_H
+#pragma once
 
 #include "frontend/backend/upload.h"
 
@@ -35,5 +34,3 @@ void imap_new_message_fini(struct imap_new_message *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_APPEND_IMAP_NEW_MESSAGE_H */

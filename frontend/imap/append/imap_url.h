@@ -1,8 +1,7 @@
 /* IMAP URLs that name a message of this server, or a part of one, relative to the session (RFC 5092; RFC 4469, 3).
  * Pure.
  */
-#ifndef FRONTEND_IMAP_APPEND_IMAP_URL_H
-#define FRONTEND_IMAP_APPEND_IMAP_URL_H
+#pragma once
 
 #include "frontend/imap/imap_section.h"
 
@@ -27,5 +26,3 @@ const char *imap_url_bad_code(struct slice text, struct arena *arena);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_APPEND_IMAP_URL_H */

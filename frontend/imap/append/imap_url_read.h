@@ -1,7 +1,6 @@
 /* The octets that a URL names: those that FETCH BODY.PEEK[section] would send, from any mailbox that the session may
  * read. */
-#ifndef FRONTEND_IMAP_APPEND_IMAP_URL_READ_H
-#define FRONTEND_IMAP_APPEND_IMAP_URL_READ_H
+#pragma once
 
 #include "frontend/imap/imap_body.h"
 #include "frontend/imap/imap_session.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err imap_url_read(struct imap_session *s, struct slice url, imap
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_APPEND_IMAP_URL_READ_H */

@@ -1,8 +1,7 @@
 /* What a session keeps from its first NOTIFY on: the command's text, and a position in each account that it watches.
  * Nothing is queued. Hints only wake the session, which then reads what lies behind its positions
  * (imap_notify_report.h). Nothing here blocks. */
-#ifndef FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_H
-#define FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_H
+#pragma once
 
 #include "frontend/imap/notify/imap_notify_spec.h"
 #include "frontend/net/loop.h"
@@ -68,5 +67,3 @@ bool imap_notify_postpone(struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_H */

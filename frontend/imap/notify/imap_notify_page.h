@@ -1,6 +1,5 @@
 /* A page of ReadFolderChanges as the responses of RFC 5465, 5: LIST, METADATA and STATUS. */
-#ifndef FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_PAGE_H
-#define FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_PAGE_H
+#pragma once
 
 #include "frontend/imap/notify/imap_notify.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err imap_notify_owner_changed(const struct imap_notify_pass *p, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_PAGE_H */

@@ -1,7 +1,6 @@
 /* NOTIFY reads what has changed in the watched accounts (ReadFolderChanges), and reports what the client wants of it.
  * These functions block their fiber. */
-#ifndef FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_REPORT_H
-#define FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_REPORT_H
+#pragma once
 
 #include "frontend/imap/notify/imap_notify_spec.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err imap_notify_fetch_new(struct imap_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_REPORT_H */

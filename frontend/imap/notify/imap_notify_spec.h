@@ -1,6 +1,5 @@
 /* The arguments of NOTIFY (RFC 5465, 8): which events of which mailboxes a client wants. Pure. */
-#ifndef FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_SPEC_H
-#define FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_SPEC_H
+#pragma once
 
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/imap/imap_mailbox_filter.h"
@@ -56,5 +55,3 @@ unsigned imap_notify_events_below(const struct imap_notify_spec *spec, const cha
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_NOTIFY_IMAP_NOTIFY_SPEC_H */

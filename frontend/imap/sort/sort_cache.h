@@ -3,8 +3,7 @@
  * messages that its view has. Any thread may call.
  *
  * The tables that were unused for longest make room. One account has at most half of the bytes. */
-#ifndef FRONTEND_IMAP_SORT_SORT_CACHE_H
-#define FRONTEND_IMAP_SORT_SORT_CACHE_H
+#pragma once
 
 #include "frontend/imap/sort/sort_table.h"
 #include "proto/base/hmap.h"
@@ -51,5 +50,3 @@ void sort_cache_metrics_register(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_SORT_SORT_CACHE_H */

@@ -1,6 +1,5 @@
 /* Lets the other sessions of a loop go on during work that the size of a mailbox decides. */
-#ifndef FRONTEND_IMAP_SORT_SORT_PACE_H
-#define FRONTEND_IMAP_SORT_SORT_PACE_H
+#pragma once
 
 #include "frontend/net/fiber.h"
 
@@ -13,5 +12,3 @@ static inline void sort_pace(unsigned *io_steps)
         fiber_yield();
     }
 }
-
-#endif /* FRONTEND_IMAP_SORT_SORT_PACE_H */

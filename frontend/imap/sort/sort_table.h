@@ -1,7 +1,6 @@
 /* Rows of proto/rpc/sort_row.h in the order of their keys. A table never changes: a new one is merged from it and a
  * batch of further rows. No I/O; on a fiber the functions yield. */
-#ifndef FRONTEND_IMAP_SORT_SORT_TABLE_H
-#define FRONTEND_IMAP_SORT_SORT_TABLE_H
+#pragma once
 
 #include "proto/base/uidset.h"
 #include "proto/rpc/sort_row.h"
@@ -50,5 +49,3 @@ const uint8_t *sort_walk_next(struct sort_walk *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_SORT_SORT_TABLE_H */

@@ -1,7 +1,6 @@
 /* What SORT and THREAD share: the search, the sorted table of its messages, and their memory from the budget. The table
  * comes from the cache, and storage is asked only for the keys that it lacks. */
-#ifndef FRONTEND_IMAP_SORT_SORT_WORK_H
-#define FRONTEND_IMAP_SORT_SORT_WORK_H
+#pragma once
 
 #include "frontend/imap/imap_budget.h"
 #include "frontend/imap/imap_search.h"
@@ -52,5 +51,3 @@ void sort_work_fini(struct sort_work *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_SORT_SORT_WORK_H */

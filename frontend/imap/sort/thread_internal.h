@@ -2,8 +2,7 @@
  *
  * A message's rank is its place in the order of sent dates, from 1 on. The table has that order already, so no step
  * sorts: each goes through the messages by rank. */
-#ifndef FRONTEND_IMAP_SORT_THREAD_INTERNAL_H
-#define FRONTEND_IMAP_SORT_THREAD_INTERNAL_H
+#pragma once
 
 #include "frontend/imap/sort/sort_pace.h"
 #include "proto/rpc/sort_row.h"
@@ -61,5 +60,3 @@ MUST_CHECK static inline enum err thread_node_add(struct thread_tree *t, uint64_
 
 /* Step 1 (thread_link.c): gives each message a node, and each node its parent. ERR_FULL. */
 MUST_CHECK enum err thread_link(struct thread_tree *t);
-
-#endif /* FRONTEND_IMAP_SORT_THREAD_INTERNAL_H */

@@ -1,8 +1,7 @@
 /* The algorithms of THREAD (RFC 5256, and draft-ietf-morg-inthread for REFS) over a table of SORT_KEY_THREAD. The time
  * is linear in the messages and their references, whatever these say, and nothing recurses. No I/O; on a fiber it
  * yields. */
-#ifndef FRONTEND_IMAP_SORT_THREAD_TREE_H
-#define FRONTEND_IMAP_SORT_THREAD_TREE_H
+#pragma once
 
 #include "frontend/imap/sort/sort_table.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err thread_write(const struct thread_request *r, struct buf *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_IMAP_SORT_THREAD_TREE_H */

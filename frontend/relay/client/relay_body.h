@@ -1,7 +1,6 @@
 /* Sends the content of a message, one chunk at a time. After any failure the final dot is not sent: the connection is
  * closed instead, and the server drops what it has received. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_BODY_H
-#define FRONTEND_RELAY_CLIENT_RELAY_BODY_H
+#pragma once
 
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/client/relay_session.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err relay_body_send(struct relay_session *session, const struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_BODY_H */

@@ -1,7 +1,6 @@
 /* The SMTP client. It tries the hops of a route in order until the status of each recipient is final (RFC 5321, 5.1).
  */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_CLIENT_H
-#define FRONTEND_RELAY_CLIENT_RELAY_CLIENT_H
+#pragma once
 
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/client/relay_session.h"
@@ -27,5 +26,3 @@ const struct route_hop *relay_client_hop_for(const struct route *route, uint64_t
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_CLIENT_H */

@@ -1,6 +1,5 @@
 /* The input of the SMTP client: a message, its route, and the callbacks through which the caller takes part. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_DELIVERY_H
-#define FRONTEND_RELAY_CLIENT_RELAY_DELIVERY_H
+#pragma once
 
 #include "frontend/relay/client/relay_envelope.h"
 #include "frontend/relay/client/relay_status.h"
@@ -41,5 +40,3 @@ struct relay_delivery {
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_DELIVERY_H */

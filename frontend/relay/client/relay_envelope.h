@@ -1,6 +1,5 @@
 /* The MAIL and RCPT commands for a message, with the parameters that one server supports. Pure. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_ENVELOPE_H
-#define FRONTEND_RELAY_CLIENT_RELAY_ENVELOPE_H
+#pragma once
 
 #include "frontend/relay/client/relay_reply.h"
 #include "proto/base/buf.h"
@@ -46,5 +45,3 @@ uint64_t relay_message_bytes(const struct relay_message *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_ENVELOPE_H */

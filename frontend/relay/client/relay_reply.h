@@ -1,6 +1,5 @@
 /* Replies of other SMTP servers (RFC 5321, 4.2). Pure and resumable. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_REPLY_H
-#define FRONTEND_RELAY_CLIENT_RELAY_REPLY_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -81,5 +80,3 @@ void relay_text_append(char text[QUEUE_REPLY_BYTES_MAX + 1], struct slice more);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_REPLY_H */

@@ -1,7 +1,6 @@
 /* An SMTP session with another server, apart from its transactions: greeting, EHLO, TLS, AUTH, QUIT. Calls block the
  * fiber. After a call has failed, `status` and `text` say why, and the session is fit only for relay_client_close. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_SESSION_H
-#define FRONTEND_RELAY_CLIENT_RELAY_SESSION_H
+#pragma once
 
 #include "frontend/net/dial.h"
 #include "frontend/relay/client/relay_reply.h"
@@ -87,5 +86,3 @@ enum err relay_session_refused(struct relay_session *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_SESSION_H */

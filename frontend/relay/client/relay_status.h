@@ -1,6 +1,5 @@
 /* The result of a delivery attempt: a status for each recipient. Pure. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_STATUS_H
-#define FRONTEND_RELAY_CLIENT_RELAY_STATUS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -49,5 +48,3 @@ void relay_status_clear(struct relay_statuses *all);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_STATUS_H */

@@ -1,7 +1,6 @@
 /* A message as DATA carries it (RFC 5321, 4.5.2): a dot at the start of a line is doubled. A lone CR or LF becomes
  * CRLF, so that no server can see an end of the message where we see none. Pure and resumable. */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_STUFF_H
-#define FRONTEND_RELAY_CLIENT_RELAY_STUFF_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err relay_stuff_end(struct relay_stuff *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_STUFF_H */

@@ -1,6 +1,5 @@
 /* MAIL, RCPT and DATA (RFC 5321, 3.3), in one write where the server offers PIPELINING (RFC 2920). */
-#ifndef FRONTEND_RELAY_CLIENT_RELAY_TRANSACTION_H
-#define FRONTEND_RELAY_CLIENT_RELAY_TRANSACTION_H
+#pragma once
 
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/client/relay_session.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err relay_transaction_run(struct relay_session *session, const s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_RELAY_CLIENT_RELAY_TRANSACTION_H */

@@ -1,8 +1,7 @@
 /* Writes the messages that scripts send. Texts may be any bytes, from a script or from a message: none can begin a
  * field. A generated message is 7-bit unless an address has UTF-8 before its "@". Functions append to a buffer, and
  * fail as it does. */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_H
+#pragma once
 
 #include "frontend/sieve/mail/mail_address.h"
 #include "frontend/sieve/sieve.h"
@@ -64,5 +63,3 @@ MUST_CHECK enum err generated_address_ascii(struct slice address, struct arena *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_H */

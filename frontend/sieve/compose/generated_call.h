@@ -1,6 +1,5 @@
 /* What the commands that send a generated message have in common. Errors are those of a command (sieve_command.h). */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_CALL_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_CALL_H
+#pragma once
 
 #include "frontend/sieve/compose/generated.h"
 #include "frontend/sieve/sieve_command.h"
@@ -33,5 +32,3 @@ MUST_CHECK enum err generated_call_send(struct sieve_call *call, struct sieve_ge
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_CALL_H */

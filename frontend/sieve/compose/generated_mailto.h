@@ -1,6 +1,5 @@
 /* A mailto URI (RFC 6068) as the method of a notification (RFC 5436). */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_MAILTO_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_MAILTO_H
+#pragma once
 
 #include "frontend/sieve/mail/mail_address.h"
 
@@ -45,5 +44,3 @@ MUST_CHECK enum err mailto_is_valid(struct slice uri, bool *out_valid);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_MAILTO_H */

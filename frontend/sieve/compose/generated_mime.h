@@ -1,6 +1,5 @@
 /* The body of a generated message that a script gives as a MIME entity (RFC 5230, 4.4). */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err generated_put_entity(struct buf *out, struct slice entity, c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H */

@@ -1,7 +1,6 @@
 /* Whether a message is one that a person has written to the owner, so that vacation may answer it (RFC 5230, 4.5 and
  * 4.6; RFC 3834, 2). */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H
+#pragma once
 
 #include "frontend/sieve/compose/generated_call.h"
 
@@ -24,5 +23,3 @@ MUST_CHECK enum err generated_find_addressee(struct sieve_call *call, struct sli
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_PERSONAL_H */

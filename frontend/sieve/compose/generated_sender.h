@@ -1,6 +1,5 @@
 /* Forwarders and gateways put a tag into the reverse-path that changes with each message or each day. */
-#ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H
-#define FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H
+#pragma once
 
 #include "proto/base/arena.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err generated_sender_untagged(struct slice sender, struct arena 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_COMPOSE_GENERATED_SENDER_H */

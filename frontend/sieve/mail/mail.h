@@ -4,8 +4,7 @@
  *
  * Errors of all functions: ERR_LIMIT when the budget is used up, ERR_NOMEM when the arena or the heap is full, and any
  * error of the message's `read`. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_H
-#define FRONTEND_SIEVE_MAIL_MAIL_H
+#pragma once
 
 #include "frontend/sieve/mail/mail_address.h"
 #include "frontend/sieve/match/match.h"
@@ -79,5 +78,3 @@ MUST_CHECK enum err sieve_mail_delete(struct sieve_mail *mail, struct sieve_fiel
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_H */

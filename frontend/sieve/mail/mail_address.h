@@ -1,7 +1,6 @@
 /* Mail addresses in one spelling: those of a message, which are read leniently, and those of a script, which must be
  * right. The caller pays the steps: the work is linear in the text. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_ADDRESS_H
-#define FRONTEND_SIEVE_MAIL_MAIL_ADDRESS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -44,5 +43,3 @@ MUST_CHECK enum err sieve_given_address_parse(struct slice text, struct arena *a
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_ADDRESS_H */

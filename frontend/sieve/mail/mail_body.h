@@ -1,7 +1,6 @@
 /* The parts of the view and their bodies, as streams. Changes of the header do not change how the body is taken apart
  * (RFC 5293, 7). Errors are those of mail.h, and those of the sink. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_BODY_H
-#define FRONTEND_SIEVE_MAIL_MAIL_BODY_H
+#pragma once
 
 #include "frontend/sieve/mail/mail.h"
 #include "proto/message/outline.h"
@@ -41,5 +40,3 @@ bool sieve_part_is_readable(const struct msg_outline_part *part);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_BODY_H */

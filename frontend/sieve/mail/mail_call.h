@@ -1,7 +1,6 @@
 /* What the commands and tests share that look at the message: the run's view, the part that a loop stands at, and the
  * fields that names and tags select. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_CALL_H
-#define FRONTEND_SIEVE_MAIL_MAIL_CALL_H
+#pragma once
 
 #include "frontend/sieve/mail/mail.h"
 #include "frontend/sieve/sieve_command.h"
@@ -73,5 +72,3 @@ MUST_CHECK enum err sieve_compare_address(struct sieve_call *call, enum sieve_ad
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_CALL_H */

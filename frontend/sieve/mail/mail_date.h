@@ -1,6 +1,5 @@
 /* Shared by the tests date and currentdate (RFC 5260). The last two of their arguments are a date part and keys. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_DATE_H
-#define FRONTEND_SIEVE_MAIL_MAIL_DATE_H
+#pragma once
 
 #include "frontend/sieve/sieve_command.h"
 #include "proto/message/date.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err sieve_date_compare(struct sieve_call *call, const struct msg
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_DATE_H */

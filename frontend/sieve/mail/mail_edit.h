@@ -1,6 +1,5 @@
 /* Shared by addheader and deleteheader (RFC 5293). */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_EDIT_H
-#define FRONTEND_SIEVE_MAIL_MAIL_EDIT_H
+#pragma once
 
 #include "frontend/sieve/mail/mail_call.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err sieve_edit_field_write(struct slice name, struct slice value
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_EDIT_H */

@@ -1,6 +1,5 @@
 /* The fields of one header, in their order and by name. All of it lies in one arena. Errors are those of mail.h. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_FIELDS_H
-#define FRONTEND_SIEVE_MAIL_MAIL_FIELDS_H
+#pragma once
 
 #include "frontend/sieve/match/match.h"
 #include "proto/base/arena.h"
@@ -53,5 +52,3 @@ MUST_CHECK enum err sieve_fields_remove(struct sieve_fields *fields, struct siev
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_FIELDS_H */

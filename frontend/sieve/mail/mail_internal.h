@@ -1,6 +1,5 @@
 /* Shared by the files of the view. */
-#ifndef FRONTEND_SIEVE_MAIL_MAIL_INTERNAL_H
-#define FRONTEND_SIEVE_MAIL_MAIL_INTERNAL_H
+#pragma once
 
 #include "frontend/sieve/mail/mail.h"
 #include "frontend/sieve/mail/mail_body.h"
@@ -80,5 +79,3 @@ MUST_CHECK static inline enum err sieve_mail_keep(struct arena *arena, struct sl
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MAIL_MAIL_INTERNAL_H */

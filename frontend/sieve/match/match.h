@@ -10,8 +10,7 @@
  *
  * Errors of all functions: ERR_LIMIT means that the budget is used up, and nothing else. ERR_NOMEM. After an error a
  * matcher can only be freed. */
-#ifndef FRONTEND_SIEVE_MATCH_MATCH_H
-#define FRONTEND_SIEVE_MATCH_MATCH_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -119,5 +118,3 @@ const struct sieve_captures *sieve_matcher_captures(const struct sieve_matcher *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_MATCH_MATCH_H */

@@ -1,6 +1,5 @@
 /* The interface between the matcher and each match type. Only this folder includes it. */
-#ifndef FRONTEND_SIEVE_MATCH_METHOD_H
-#define FRONTEND_SIEVE_MATCH_METHOD_H
+#pragma once
 
 #include "frontend/sieve/match/match.h"
 #include "proto/base/buf.h"
@@ -41,5 +40,3 @@ bool match_key_is_about_blanks(enum sieve_match_type type, struct slice key);
 
 /* The form in which the comparator compares octets. It is the text itself, or replaces what `scratch` holds. */
 MUST_CHECK enum err match_fold(const struct match_task *t, struct slice text, struct buf *scratch, struct slice *out);
-
-#endif /* FRONTEND_SIEVE_MATCH_METHOD_H */

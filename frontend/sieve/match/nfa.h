@@ -1,8 +1,7 @@
 /* The keys of :matches and :regex become instructions of a nondeterministic automaton (Thompson, 1968). All paths
  * through them are followed at once, so a character costs at most one visit of each instruction. A character is a code
  * point under i;unicode-casemap, and an octet under the other comparators. */
-#ifndef FRONTEND_SIEVE_MATCH_NFA_H
-#define FRONTEND_SIEVE_MATCH_NFA_H
+#pragma once
 
 #include "frontend/sieve/match/match.h"
 #include "proto/base/buf.h"
@@ -131,5 +130,3 @@ bool nfa_is_at(enum nfa_place place, uint32_t before, uint32_t behind);
 /* The match variables of the first key that matches: the leftmost match, and the longest one there. */
 MUST_CHECK enum err nfa_capture(const struct nfa *nfa, struct slice text, struct sieve_budget *budget,
                                 struct sieve_captures *out);
-
-#endif /* FRONTEND_SIEVE_MATCH_NFA_H */

@@ -1,8 +1,7 @@
 /* The keys of :regex: extended regular expressions of POSIX (XBD 9.4), with the escapes \w \s \d, their capitals, and
  * \b \B \< \> \` \'. A line break is a character like any other. A key is parsed into a tree, in time and memory that
  * grow with its text; only emitting the tree writes out its repetitions. */
-#ifndef FRONTEND_SIEVE_MATCH_REGEX_H
-#define FRONTEND_SIEVE_MATCH_REGEX_H
+#pragma once
 
 #include "frontend/sieve/match/nfa.h"
 #include "proto/base/arena.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err regex_parse_bracket(struct slice key, size_t *io_at, struct 
                                         const char **out_why);
 /* Adds the tree to the automaton as a key. ERR_LIMIT: it is full. */
 MUST_CHECK enum err regex_emit(const struct regex_tree *tree, struct nfa *nfa);
-
-#endif /* FRONTEND_SIEVE_MATCH_REGEX_H */

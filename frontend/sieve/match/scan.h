@@ -1,8 +1,7 @@
 /* A lazy DFA: it caches the steps of an NFA walk. The set of active NFA instructions is a state, and a character leads
  * from one state to another; once that is known, it costs one table look-up. The memory is bounded: when it is full,
  * the cache is emptied. Short texts are walked without it. */
-#ifndef FRONTEND_SIEVE_MATCH_SCAN_H
-#define FRONTEND_SIEVE_MATCH_SCAN_H
+#pragma once
 
 #include "frontend/sieve/match/walk.h"
 
@@ -23,5 +22,3 @@ void nfa_scan_begin(struct nfa_scan *s);
 /* The piece has whole characters. */
 MUST_CHECK enum err nfa_scan_feed(struct nfa_scan *s, struct slice piece);
 MUST_CHECK enum err nfa_scan_end(struct nfa_scan *s);
-
-#endif /* FRONTEND_SIEVE_MATCH_SCAN_H */

@@ -1,6 +1,5 @@
 /* Simulates the NFA of all keys at once, one character at a time. It tells only whether a key matches. */
-#ifndef FRONTEND_SIEVE_MATCH_WALK_H
-#define FRONTEND_SIEVE_MATCH_WALK_H
+#pragma once
 
 #include "frontend/sieve/match/nfa.h"
 
@@ -27,5 +26,3 @@ void nfa_walk_begin(struct nfa_walk *w);
 uint64_t nfa_walk_step(struct nfa_walk *w, const struct nfa_char *c);
 /* Whether the last step has left just these different instructions waiting. */
 bool nfa_walk_waits_at(const struct nfa_walk *w, const uint32_t *list, uint32_t n);
-
-#endif /* FRONTEND_SIEVE_MATCH_WALK_H */

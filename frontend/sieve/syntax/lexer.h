@@ -1,6 +1,5 @@
 /* The tokens of a script (RFC 5228, 8.1). */
-#ifndef FRONTEND_SIEVE_SYNTAX_LEXER_H
-#define FRONTEND_SIEVE_SYNTAX_LEXER_H
+#pragma once
 
 #include "frontend/sieve/sieve.h"
 
@@ -47,5 +46,3 @@ size_t sieve_digits_bytes(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SYNTAX_LEXER_H */

@@ -1,6 +1,5 @@
 /* The grammar of Sieve (RFC 5228, 8) as a tree. It knows no command by name. */
-#ifndef FRONTEND_SIEVE_SYNTAX_SYNTAX_H
-#define FRONTEND_SIEVE_SYNTAX_SYNTAX_H
+#pragma once
 
 #include "frontend/sieve/sieve.h"
 
@@ -61,5 +60,3 @@ MUST_CHECK enum err sieve_print_call(const struct sieve_node *node, struct buf *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* FRONTEND_SIEVE_SYNTAX_SYNTAX_H */

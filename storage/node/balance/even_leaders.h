@@ -1,7 +1,6 @@
 /* Gives each shard a leader, and all nodes as many shards to lead, as far as their replicas and the pins allow. Nodes
  * that are down keep their share, so a restart changes no plan. */
-#ifndef STORAGE_NODE_BALANCE_EVEN_LEADERS_H
-#define STORAGE_NODE_BALANCE_EVEN_LEADERS_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err even_leaders(struct model *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_EVEN_LEADERS_H */

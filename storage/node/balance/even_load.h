@@ -1,8 +1,7 @@
 /* Relieves nodes that get far more requests than the mean. Such a node hands a busy shard over, and gets a quiet one
  * back, directly or along a chain of nodes. So all nodes lead as many shards as before, and nothing has to move back
  * when the load is gone. */
-#ifndef STORAGE_NODE_BALANCE_EVEN_LOAD_H
-#define STORAGE_NODE_BALANCE_EVEN_LOAD_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err even_load(struct model *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_EVEN_LOAD_H */

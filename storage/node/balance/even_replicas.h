@@ -2,8 +2,7 @@
  *
  * It comes to rest. A move for fill lowers the sum of all model_cost. A move for count does not raise that sum, and
  * lowers the differences of the counts. It stays at rest, because starting takes a larger difference than going on. */
-#ifndef STORAGE_NODE_BALANCE_EVEN_REPLICAS_H
-#define STORAGE_NODE_BALANCE_EVEN_REPLICAS_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -17,5 +16,3 @@ MUST_CHECK enum err even_replicas(struct model *m, bool *io_active);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_EVEN_REPLICAS_H */

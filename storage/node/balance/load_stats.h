@@ -1,6 +1,5 @@
 /* The load statistics that a node sends to the leader of the directory (ReadLoadReport), and when it sends them. */
-#ifndef STORAGE_NODE_BALANCE_LOAD_STATS_H
-#define STORAGE_NODE_BALANCE_LOAD_STATS_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/placement.pb-c.h"
@@ -23,5 +22,3 @@ bool load_stats_is_due(const Pb__ReadLoadReport *sent, const Pb__ReadLoadReport 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_LOAD_STATS_H */

@@ -1,7 +1,6 @@
 /* The nodes' load statistics at this leader of the directory. They are kept in memory only: the next leader gets them
  * anew. */
-#ifndef STORAGE_NODE_BALANCE_LOADS_H
-#define STORAGE_NODE_BALANCE_LOADS_H
+#pragma once
 
 #include "proto/schema/placement.pb-c.h"
 #include "storage/node/writer/placement.h"
@@ -49,5 +48,3 @@ void loads_age(struct loads *l, const struct placement_table *t, uint32_t n_shar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_LOADS_H */

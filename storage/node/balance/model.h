@@ -1,8 +1,7 @@
 /* The cluster as one round of the planner sees it: as it will be when all plans are carried out. The planner changes
  * it move by move. A move that may begin now also changes the row of its shard; the others wait, and a later round
  * finds them again. All of it lies in the arena of the round. */
-#ifndef STORAGE_NODE_BALANCE_MODEL_H
-#define STORAGE_NODE_BALANCE_MODEL_H
+#pragma once
 
 #include "storage/node/balance/loads.h"
 #include "proto/base/arena.h"
@@ -162,5 +161,3 @@ void model_lead(struct model_shard *s, struct model_node *to);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_MODEL_H */

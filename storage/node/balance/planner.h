@@ -1,7 +1,6 @@
 /* Decides where shards lie and who leads them (README.md). Pure: load statistics, tables and the time go in, and rows
  * come out. One thread at a time. */
-#ifndef STORAGE_NODE_BALANCE_PLANNER_H
-#define STORAGE_NODE_BALANCE_PLANNER_H
+#pragma once
 
 #include "storage/node/balance/round.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_inpu
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_PLANNER_H */

@@ -1,7 +1,6 @@
 /* The moves that are made also while balancing is stopped. Each shard gets the nodes that it is pinned to, leaves nodes
  * that are removed, draining or away, gets its number of replicas, and is spread over zones and hosts. */
-#ifndef STORAGE_NODE_BALANCE_REPAIR_H
-#define STORAGE_NODE_BALANCE_REPAIR_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -16,5 +15,3 @@ void repair_place_new(struct model *m, struct model_shard *s);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_REPAIR_H */

@@ -1,6 +1,5 @@
 /* What a round of the planner has found: the rows to write, and what an operator is told. */
-#ifndef STORAGE_NODE_BALANCE_ROUND_H
-#define STORAGE_NODE_BALANCE_ROUND_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -23,5 +22,3 @@ Pb__ShardPlan round_plan_of(struct shard_id shard, struct node_table_plan *row);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_ROUND_H */

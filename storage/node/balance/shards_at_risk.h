@@ -1,7 +1,6 @@
 /* How many shards the loss of each zone, and of each host, would stop. Pure. The gauges of the directory's leader and
  * the verbs (deploy/program/verbs/cluster/risk.h) count with it, so they agree. */
-#ifndef STORAGE_NODE_BALANCE_SHARDS_AT_RISK_H
-#define STORAGE_NODE_BALANCE_SHARDS_AT_RISK_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/read.pb-c.h"
@@ -50,5 +49,3 @@ MUST_CHECK enum err shards_at_risk_count(const struct shards_at_risk_input *in, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_SHARDS_AT_RISK_H */

@@ -1,7 +1,6 @@
 /* The further replicas of the directory: as many as the setting says, spread over zones and hosts. A standby stays
  * where it is unless its node goes, or another node is in a zone or on a host that has fewer. */
-#ifndef STORAGE_NODE_BALANCE_STANDBYS_H
-#define STORAGE_NODE_BALANCE_STANDBYS_H
+#pragma once
 
 #include "storage/node/balance/model.h"
 
@@ -15,5 +14,3 @@ void standbys_choose(struct model *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_BALANCE_STANDBYS_H */

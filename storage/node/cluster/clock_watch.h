@@ -2,8 +2,7 @@
  * clock that is far ahead would drop dedupe records that a retry at the next leader still needs, and kept mail with
  * them. The other nodes need a moment to tell that the clock is off, so a jump against the monotonic clock counts at
  * once, and so does a start. */
-#ifndef STORAGE_NODE_CLUSTER_CLOCK_WATCH_H
-#define STORAGE_NODE_CLUSTER_CLOCK_WATCH_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "storage/node/gossip/gossip.h"
@@ -34,5 +33,3 @@ bool clock_watch_is_doubted(const struct clock_watch *w, struct clock *clock);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_CLOCK_WATCH_H */

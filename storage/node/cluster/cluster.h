@@ -1,7 +1,6 @@
 /* The other nodes of the cluster: who they are, their health, and the connections to them. Each component has its
  * header, which says on which threads it may be called. */
-#ifndef STORAGE_NODE_CLUSTER_CLUSTER_H
-#define STORAGE_NODE_CLUSTER_CLUSTER_H
+#pragma once
 
 #include <pthread.h>
 
@@ -39,5 +38,3 @@ void cluster_stop(struct cluster *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_CLUSTER_H */

@@ -8,8 +8,7 @@
  * A node whose disk is full or whose clock is off is *ailing*: it can store nothing, or its writes are refused and its
  * dates wrong. Nodes that are well lead its shards then, if there are any (placement.h). It may lead again after it has
  * been well for ten seconds. */
-#ifndef STORAGE_NODE_CLUSTER_CONDITIONS_H
-#define STORAGE_NODE_CLUSTER_CONDITIONS_H
+#pragma once
 
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/node_common.h"
@@ -43,5 +42,3 @@ struct condition conditions_get(struct conditions *c, struct node_id node);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_CONDITIONS_H */

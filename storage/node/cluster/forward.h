@@ -1,6 +1,5 @@
 /* Calls to the leader of a shard, wherever it is. Any thread. */
-#ifndef STORAGE_NODE_CLUSTER_FORWARD_H
-#define STORAGE_NODE_CLUSTER_FORWARD_H
+#pragma once
 
 #include "proto/rpc/client.h"
 #include "proto/rpc/server.h"
@@ -24,5 +23,3 @@ void forward_or_refuse(const struct cluster *c, struct rpc_request *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_FORWARD_H */

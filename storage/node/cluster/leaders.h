@@ -1,8 +1,7 @@
 /* Who leads which shards, and which levels the nodes' programs know. Of groups that this node is not in, it learns the
  * leader from other nodes (maps.h). It needs the leaders for requests that it forwards, for handoffs and for its own
  * MAP. Any thread. */
-#ifndef STORAGE_NODE_CLUSTER_LEADERS_H
-#define STORAGE_NODE_CLUSTER_LEADERS_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -24,5 +23,3 @@ uint8_t leaders_level(struct leaders *l, struct node_id node);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_LEADERS_H */

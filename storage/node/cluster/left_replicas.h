@@ -2,8 +2,7 @@
  * cannot know. A replica that has heard no leader for long asks the shard's leader for the members of the group. If the
  * group is settled without this node, the replica is deleted (volume_replica_empty has the argument why that is safe).
  * Below LEVEL_MANY_NODES every node keeps the directory. */
-#ifndef STORAGE_NODE_CLUSTER_LEFT_REPLICAS_H
-#define STORAGE_NODE_CLUSTER_LEFT_REPLICAS_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -29,5 +28,3 @@ void left_replicas_run(struct left_replicas *l, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_LEFT_REPLICAS_H */

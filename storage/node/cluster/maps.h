@@ -1,7 +1,6 @@
 /* Runs the gossip protocol for maps and tables (../gossip/README.md): its lock, its calls to other nodes, and its
  * answers to theirs. leaders.h and conditions.h give what it knows. */
-#ifndef STORAGE_NODE_CLUSTER_MAPS_H
-#define STORAGE_NODE_CLUSTER_MAPS_H
+#pragma once
 
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/node_common.h"
@@ -48,5 +47,3 @@ void maps_unlock(struct maps *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_MAPS_H */

@@ -2,8 +2,7 @@
  * node leads, and for maps. A node's client connects when it is used, and all share a dialer's threads
  * (proto/rpc/dialer.h). While the link to a node goes to its IP address instead of its name (proto/rpc/address.h), a
  * second client goes there too. */
-#ifndef STORAGE_NODE_CLUSTER_NODE_RPC_H
-#define STORAGE_NODE_CLUSTER_NODE_RPC_H
+#pragma once
 
 #include "proto/rpc/client.h"
 #include "storage/node/node_common.h"
@@ -51,5 +50,3 @@ static inline MUST_CHECK enum err node_rpc_result(const struct rpc_call *call)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_NODE_RPC_H */

@@ -1,8 +1,7 @@
 /* The cluster's tables of nodes and shards, in memory. They come from this node's replica of the directory or from
  * other nodes (maps.h), whichever has the later version, and at the start from the file node.tables. They never go back
  * to an earlier version. A look-up holds a mutex for the time of a copy. */
-#ifndef STORAGE_NODE_CLUSTER_NODE_TABLE_H
-#define STORAGE_NODE_CLUSTER_NODE_TABLE_H
+#pragma once
 
 #include "storage/node/cluster/table_content.h"
 #include "storage/node/node_common.h"
@@ -68,5 +67,3 @@ uint64_t node_table_generation(struct node_table *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_NODE_TABLE_H */

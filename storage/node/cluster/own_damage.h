@@ -1,6 +1,5 @@
 /* The damage in this node's store (replication/volume_health.h), for gossip, metrics and /readyz. Any thread. */
-#ifndef STORAGE_NODE_CLUSTER_OWN_DAMAGE_H
-#define STORAGE_NODE_CLUSTER_OWN_DAMAGE_H
+#pragma once
 
 #include "proto/schema/map.pb-c.h"
 #include "storage/node/node_common.h"
@@ -19,5 +18,3 @@ MUST_CHECK enum err own_damage_notes(const struct node_common *n, struct buf *ou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_OWN_DAMAGE_H */

@@ -1,7 +1,6 @@
 /* Replication between nodes: what the volume sends leaves in bundles over the peer links (deploy/docs/CLUSTER.md,
  * Links). Pings and their answers, which confirm who leads, pass by the volume (there, Reads). */
-#ifndef STORAGE_NODE_CLUSTER_PEERS_H
-#define STORAGE_NODE_CLUSTER_PEERS_H
+#pragma once
 
 #include "proto/rpc/address.h"
 #include "storage/node/node_common.h"
@@ -57,5 +56,3 @@ struct rpc_ip peers_dialed_ip(struct peers *p, struct node_id id);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_PEERS_H */

@@ -1,7 +1,6 @@
 /* Notices that the node runs on an older copy of its data directory, and has its volume abstain. It keeps the stamps
  * (stamps.h) under a lock and in `node.stamps`. */
-#ifndef STORAGE_NODE_CLUSTER_ROLLBACK_H
-#define STORAGE_NODE_CLUSTER_ROLLBACK_H
+#pragma once
 
 #include "storage/node/cluster/stamps.h"
 #include "storage/node/node_common.h"
@@ -26,5 +25,3 @@ void rollback_save(struct rollback *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_ROLLBACK_H */

@@ -5,8 +5,7 @@
  * higher than the one which the receiver found at its start, its directory was *rolled back*.
  *
  * The file `node.stamps`: "pillarbox-stamps 1\n" own(8), for each peer id(8) stamp(8), crc32c(4); little-endian. */
-#ifndef STORAGE_NODE_CLUSTER_STAMPS_H
-#define STORAGE_NODE_CLUSTER_STAMPS_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -52,5 +51,3 @@ MUST_CHECK enum err stamps_file_decode(struct slice bytes, struct stamps *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_STAMPS_H */

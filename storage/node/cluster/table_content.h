@@ -1,6 +1,5 @@
 /* The cluster's tables as a node uses them: checked, and unpacked into arrays. */
-#ifndef STORAGE_NODE_CLUSTER_TABLE_CONTENT_H
-#define STORAGE_NODE_CLUSTER_TABLE_CONTENT_H
+#pragma once
 
 #include "proto/rpc/tables.h"
 #include "storage/directory/cluster.h"
@@ -67,5 +66,3 @@ void table_content_free(struct table_content *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_CLUSTER_TABLE_CONTENT_H */

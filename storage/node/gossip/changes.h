@@ -1,7 +1,6 @@
 /* What a node tells in its map, in the order of its last change. Each change gets the next stamp, so a caller that
  * names the last stamp that it has seen costs only what has changed since. */
-#ifndef STORAGE_NODE_GOSSIP_CHANGES_H
-#define STORAGE_NODE_GOSSIP_CHANGES_H
+#pragma once
 
 #include <stdint.h>
 
@@ -46,5 +45,3 @@ static inline struct list *changes_since(struct changes *changes, uint64_t stamp
     }
     return it->next;
 }
-
-#endif /* STORAGE_NODE_GOSSIP_CHANGES_H */

@@ -1,8 +1,7 @@
 /* The gossip protocol. A node learns from a few neighbours what all nodes know: who leads which shard, the members'
  * health, and the cluster's tables (README.md). Pure: times, answers and what the node sees itself go in; requests and
  * answers come out. The caller does the locking, also of `have`, the node's tables. */
-#ifndef STORAGE_NODE_GOSSIP_GOSSIP_H
-#define STORAGE_NODE_GOSSIP_GOSSIP_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/rpc/address.h"
@@ -135,5 +134,3 @@ bool conditions_time(int64_t *ahead_ms, size_t n, int64_t *out_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_GOSSIP_GOSSIP_H */

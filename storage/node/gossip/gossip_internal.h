@@ -1,6 +1,5 @@
 /* The state that the files of this folder share. */
-#ifndef STORAGE_NODE_GOSSIP_GOSSIP_INTERNAL_H
-#define STORAGE_NODE_GOSSIP_GOSSIP_INTERNAL_H
+#pragma once
 
 #include "storage/directory/nodes.h"
 #include "storage/node/gossip/changes.h"
@@ -158,5 +157,3 @@ MUST_CHECK enum err health_fill(const struct member *m, struct arena *arena, Pb_
 /* What a node knows from its own replica, or an older program says. */
 void leader_see(struct gossip *x, struct node_id observer, uint32_t shard, struct node_id leader, uint64_t term);
 void leaders_take(struct gossip *x, const Pb__MapChanges *from);
-
-#endif /* STORAGE_NODE_GOSSIP_GOSSIP_INTERNAL_H */

@@ -3,8 +3,7 @@
  *   "pillarbox-tables 1\n"   cluster id (16)   version (8)
  *   for each row, in order: kind (4)   id (8)   length (4)   value
  *   CRC-32C of all that (4) */
-#ifndef STORAGE_NODE_GOSSIP_TABLES_FILE_H
-#define STORAGE_NODE_GOSSIP_TABLES_FILE_H
+#pragma once
 
 #include "proto/base/id.h"
 #include "proto/rpc/tables.h"
@@ -26,5 +25,3 @@ MUST_CHECK enum err tables_file_decode(struct slice bytes, const struct u128 *cl
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_GOSSIP_TABLES_FILE_H */

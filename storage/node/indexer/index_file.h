@@ -1,7 +1,6 @@
 /* The file of the index, <data_dir>/text.mdb. Besides the rows of storage/text it has one that says whose it is.
  * The indexer's thread opens, writes and deletes it; searches borrow it. */
-#ifndef STORAGE_NODE_INDEXER_INDEX_FILE_H
-#define STORAGE_NODE_INDEXER_INDEX_FILE_H
+#pragma once
 
 #include <pthread.h>
 
@@ -41,5 +40,3 @@ void index_file_return(struct index_file *f);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_INDEX_FILE_H */

@@ -1,6 +1,5 @@
 /* All that the indexer knows of its node. Tests put a shard in memory and a clock of their own behind it. */
-#ifndef STORAGE_NODE_INDEXER_INDEX_HOST_H
-#define STORAGE_NODE_INDEXER_INDEX_HOST_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "storage/mailbox/key.h"
@@ -48,5 +47,3 @@ struct index_host index_host_of(const struct node_common *n, const struct node_c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_INDEX_HOST_H */

@@ -1,7 +1,6 @@
 /* One step of a job (job_queue.h). A step reads a snapshot of the volume and decides; what it has decided is written
  * after the snapshot has ended. The indexer's thread only. */
-#ifndef STORAGE_NODE_INDEXER_INDEX_JOB_H
-#define STORAGE_NODE_INDEXER_INDEX_JOB_H
+#pragma once
 
 #include "storage/node/indexer/index_host.h"
 #include "storage/node/indexer/job_queue.h"
@@ -39,5 +38,3 @@ MUST_CHECK enum err index_job_write(struct kv *index, struct index_job *io_job, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_INDEX_JOB_H */

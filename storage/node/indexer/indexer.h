@@ -1,7 +1,6 @@
 /* Keeps the node's full-text index up to date, on a thread of its own (README.md). Nothing that happens to the index
  * stops the node or changes an answer: searches read what it does not cover. */
-#ifndef STORAGE_NODE_INDEXER_INDEXER_H
-#define STORAGE_NODE_INDEXER_INDEXER_H
+#pragma once
 
 #include "storage/method/node_info.h"
 #include "storage/node/indexer/index_host.h"
@@ -42,5 +41,3 @@ void indexer_info(struct indexer *x, struct node_index_info *out);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_INDEXER_H */

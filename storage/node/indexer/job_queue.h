@@ -1,7 +1,6 @@
 /* The indexer's job queue: at most one job for each account and for each shard. Any thread may add jobs; one thread
  * takes them, one at a time. Time is passed in. */
-#ifndef STORAGE_NODE_INDEXER_JOB_QUEUE_H
-#define STORAGE_NODE_INDEXER_JOB_QUEUE_H
+#pragma once
 
 #include <pthread.h>
 
@@ -71,5 +70,3 @@ size_t job_queue_count(struct job_queue *a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_JOB_QUEUE_H */

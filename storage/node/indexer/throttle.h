@@ -1,7 +1,6 @@
 /* Throttles the indexer in favour of clients. While the node is busy, work that nobody waits for comes in short steps
  * with long rests between them; otherwise it goes on without a rest. Pure: time and load are passed in. */
-#ifndef STORAGE_NODE_INDEXER_THROTTLE_H
-#define STORAGE_NODE_INDEXER_THROTTLE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -42,5 +41,3 @@ void throttle_worked(struct throttle *p, uint64_t took_ms, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_INDEXER_THROTTLE_H */

@@ -2,8 +2,7 @@
  * While accounts are only copied, each gets a few seconds at a time, round robin; one that is fenced is moved to the
  * end. All that is known of a move is in the state, so a new leader goes on where the old one was. One thread, and
  * three more while accounts move; they make proposals. */
-#ifndef STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
-#define STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -21,5 +20,3 @@ void account_moves_stop(struct account_moves *m);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_ACCOUNT_MOVES_H */

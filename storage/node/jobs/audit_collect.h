@@ -1,7 +1,6 @@
 /* Sends the audit lines of the shards that this node leads to the directory, and drops old ones (storage/audit). It
  * blocks; the housekeeper's thread. */
-#ifndef STORAGE_NODE_JOBS_AUDIT_COLLECT_H
-#define STORAGE_NODE_JOBS_AUDIT_COLLECT_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -21,5 +20,3 @@ void audit_collect_tick(const struct worker *by, struct audit_sent *sent, const 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_AUDIT_COLLECT_H */

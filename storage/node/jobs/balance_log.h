@@ -1,6 +1,5 @@
 /* What the log and /metrics say of the planner. The balancer's thread. */
-#ifndef STORAGE_NODE_JOBS_BALANCE_LOG_H
-#define STORAGE_NODE_JOBS_BALANCE_LOG_H
+#pragma once
 
 #include "storage/node/balance/round.h"
 
@@ -23,5 +22,3 @@ void balance_log_state(struct balance_log *l, const Pb__ReadBalanceResult *overv
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_BALANCE_LOG_H */

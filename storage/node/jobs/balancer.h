@@ -1,7 +1,6 @@
 /* The thread that sends this node's load statistics and, while the node leads the directory, hosts the planner
  * (storage/node/balance) and proposes its rows. It does nothing below LEVEL_PLANS. */
-#ifndef STORAGE_NODE_JOBS_BALANCER_H
-#define STORAGE_NODE_JOBS_BALANCER_H
+#pragma once
 
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/worker.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err balancer_place_new(struct balancer *b, size_t n_new, struct 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_BALANCER_H */

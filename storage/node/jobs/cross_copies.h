@@ -1,7 +1,6 @@
 /* Drives the cross copies of the shards that this node leads (storage/apply/cross_driver.h), on one thread. It never
  * waits for an answer, so a target that is slow or away holds up no other. */
-#ifndef STORAGE_NODE_JOBS_CROSS_COPIES_H
-#define STORAGE_NODE_JOBS_CROSS_COPIES_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -23,5 +22,3 @@ void cross_copies_wake(struct cross_copies *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_CROSS_COPIES_H */

@@ -1,7 +1,6 @@
 /* Nodes that are dead for longer than cluster.replace_after, as the directory's leader sees them. It marks them in the
  * node table, and placement gives what they held to others. A new leader of the directory starts all times again. */
-#ifndef STORAGE_NODE_JOBS_DEAD_NODES_H
-#define STORAGE_NODE_JOBS_DEAD_NODES_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -20,5 +19,3 @@ void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_DEAD_NODES_H */

@@ -1,8 +1,7 @@
 /* Bootstraps the Raft groups of added shards (deploy/docs/adr/0016): the directory's leader names their first voters,
  * and the node that comes to lead such a group says so. The replicas are made by writer/shards.c. On the thread of
  * growth.h. */
-#ifndef STORAGE_NODE_JOBS_FOUNDING_H
-#define STORAGE_NODE_JOBS_FOUNDING_H
+#pragma once
 
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
@@ -18,5 +17,3 @@ void founding_tick(const struct worker *by, struct balancer *balancer, const str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_FOUNDING_H */

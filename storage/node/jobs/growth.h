@@ -1,7 +1,6 @@
 /* The thread that drives added shards and splits: founding.h, splits.h and large_shards.h. It waits for other nodes,
  * which the maintenance thread must not. */
-#ifndef STORAGE_NODE_JOBS_GROWTH_H
-#define STORAGE_NODE_JOBS_GROWTH_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -20,5 +19,3 @@ void growth_close(struct growth *g);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_GROWTH_H */

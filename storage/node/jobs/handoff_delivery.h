@@ -1,7 +1,6 @@
 /* The delivery of one handoff to its target shard: the operation, and the body where the operation finds it. The
  * maintenance thread only; blocks. */
-#ifndef STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
-#define STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "storage/apply/housekeeping.h"
@@ -44,5 +43,3 @@ bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H */

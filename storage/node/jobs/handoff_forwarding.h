@@ -1,8 +1,7 @@
 /* Below LEVEL_HANDOFF_RECEIPTS a shard forgot after a day where an account had moved, so a handoff of that time may
  * name a shard that knows nothing of its recipient. So may one from a backup. Before such a handoff is delivered, the
  * directory is asked and the forwarding row is put back. The maintenance thread only; blocks. */
-#ifndef STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H
-#define STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H
+#pragma once
 
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
@@ -18,5 +17,3 @@ MUST_CHECK enum err handoff_forwarding_repair(const struct worker *by, const str
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H */

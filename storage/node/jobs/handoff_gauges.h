@@ -1,7 +1,6 @@
 /* Shows as metrics how many handoffs wait in the shards that this node leads, and for how long. It does not run on the
  * thread that delivers them, since that one blocks while their target is down. */
-#ifndef STORAGE_NODE_JOBS_HANDOFF_GAUGES_H
-#define STORAGE_NODE_JOBS_HANDOFF_GAUGES_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -16,5 +15,3 @@ void handoff_gauges_tick(const struct worker *by, uint64_t *io_due_ms, const boo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFF_GAUGES_H */

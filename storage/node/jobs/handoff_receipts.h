@@ -1,8 +1,7 @@
 /* Releases the receipts of handoffs (storage/apply/handoff_receipt.h). Every ten minutes a shard's leader asks the
  * sources of its receipts which handoffs have ended, and deletes those once all replicas of the source have the end. So
  * `ctl cluster recover` finds a handoff's end or its receipt on whichever node is left. The housekeeping thread. */
-#ifndef STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H
-#define STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H
+#pragma once
 
 #include "storage/apply/handoff_receipt.h"
 #include "storage/node/jobs/worker.h"
@@ -28,5 +27,3 @@ void handoff_receipts_walk_fini(struct handoff_receipts_walk *walk);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H */

@@ -1,8 +1,7 @@
 /* The replies of deliveries that have made handoffs. Each waits for them up to HANDOFF_REPLY_MS, so that mail is
  * normally visible everywhere when SMTP answers; the acknowledgement itself rests on the first commit. A thread that
  * waits for nothing else keeps this limit, since a sender that gets no answer in time sends the message again. */
-#ifndef STORAGE_NODE_JOBS_HANDOFF_REPLIES_H
-#define STORAGE_NODE_JOBS_HANDOFF_REPLIES_H
+#pragma once
 
 #include "proto/base/clock.h"
 #include "proto/rpc/server.h"
@@ -30,5 +29,3 @@ void handoff_replies_send(struct handoff_replies *h, uint64_t last);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFF_REPLIES_H */

@@ -1,8 +1,7 @@
 /* Delivers the handoffs of a shard to other shards (ARCHITECTURE, section 6.6), and copies for full mailboxes to its
  * own. Finds them in read snapshots, proposes the deliveries, then the removal of the handoffs. The maintenance thread
  * only; blocks. */
-#ifndef STORAGE_NODE_JOBS_HANDOFFS_H
-#define STORAGE_NODE_JOBS_HANDOFFS_H
+#pragma once
 
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
@@ -33,5 +32,3 @@ bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFFS_H */

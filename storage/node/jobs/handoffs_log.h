@@ -1,6 +1,5 @@
 /* What the log says of handoffs that are over: their mail was accepted, so an operator must be able to find it. */
-#ifndef STORAGE_NODE_JOBS_HANDOFFS_LOG_H
-#define STORAGE_NODE_JOBS_HANDOFFS_LOG_H
+#pragma once
 
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/housekeeping.h"
@@ -25,5 +24,3 @@ void handoffs_log(const struct handoff_outcome *c);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HANDOFFS_LOG_H */

@@ -1,7 +1,6 @@
 /* The housekeeping thread. Once a second it deletes what has expired in the shards that the node leads, and makes the
  * summaries that older mailboxes lack. It proposes one bounded entry at a time, and no request waits for it. */
-#ifndef STORAGE_NODE_JOBS_HOUSEKEEPER_H
-#define STORAGE_NODE_JOBS_HOUSEKEEPER_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -19,5 +18,3 @@ void housekeeper_close(struct housekeeper *h);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_HOUSEKEEPER_H */

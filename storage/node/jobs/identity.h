@@ -1,7 +1,6 @@
 /* Facts that the node saves in node.id (node_dir.h) as soon as they are true. Called before the maintenance thread
  * runs, then on it. */
-#ifndef STORAGE_NODE_JOBS_IDENTITY_H
-#define STORAGE_NODE_JOBS_IDENTITY_H
+#pragma once
 
 #include "storage/node/node_common.h"
 #include "storage/node/node_dir.h"
@@ -25,5 +24,3 @@ void identity_follow_level(const struct node_common *n, const struct node_identi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_IDENTITY_H */

@@ -1,8 +1,7 @@
 /* Below LEVEL_COPY_STEPS an OpPurge undoes a COPY that a crash has cut, although users have seen its messages
  * (storage/apply/copy_record.h). So the leader first completes such a copy by a last step without messages, which nodes
  * of every level apply alike. The housekeeping thread. */
-#ifndef STORAGE_NODE_JOBS_IDLE_COPIES_H
-#define STORAGE_NODE_JOBS_IDLE_COPIES_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err idle_copies_complete(const struct worker *by, struct shard_i
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_IDLE_COPIES_H */

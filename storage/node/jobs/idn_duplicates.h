@@ -1,7 +1,6 @@
 /* Internationalised domains that somebody has made in both spellings (storage/directory/directory.h). Mail goes on to
  * each, and each start names them, since the users of one are not found under the other's name. */
-#ifndef STORAGE_NODE_JOBS_IDN_DUPLICATES_H
-#define STORAGE_NODE_JOBS_IDN_DUPLICATES_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -15,5 +14,3 @@ void idn_duplicates_log(const struct node_common *n);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_IDN_DUPLICATES_H */

@@ -1,7 +1,6 @@
 /* Watches the sizes of the shards that this node leads (deploy/docs/adr/0016). It tells the directory which ones new
  * accounts are to avoid, and has those split that are above the cluster's size for that. On the thread of growth.h. */
-#ifndef STORAGE_NODE_JOBS_LARGE_SHARDS_H
-#define STORAGE_NODE_JOBS_LARGE_SHARDS_H
+#pragma once
 
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
@@ -24,5 +23,3 @@ void large_shards_tick(struct large_shard *by_shard, const struct worker *by, co
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_LARGE_SHARDS_H */

@@ -1,7 +1,6 @@
 /* The cluster's level (proto/rpc/level.h): the directory's leader raises it when every member says that its program
  * knows the next one. */
-#ifndef STORAGE_NODE_JOBS_LEVEL_H
-#define STORAGE_NODE_JOBS_LEVEL_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -16,5 +15,3 @@ void level_tick(const struct worker *by, uint32_t first_replicas);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_LEVEL_H */

@@ -1,7 +1,6 @@
 /* Sends this node's load statistics to the directory's leader: its store, and size, members and requests of the shards
  * that it leads (balance/load_stats.h says when). The balancer's thread. */
-#ifndef STORAGE_NODE_JOBS_LOAD_SENDER_H
-#define STORAGE_NODE_JOBS_LOAD_SENDER_H
+#pragma once
 
 #include "proto/schema/placement.pb-c.h"
 #include "storage/node/jobs/worker.h"
@@ -23,5 +22,3 @@ const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_LOAD_SENDER_H */

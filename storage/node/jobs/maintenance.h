@@ -5,8 +5,7 @@
  * shard, with one handoff row for each other shard. They are delivered with request ids derived from (shard, index,
  * target), so that a retry is idempotent, also after a crash; then each row is removed by an entry. All work is found
  * in the state, so a restart resumes it. */
-#ifndef STORAGE_NODE_JOBS_MAINTENANCE_H
-#define STORAGE_NODE_JOBS_MAINTENANCE_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_dir.h"
@@ -50,5 +49,3 @@ void maintenance_scan_handoffs(struct maintenance *c, struct shard_id shard);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_MAINTENANCE_H */

@@ -1,6 +1,5 @@
 /* The zone and the host of this node, and their way into its row of the node table. Any thread. */
-#ifndef STORAGE_NODE_JOBS_OWN_LOCATION_H
-#define STORAGE_NODE_JOBS_OWN_LOCATION_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_config.h"
@@ -27,5 +26,3 @@ bool own_location_is_pending(struct own_location *l, const struct worker *by);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_OWN_LOCATION_H */

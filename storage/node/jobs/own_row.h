@@ -1,7 +1,6 @@
 /* This node's row of the node table: the directory's leader sees to it that its own row has the addresses of its
  * configuration. The maintenance thread. */
-#ifndef STORAGE_NODE_JOBS_OWN_ROW_H
-#define STORAGE_NODE_JOBS_OWN_ROW_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -23,5 +22,3 @@ void own_row_tick(struct own_row *r, const struct worker *by);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_OWN_ROW_H */

@@ -1,7 +1,6 @@
 /* Proposals of the node itself that a thread waits for; several share a commit. They go by RPC to shards that another
  * node leads. For threads that may block, never the volume's. */
-#ifndef STORAGE_NODE_JOBS_PROPOSE_WAIT_H
-#define STORAGE_NODE_JOBS_PROPOSE_WAIT_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 #include <pthread.h>
@@ -48,5 +47,3 @@ MUST_CHECK enum err propose_op_and_wait(const struct worker *by, struct proposal
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_PROPOSE_WAIT_H */

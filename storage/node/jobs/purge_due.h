@@ -1,7 +1,6 @@
 /* Housekeeping that apply asks for: what deleted mailboxes and removed accounts leave, old dedupe records, uploads and
  * copies that were given up. Each step is an entry. The housekeeping thread. */
-#ifndef STORAGE_NODE_JOBS_PURGE_DUE_H
-#define STORAGE_NODE_JOBS_PURGE_DUE_H
+#pragma once
 
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
@@ -29,5 +28,3 @@ MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_PURGE_DUE_H */

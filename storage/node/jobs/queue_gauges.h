@@ -1,6 +1,5 @@
 /* Shows the scheduler's queue statistics as metrics, and logs when shards' queues are stopped. */
-#ifndef STORAGE_NODE_JOBS_QUEUE_GAUGES_H
-#define STORAGE_NODE_JOBS_QUEUE_GAUGES_H
+#pragma once
 
 #include "storage/scheduler/queue_stats.h"
 
@@ -14,5 +13,3 @@ void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_st
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_QUEUE_GAUGES_H */

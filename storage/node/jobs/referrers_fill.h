@@ -1,7 +1,6 @@
 /* Fills the directory's index of referrers (storage/directory/referrers.h) after an upgrade, and after the restore of a
  * backup that lacks it. */
-#ifndef STORAGE_NODE_JOBS_REFERRERS_FILL_H
-#define STORAGE_NODE_JOBS_REFERRERS_FILL_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -15,5 +14,3 @@ void referrers_fill_tick(const struct worker *by);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_REFERRERS_FILL_H */

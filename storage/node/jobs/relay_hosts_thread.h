@@ -1,7 +1,6 @@
 /* Does what the scheduler's knowledge of relays' hosts needs, and its own thread must not wait for: it writes
  * `node.relays`, and asks about pods. The scheduler's thread calls all functions but the last two. */
-#ifndef STORAGE_NODE_JOBS_RELAY_HOSTS_THREAD_H
-#define STORAGE_NODE_JOBS_RELAY_HOSTS_THREAD_H
+#pragma once
 
 #include "proto/base/job.h"
 #include "proto/base/queue.h"
@@ -37,5 +36,3 @@ void relay_hosts_thread_stop(struct relay_hosts_thread *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_RELAY_HOSTS_THREAD_H */

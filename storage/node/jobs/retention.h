@@ -1,7 +1,6 @@
 /* Retention of expunged messages (deploy/docs/adr/0007): drops those that were kept for long enough. requests/propose.c
  * says in each entry whether the messages that it expunges are kept. */
-#ifndef STORAGE_NODE_JOBS_RETENTION_H
-#define STORAGE_NODE_JOBS_RETENTION_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -16,5 +15,3 @@ void retention_tick(const struct worker *by, const bool *stop);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_RETENTION_H */

@@ -1,6 +1,5 @@
 /* What /metrics says of the shards that the loss of a zone or host would stop. The balancer's thread. */
-#ifndef STORAGE_NODE_JOBS_RISK_GAUGES_H
-#define STORAGE_NODE_JOBS_RISK_GAUGES_H
+#pragma once
 
 #include "storage/node/balance/shards_at_risk.h"
 #include "storage/node/cluster/cluster.h"
@@ -18,5 +17,3 @@ void risk_gauges_clear(void);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_RISK_GAUGES_H */

@@ -1,7 +1,6 @@
 /* The thread that hosts the scheduler (storage/scheduler). Calls of QUEUE_TAKE wait there, not with a reader. It
  * also answers QUEUE_RELAYS. */
-#ifndef STORAGE_NODE_JOBS_SCHEDULER_THREAD_H
-#define STORAGE_NODE_JOBS_SCHEDULER_THREAD_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_config.h"
@@ -32,5 +31,3 @@ void scheduler_thread_turned(struct scheduler_thread *t);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_SCHEDULER_THREAD_H */

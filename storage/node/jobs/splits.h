@@ -1,7 +1,6 @@
 /* Drives the splits of the shards that this node leads (deploy/docs/adr/0016): starts the moves of their accounts, some
  * at a time, and tells the directory when none is left. On the thread of growth.h. */
-#ifndef STORAGE_NODE_JOBS_SPLITS_H
-#define STORAGE_NODE_JOBS_SPLITS_H
+#pragma once
 
 #include "storage/apply/splitter.h"
 #include "storage/directory/cluster.h"
@@ -26,5 +25,3 @@ void splits_tick(struct splits *s, const struct worker *by, const struct dir_clu
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_SPLITS_H */

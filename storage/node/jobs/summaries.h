@@ -1,8 +1,7 @@
 /* Proposes the steps that give summaries to mailboxes from before LEVEL_SUMMARIES (storage/apply/summarizing.h), in the
  * shards that this node leads. A shard is looked through when the node begins to lead it, and again now and then, since
  * an account may move in before it has its summaries. Maintenance thread. */
-#ifndef STORAGE_NODE_JOBS_SUMMARIES_H
-#define STORAGE_NODE_JOBS_SUMMARIES_H
+#pragma once
 
 #include "storage/apply/summarizing.h"
 #include "storage/node/jobs/worker.h"
@@ -25,5 +24,3 @@ void summaries_tick(const struct worker *by, struct summaries_pass *passes);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_SUMMARIES_H */

@@ -1,6 +1,5 @@
 /* Keeps the traces (storage/queue/trace.h) of the shards that this node leads within their age and size. */
-#ifndef STORAGE_NODE_JOBS_TRACE_PRUNE_H
-#define STORAGE_NODE_JOBS_TRACE_PRUNE_H
+#pragma once
 
 #include "storage/node/jobs/worker.h"
 
@@ -14,5 +13,3 @@ void trace_prune_tick(const struct worker *by, const bool *stop);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_TRACE_PRUNE_H */

@@ -1,6 +1,5 @@
 /* What a background job of the node works with: its view of the node, and a way to propose writes. */
-#ifndef STORAGE_NODE_JOBS_WORKER_H
-#define STORAGE_NODE_JOBS_WORKER_H
+#pragma once
 
 #include <protobuf-c/protobuf-c.h>
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, e
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_JOBS_WORKER_H */

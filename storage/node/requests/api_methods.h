@@ -1,6 +1,5 @@
 /* What a caller with a certificate of cluster.api_ca may ask (deploy/docs/operating/audit.md). Pure. */
-#ifndef STORAGE_NODE_REQUESTS_API_METHODS_H
-#define STORAGE_NODE_REQUESTS_API_METHODS_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -14,5 +13,3 @@ bool api_may_call(unsigned method, struct slice request);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_API_METHODS_H */

@@ -2,8 +2,7 @@
  * succeeded and before it is answered. The words for it come in front of the request (proto/schema/audit.proto). The
  * log's level does not hide these lines. A write also gets a stamp, by which its entry stores them (storage/audit).
  * Any thread. */
-#ifndef STORAGE_NODE_REQUESTS_AUDIT_H
-#define STORAGE_NODE_REQUESTS_AUDIT_H
+#pragma once
 
 #include "proto/rpc/server.h"
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_AUDIT_H */

@@ -1,6 +1,5 @@
 /* Backups pull copies of shards (ReadBackupRows) from the volume's thread, which owns the walks over the rows. */
-#ifndef STORAGE_NODE_REQUESTS_BACKUP_PULLS_H
-#define STORAGE_NODE_REQUESTS_BACKUP_PULLS_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
@@ -16,5 +15,3 @@ void backup_pulls_request(const struct cluster *c, struct writer *w, struct rpc_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_BACKUP_PULLS_H */

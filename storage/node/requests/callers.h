@@ -1,7 +1,6 @@
 /* What a caller may ask of a storage node: frontends only what they need (METHOD_FRONTEND_LIST, and the
  * list of domains), and the API what api_methods.h allows. Any thread. */
-#ifndef STORAGE_NODE_REQUESTS_CALLERS_H
-#define STORAGE_NODE_REQUESTS_CALLERS_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/node_common.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err callers_check(struct callers *c, const struct rpc_request *r
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_CALLERS_H */

@@ -1,7 +1,6 @@
 /* Requests that meet damage in this node's store, and the method SCRUB, which asks about it. On the readers' threads.
  */
-#ifndef STORAGE_NODE_REQUESTS_DAMAGE_H
-#define STORAGE_NODE_REQUESTS_DAMAGE_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/damage.pb-c.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err damage_answer(const struct damage_parts *p, const Pb__ReadSc
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_DAMAGE_H */

@@ -1,6 +1,5 @@
 /* What the methods STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB ask their node (storage/method/node_info.h). */
-#ifndef STORAGE_NODE_REQUESTS_FACTS_H
-#define STORAGE_NODE_REQUESTS_FACTS_H
+#pragma once
 
 #include "storage/method/node_info.h"
 #include "storage/node/cluster/cluster.h"
@@ -29,5 +28,3 @@ struct node_info facts_info(struct facts *f);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_FACTS_H */

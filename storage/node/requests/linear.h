@@ -1,7 +1,6 @@
 /* Linearizable reads (replication/reads/reads.h): a read request waits here until the node is known to lead its shard,
  * then goes to the readers. Of a group that is alone it goes there at once. Any thread. */
-#ifndef STORAGE_NODE_REQUESTS_LINEAR_H
-#define STORAGE_NODE_REQUESTS_LINEAR_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
@@ -29,5 +28,3 @@ uint32_t linear_waiting(const struct linear *l);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_LINEAR_H */

@@ -1,7 +1,6 @@
 /* The backups that hold this node's logs (volume_logs_hold). Each hold ends by itself unless it is renewed. A node that
  * stopped with a hold starts with one, which lasts until a backup calls, or for LOG_HOLD_MS_MAX. Any thread. */
-#ifndef STORAGE_NODE_REQUESTS_LOG_HOLDS_H
-#define STORAGE_NODE_REQUESTS_LOG_HOLDS_H
+#pragma once
 
 #include <pthread.h>
 
@@ -35,5 +34,3 @@ MUST_CHECK enum err log_holds_set(struct log_holds *h, uint64_t run, uint32_t ho
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_LOG_HOLDS_H */

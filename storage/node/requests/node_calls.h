@@ -1,7 +1,6 @@
 /* Some requests name the node that they are for, since ctl may reach only one node: those about a node's full-text
  * index, its damage and its relays, and a backup's hold on its logs. */
-#ifndef STORAGE_NODE_REQUESTS_NODE_CALLS_H
-#define STORAGE_NODE_REQUESTS_NODE_CALLS_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
@@ -16,5 +15,3 @@ bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_NODE_CALLS_H */

@@ -1,8 +1,7 @@
 /* Write requests become entries: header with time, random bits and whether it keeps what it expunges, then the
  * request's own bytes. So do the writes of the node itself. Nothing is decoded here but what fills staged bodies: apply
  * decodes once and decides, and its answer is on record. */
-#ifndef STORAGE_NODE_REQUESTS_PROPOSE_H
-#define STORAGE_NODE_REQUESTS_PROPOSE_H
+#pragma once
 
 #include "proto/rpc/method.h"
 #include "proto/rpc/server.h"
@@ -68,5 +67,3 @@ MUST_CHECK enum err propose_own(struct proposer *p, const struct proposal_spec *
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_PROPOSE_H */

@@ -1,7 +1,6 @@
 /* The reader threads: they answer read methods, and check writes that need a look at the state, over short snapshots of
  * the store. What they share (POP3's locks, logins, sessions and counts of frontends) is theirs alone. */
-#ifndef STORAGE_NODE_REQUESTS_READERS_H
-#define STORAGE_NODE_REQUESTS_READERS_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/requests/facts.h"
@@ -23,5 +22,3 @@ void readers_submit(struct readers *r, struct rpc_request *request);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_READERS_H */

@@ -1,7 +1,6 @@
 /* What arrives by RPC. Writes become proposals in the volume's inbox; reads go to the reader threads, as a rule after a
  * majority has confirmed that this node leads the shard. */
-#ifndef STORAGE_NODE_REQUESTS_REQUESTS_H
-#define STORAGE_NODE_REQUESTS_REQUESTS_H
+#pragma once
 
 #include "storage/node/requests/audit.h"
 #include "storage/node/requests/callers.h"
@@ -57,5 +56,3 @@ void requests_close(struct requests *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_REQUESTS_H */

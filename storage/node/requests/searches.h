@@ -1,7 +1,6 @@
 /* SEARCH requests that wait for a reader. A search reads for up to half a second, so an account has one at a time, and
  * accounts are served round robin. Not thread-safe: the reader pool's lock. */
-#ifndef STORAGE_NODE_REQUESTS_SEARCHES_H
-#define STORAGE_NODE_REQUESTS_SEARCHES_H
+#pragma once
 
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
@@ -29,5 +28,3 @@ void searches_done(struct searches *s, struct account_id a);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_REQUESTS_SEARCHES_H */

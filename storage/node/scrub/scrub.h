@@ -3,8 +3,7 @@
  *
  * A pass takes the replicas in the order of their shards. After a restart it goes on at the beginning of a replica. The
  * volume forgets its damage at a restart, so the replicas that were damaged then are read first. */
-#ifndef STORAGE_NODE_SCRUB_SCRUB_H
-#define STORAGE_NODE_SCRUB_SCRUB_H
+#pragma once
 
 #include "storage/node/node_common.h"
 #include "storage/node/scrub/scrub_file.h"
@@ -37,5 +36,3 @@ bool scrub_was_damaged(struct scrub *s, struct shard_id shard);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_SCRUB_SCRUB_H */

@@ -7,8 +7,7 @@
  *     damaged SHARD
  *
  * The last line comes once for each such shard. Times are Unix milliseconds. */
-#ifndef STORAGE_NODE_SCRUB_SCRUB_FILE_H
-#define STORAGE_NODE_SCRUB_SCRUB_FILE_H
+#pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
@@ -44,5 +43,3 @@ MUST_CHECK enum err scrub_file_decode(struct slice text, struct scrub_state *out
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_SCRUB_SCRUB_FILE_H */

@@ -3,8 +3,7 @@
  * Clients that send a write as soon as the last one is answered fall into two groups, which take turns: one waits for
  * the flush of the other. If the writer waits for those that it has just answered, all share one flush. It waits for
  * the time of two flushes or 1 ms at most, and tries less and less often while they do not come. */
-#ifndef STORAGE_NODE_WRITER_GATHER_H
-#define STORAGE_NODE_WRITER_GATHER_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -39,5 +38,3 @@ void gather_turned(struct gather *g, uint64_t commit_us_total, uint64_t now_us);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_GATHER_H */

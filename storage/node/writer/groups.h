@@ -1,7 +1,6 @@
 /* The groups of the shards that this node leads. Twice a second each takes its next step to what the node table wants
  * (placement.h). The volume's thread, unless a function says otherwise. */
-#ifndef STORAGE_NODE_WRITER_GROUPS_H
-#define STORAGE_NODE_WRITER_GROUPS_H
+#pragma once
 
 #include "storage/node/cluster/cluster.h"
 
@@ -27,5 +26,3 @@ bool groups_planning(struct groups *g);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_GROUPS_H */

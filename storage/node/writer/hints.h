@@ -1,6 +1,5 @@
 /* Change hints (proto/rpc/frame.h says what subscribers may rely on). The volume's thread only. */
-#ifndef STORAGE_NODE_WRITER_HINTS_H
-#define STORAGE_NODE_WRITER_HINTS_H
+#pragma once
 
 #include "proto/rpc/server.h"
 #include "storage/node/writer/shards.h"
@@ -24,5 +23,3 @@ uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_HINTS_H */

@@ -1,7 +1,6 @@
 /* Decides which nodes should be in a group, and which of them should lead it. Each leader does so for its groups, one
  * step at a time. Pure: what is known goes in, the next step comes out (deploy/docs/CLUSTER.md, Placement). */
-#ifndef STORAGE_NODE_WRITER_PLACEMENT_H
-#define STORAGE_NODE_WRITER_PLACEMENT_H
+#pragma once
 
 #include "replication/volume.h"
 #include "storage/node/cluster/node_table.h"
@@ -90,5 +89,3 @@ bool placement_shares_host(const struct volume_status *st, struct shard_id shard
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_PLACEMENT_H */

@@ -1,6 +1,5 @@
 /* One thread's copy of the cluster's tables, in the form that placement takes. */
-#ifndef STORAGE_NODE_WRITER_PLACEMENT_SOURCE_H
-#define STORAGE_NODE_WRITER_PLACEMENT_SOURCE_H
+#pragma once
 
 #include "storage/node/writer/placement.h"
 
@@ -25,5 +24,3 @@ bool placement_source_refresh(struct placement_source *s, struct node_table *fro
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_PLACEMENT_SOURCE_H */

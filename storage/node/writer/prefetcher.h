@@ -3,8 +3,7 @@
  *
  * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
  * cache, by the volume's thread or by these, turns them on for a moment longer. */
-#ifndef STORAGE_NODE_WRITER_PREFETCHER_H
-#define STORAGE_NODE_WRITER_PREFETCHER_H
+#pragma once
 
 #include "proto/base/list.h"
 #include "storage/node/node_common.h"
@@ -42,5 +41,3 @@ struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_PREFETCHER_H */

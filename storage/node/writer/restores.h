@@ -1,6 +1,5 @@
 /* What the volume's thread does while a backup is restored into the cluster (deploy/docs/adr/0008). */
-#ifndef STORAGE_NODE_WRITER_RESTORES_H
-#define STORAGE_NODE_WRITER_RESTORES_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -9,5 +8,3 @@ void restores_set(const struct node_common *n, bool restoring);
 /* A step towards the index at which the restore wants the log of a shard that is led here. True: the log is not there
  * yet, and nobody else may change the group. */
 bool restores_skip(const struct node_common *n, struct shard_id shard);
-
-#endif /* STORAGE_NODE_WRITER_RESTORES_H */

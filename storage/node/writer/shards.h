@@ -1,7 +1,6 @@
 /* The replicas of the shards on this node: the volume steps them, and they apply entries to the mail store. The
  * volume's thread only, but for opening and closing. */
-#ifndef STORAGE_NODE_WRITER_SHARDS_H
-#define STORAGE_NODE_WRITER_SHARDS_H
+#pragma once
 
 #include "storage/apply/fsm.h"
 #include "storage/node/node_common.h"
@@ -38,5 +37,3 @@ bool shards_take_directory_change(struct shards *s, bool *out_tables);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_SHARDS_H */

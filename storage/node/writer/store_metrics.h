@@ -1,6 +1,5 @@
 /* What /metrics says of the store and its volume. The volume's thread only. */
-#ifndef STORAGE_NODE_WRITER_STORE_METRICS_H
-#define STORAGE_NODE_WRITER_STORE_METRICS_H
+#pragma once
 
 #include "storage/node/node_common.h"
 
@@ -22,5 +21,3 @@ uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_STORE_METRICS_H */

@@ -1,8 +1,7 @@
 /* The volume's thread. It takes what came for the volume, runs a turn, and sees to what follows from it: change hints,
  * the node table, the groups of the shards that the node leads. What arrives while a turn commits is the next turn's
  * batch: that is the group commit. */
-#ifndef STORAGE_NODE_WRITER_WRITER_H
-#define STORAGE_NODE_WRITER_WRITER_H
+#pragma once
 
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/writer/prefetcher.h"
@@ -62,5 +61,3 @@ bool writer_planning(struct writer *w);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* STORAGE_NODE_WRITER_WRITER_H */

@@ -1,8 +1,7 @@
 /* Backups of a simulated cluster's shards (backup.cc). A base comes by pulls from a node that believes it leads;
  * increments are entries of that node's log or of a later leader's. Both are restored by replication/offline/restore.h,
  * and the result is compared with a replica at the same entry. */
-#ifndef TESTS_SIM_CLUSTER_BACKUP_H
-#define TESTS_SIM_CLUSTER_BACKUP_H
+#pragma once
 
 #include <memory>
 #include <string>
@@ -52,5 +51,3 @@ class Backup
 };
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_BACKUP_H */

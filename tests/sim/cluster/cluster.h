@@ -8,8 +8,7 @@
  *     - a volume finds no damage and rebuilds no replica unless its disk was damaged (disks.h)
  *
  * The same seed gives the same run: print it in SCOPED_TRACE. */
-#ifndef TESTS_SIM_CLUSTER_CLUSTER_H
-#define TESTS_SIM_CLUSTER_CLUSTER_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -383,5 +382,3 @@ class World
 };
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_CLUSTER_H */

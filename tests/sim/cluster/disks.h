@@ -1,7 +1,6 @@
 /* The nodes' disks: when their rows get checksums, their scrubs, and with options.damage_per_min what they do wrong.
  * A node is damaged a few times, and then left alone until it has healed. At most a minority is damaged at a time. */
-#ifndef TESTS_SIM_CLUSTER_DISKS_H
-#define TESTS_SIM_CLUSTER_DISKS_H
+#pragma once
 
 #include "node.h"
 #include "replication/raft/message.h"
@@ -90,5 +89,3 @@ class Disks
 };
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_DISKS_H */

@@ -1,6 +1,5 @@
 /* One simulated node: store, clock, volume. */
-#ifndef TESTS_SIM_CLUSTER_NODE_H
-#define TESTS_SIM_CLUSTER_NODE_H
+#pragma once
 
 #include "cluster.h"
 #include "replication/reads/reads.h"
@@ -113,5 +112,3 @@ class Node
 };
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_NODE_H */

@@ -1,6 +1,5 @@
 /* The node table of a simulated cluster (table.cc), and its planner (planning.cc). */
-#ifndef TESTS_SIM_CLUSTER_TABLE_H
-#define TESTS_SIM_CLUSTER_TABLE_H
+#pragma once
 
 #include <map>
 #include <memory>
@@ -60,5 +59,3 @@ struct Planning {
 };
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_TABLE_H */

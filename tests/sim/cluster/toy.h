@@ -1,8 +1,7 @@
 /* The workload of sim_cluster: a state machine that records its entries, and checks from outside. An acknowledged entry
  * is applied once; a read sees everything that was acknowledged or read before it began; bodies read back as they were
  * written. */
-#ifndef TESTS_SIM_CLUSTER_TOY_H
-#define TESTS_SIM_CLUSTER_TOY_H
+#pragma once
 
 #include "cluster.h"
 #include "node.h"
@@ -111,5 +110,3 @@ Options bad_disks(uint64_t seed);
 Options rollbacks(uint64_t seed);
 
 } // namespace cluster
-
-#endif /* TESTS_SIM_CLUSTER_TOY_H */

@@ -3,8 +3,7 @@
  *
  *     - an answer that a name is nobody's (also by a catch-all, or the user before a "+") was true during the call
  *     - an answer that names an account was true at some time since the leader's read that gave the index began */
-#ifndef TESTS_SIM_DIRECTORY_NAMES_H
-#define TESTS_SIM_DIRECTORY_NAMES_H
+#pragma once
 
 #include "../cluster/node.h"
 #include "storage/apply/fsm.h"
@@ -64,5 +63,3 @@ class Names : public cluster::World
 };
 
 } // namespace names
-
-#endif /* TESTS_SIM_DIRECTORY_NAMES_H */

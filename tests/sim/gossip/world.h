@@ -1,7 +1,6 @@
 /* Many nodes that exchange maps and tables (storage/node/gossip), in one thread and from one seed. Gossip, the tables,
  * their file and the messages' bytes are the product's. The directory and the shards' elections are a model. */
-#ifndef TESTS_SIM_GOSSIP_WORLD_H
-#define TESTS_SIM_GOSSIP_WORLD_H
+#pragma once
 
 #include <deque>
 #include <map>
@@ -112,5 +111,3 @@ class World
 };
 
 } // namespace exchanging
-
-#endif /* TESTS_SIM_GOSSIP_WORLD_H */

@@ -2,8 +2,7 @@
  * (deploy/program/join/plan.h). Everything around it is a model: volumes, names, Kubernetes, and clusters with a node
  * table and two groups. Each answer of a survey, each call and each write to a disk is an event of its own, so that
  * faults fall between any two of them. */
-#ifndef TESTS_SIM_JOIN_WORLD_H
-#define TESTS_SIM_JOIN_WORLD_H
+#pragma once
 
 #include <array>
 #include <map>
@@ -144,5 +143,3 @@ class World
 struct u128 id_of(uint64_t n);
 
 } // namespace joining
-
-#endif /* TESTS_SIM_JOIN_WORLD_H */

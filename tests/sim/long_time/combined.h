@@ -1,7 +1,6 @@
 /* The workloads of tests/sim/queue and tests/sim/shares on the same accounts, through months with outages (README.md).
  * Accounts move and shards are split. Once the cluster is lost, and goes on from its backup. */
-#ifndef TESTS_SIM_LONG_TIME_COMBINED_H
-#define TESTS_SIM_LONG_TIME_COMBINED_H
+#pragma once
 
 #include "../queue/swarm.h"
 #include "../restore/restoring.h"
@@ -35,5 +34,3 @@ class Combined : public sending::Sending, public sharing::Sharing, public restor
 };
 
 } // namespace long_time
-
-#endif /* TESTS_SIM_LONG_TIME_COMBINED_H */

@@ -1,7 +1,6 @@
 /* Copies for mailboxes that storage has given up (deploy/docs/NOTICES.md). No relay runs in sim_mail and sim_outcome,
  * so their notices stay in the queue. */
-#ifndef TESTS_SIM_MAIL_GIVEN_UP_H
-#define TESTS_SIM_MAIL_GIVEN_UP_H
+#pragma once
 
 #include <map>
 #include <string>
@@ -35,5 +34,3 @@ inline std::vector<Failure> failure_of(bool sender_proven, uint64_t account)
 }
 
 } // namespace post
-
-#endif /* TESTS_SIM_MAIL_GIVEN_UP_H */

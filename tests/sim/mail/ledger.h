@@ -7,8 +7,7 @@
  * version than calls that ended before it began. A row that is known, and that no call may have removed, is there. A
  * row that is known to be gone stays gone. The same holds for mailboxes, and for a mailbox as a whole: its MODSEQ
  * stands for one set of UIDs. */
-#ifndef TESTS_SIM_MAIL_LEDGER_H
-#define TESTS_SIM_MAIL_LEDGER_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -155,5 +154,3 @@ class Ledger
 };
 
 } // namespace post
-
-#endif /* TESTS_SIM_MAIL_LEDGER_H */

@@ -1,8 +1,7 @@
 /* The mail workload of the cluster simulator: the replicas run the store's real state machine, nodes answer requests
  * as storage/node does, frontends call them with retries, deadlines and a map of leaders that may be old, and devices
  * use the mail. The ledger (ledger.h) hears what the devices hear, and nothing else. */
-#ifndef TESTS_SIM_MAIL_POST_H
-#define TESTS_SIM_MAIL_POST_H
+#pragma once
 
 #include "../cluster/cluster.h"
 #include "../cluster/node.h"
@@ -366,5 +365,3 @@ class Post : public cluster::World
 };
 
 } // namespace post
-
-#endif /* TESTS_SIM_MAIL_POST_H */

@@ -1,6 +1,5 @@
 /* Each seed has its own mix of faults, sizes and load. */
-#ifndef TESTS_SIM_MAIL_SWARM_H
-#define TESTS_SIM_MAIL_SWARM_H
+#pragma once
 
 #include "../env.hh"
 #include "post.h"
@@ -163,5 +162,3 @@ inline PostOptions fierce(uint64_t seed)
 }
 
 } // namespace post
-
-#endif /* TESTS_SIM_MAIL_SWARM_H */

@@ -9,8 +9,7 @@
  * No relay runs, so all mails stay in the queue. At the end the accounts must hold exactly what that script gives for
  * some order of the messages that were taken. Only what has found its mailbox full may be missing, and then its owner
  * must be told. The mail of a recipient who does not exist must be held. */
-#ifndef TESTS_SIM_OUTCOME_SCRIPTED_H
-#define TESTS_SIM_OUTCOME_SCRIPTED_H
+#pragma once
 
 #include <deque>
 
@@ -93,5 +92,3 @@ inline std::string topic_key(unsigned topic)
 inline const std::string REDIRECTS_KEY = outcome_requests::key_of("redirects");
 
 } // namespace scripted
-
-#endif /* TESTS_SIM_OUTCOME_SCRIPTED_H */

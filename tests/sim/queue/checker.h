@@ -1,7 +1,6 @@
 /* Checks that no mail is lost or sent twice. It hears what senders, remote servers and the operator saw, and which
  * faults hit a relay; it never looks into the store. */
-#ifndef TESTS_SIM_QUEUE_CHECKER_H
-#define TESTS_SIM_QUEUE_CHECKER_H
+#pragma once
 
 #include <map>
 #include <memory>
@@ -86,5 +85,3 @@ class Checker
 };
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_CHECKER_H */

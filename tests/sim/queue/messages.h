@@ -1,6 +1,5 @@
 /* Builds the queue's nested protobuf messages. */
-#ifndef TESTS_SIM_QUEUE_MESSAGES_H
-#define TESTS_SIM_QUEUE_MESSAGES_H
+#pragma once
 
 #include <memory>
 
@@ -36,5 +35,3 @@ class Parts
 };
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_MESSAGES_H */

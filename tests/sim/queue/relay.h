@@ -1,7 +1,6 @@
 /* One life of a simulated relay, with the remote servers that it talks to. It takes work from every node, obeys
  * proto/rpc/queue_lease.h, and reports each result until it has a receipt. */
-#ifndef TESTS_SIM_QUEUE_RELAY_H
-#define TESTS_SIM_QUEUE_RELAY_H
+#pragma once
 
 #include "proto/rpc/queue_lease.h"
 #include "proto/rpc/queue_orphans.h"
@@ -100,5 +99,3 @@ class Relay
 };
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_RELAY_H */

@@ -1,7 +1,6 @@
 /* The host of the real scheduler on a simulated node, for one life of its process. It goes on while the node's disk
  * hangs. */
-#ifndef TESTS_SIM_QUEUE_SCHEDULER_H
-#define TESTS_SIM_QUEUE_SCHEDULER_H
+#pragma once
 
 #include "sending.h"
 #include "storage/scheduler/scheduler.h"
@@ -46,5 +45,3 @@ class Scheduler : public std::enable_shared_from_this<Scheduler>
 };
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_SCHEDULER_H */

@@ -1,7 +1,6 @@
 /* The queue's workload, on the cluster of tests/sim/mail. Raft, apply, moves, the scheduler and the lease rules are
  * the real code. Senders, relays, remote servers and the operator are simulated, and checker.h checks what they see. */
-#ifndef TESTS_SIM_QUEUE_SENDING_H
-#define TESTS_SIM_QUEUE_SENDING_H
+#pragma once
 
 #include "../mail/post.h"
 #include "checker.h"
@@ -177,5 +176,3 @@ class Sending : public virtual post::Post
 };
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_SENDING_H */

@@ -1,6 +1,5 @@
 /* Mixes of load and faults for the queue. */
-#ifndef TESTS_SIM_QUEUE_SWARM_H
-#define TESTS_SIM_QUEUE_SWARM_H
+#pragma once
 
 #include "../mail/swarm.h"
 #include "sending.h"
@@ -69,5 +68,3 @@ inline Options swarm(uint64_t seed)
 }
 
 } // namespace sending
-
-#endif /* TESTS_SIM_QUEUE_SWARM_H */

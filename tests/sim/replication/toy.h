@@ -1,7 +1,6 @@
 /* A toy state machine, and a checker that tests replication from outside. The state has a row for each entry (its id,
  * index and term) and for each living body. Bodies are generated from the proposal's id. */
-#ifndef TESTS_SIM_REPLICATION_TOY_H
-#define TESTS_SIM_REPLICATION_TOY_H
+#pragma once
 
 #include <map>
 #include <set>
@@ -59,5 +58,3 @@ class Toy : public sim::Workload
     size_t data_max_;
     uint64_t next_id_ = 1;
 };
-
-#endif /* TESTS_SIM_REPLICATION_TOY_H */

@@ -1,7 +1,6 @@
 /* A simulated cluster that `ctl` calls (storage/backup/backup_link.h). Time passes, with its faults, while a call
  * waits. */
-#ifndef TESTS_SIM_RESTORE_LINKED_H
-#define TESTS_SIM_RESTORE_LINKED_H
+#pragma once
 
 #include "../mail/post.h"
 #include "storage/backup/backup_take.h"
@@ -51,5 +50,3 @@ class Linked : public virtual post::Post
 };
 
 } // namespace restoring
-
-#endif /* TESTS_SIM_RESTORE_LINKED_H */

@@ -7,8 +7,7 @@
  *     - mail that is moved between two accounts all the time is there once
  *     - the second cluster has the rows and bodies of the offline restore
  *     - none of its shards serves while another is not ready */
-#ifndef TESTS_SIM_RESTORE_RESTORING_H
-#define TESTS_SIM_RESTORE_RESTORING_H
+#pragma once
 
 #include "linked.h"
 #include "storage/backup/backup_load.h"
@@ -110,5 +109,3 @@ class Target : public Linked
 };
 
 } // namespace restoring
-
-#endif /* TESTS_SIM_RESTORE_RESTORING_H */

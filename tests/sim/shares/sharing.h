@@ -7,8 +7,7 @@
  *     - a COPY has made all its copies or none: all after OK, under the UIDs of its answer, and none after a refusal
  *     - from the OK of a revocation on, nothing that the guest begins succeeds, and nothing that it has begun arrives
  *     - no row of a cross copy is left, and no receipt that would not expire */
-#ifndef TESTS_SIM_SHARES_SHARING_H
-#define TESTS_SIM_SHARES_SHARING_H
+#pragma once
 
 #include "../mail/swarm.h"
 
@@ -90,5 +89,3 @@ class Sharing : public virtual post::Post
 };
 
 } // namespace sharing
-
-#endif /* TESTS_SIM_SHARES_SHARING_H */

@@ -5,8 +5,7 @@
  *
  * The store chooses the ids of mailboxes, UIDVALIDITY, EMAILID and THREADID. The model learns them when it first sees
  * them. After that they must never change or be used again. */
-#ifndef TESTS_SIM_STORAGE_MODEL_H
-#define TESTS_SIM_STORAGE_MODEL_H
+#pragma once
 
 #include <map>
 #include <memory>
@@ -313,5 +312,3 @@ class Model
 };
 
 } // namespace mail
-
-#endif /* TESTS_SIM_STORAGE_MODEL_H */

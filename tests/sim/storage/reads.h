@@ -1,6 +1,5 @@
 /* The read methods over a snapshot, and how they must agree with the model. */
-#ifndef TESTS_SIM_STORAGE_READS_H
-#define TESTS_SIM_STORAGE_READS_H
+#pragma once
 
 #include <functional>
 
@@ -68,5 +67,3 @@ void learn_mailbox(Account &a, const MailboxRef &m, uint64_t id, uint32_t uidval
 void learn_email(Model *model, Email &e, const std::string &emailid, const std::string &threadid);
 
 } // namespace mail
-
-#endif /* TESTS_SIM_STORAGE_READS_H */

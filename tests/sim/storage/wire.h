@@ -1,6 +1,5 @@
 /* Protobuf messages of requests and results as C++ values. */
-#ifndef TESTS_SIM_STORAGE_WIRE_H
-#define TESTS_SIM_STORAGE_WIRE_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -241,5 +240,3 @@ inline std::vector<uint32_t> uids_of(ProtobufCBinaryData b)
 }
 
 } // namespace mail
-
-#endif /* TESTS_SIM_STORAGE_WIRE_H */

@@ -1,6 +1,5 @@
 /* The mail workload: clients, the node's background jobs, and the checks, on one simulated node. */
-#ifndef TESTS_SIM_STORAGE_WORLD_H
-#define TESTS_SIM_STORAGE_WORLD_H
+#pragma once
 
 #include <deque>
 #include <tuple>
@@ -233,5 +232,3 @@ class World : public sim::Workload
 };
 
 } // namespace mail
-
-#endif /* TESTS_SIM_STORAGE_WORLD_H */

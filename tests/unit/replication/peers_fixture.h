@@ -1,6 +1,5 @@
 /* Volumes and a network driven by hand. */
-#ifndef TESTS_UNIT_REPLICATION_PEERS_FIXTURE_H
-#define TESTS_UNIT_REPLICATION_PEERS_FIXTURE_H
+#pragma once
 
 #include <deque>
 #include <memory>
@@ -337,5 +336,3 @@ class Peers : public testing::Test
     bool sole_until_backup = false;
     uint64_t reserve_bytes = 0;
 };
-
-#endif /* TESTS_UNIT_REPLICATION_PEERS_FIXTURE_H */

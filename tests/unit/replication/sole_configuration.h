@@ -1,6 +1,5 @@
 /* The configuration of a group whose only server is NODE, as bytes. */
-#ifndef TESTS_UNIT_REPLICATION_SOLE_CONFIGURATION_H
-#define TESTS_UNIT_REPLICATION_SOLE_CONFIGURATION_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -20,5 +19,3 @@ inline std::string sole()
     buf_fini(&b);
     return s;
 }
-
-#endif /* TESTS_UNIT_REPLICATION_SOLE_CONFIGURATION_H */

@@ -1,6 +1,5 @@
 /* A kv_mem and short ways to write to it. */
-#ifndef TESTS_UNIT_REPLICATION_STORE_FIXTURE_H
-#define TESTS_UNIT_REPLICATION_STORE_FIXTURE_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -104,5 +103,3 @@ inline struct slice slice_of(const std::string &s)
 {
     return slice_make(s.data(), s.size());
 }
-
-#endif /* TESTS_UNIT_REPLICATION_STORE_FIXTURE_H */

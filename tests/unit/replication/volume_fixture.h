@@ -1,6 +1,5 @@
 /* A volume on a kv_mem with a tame state machine: state row = index -> data; the result is the data. */
-#ifndef TESTS_UNIT_REPLICATION_VOLUME_FIXTURE_H
-#define TESTS_UNIT_REPLICATION_VOLUME_FIXTURE_H
+#pragma once
 
 #include <list>
 #include <map>
@@ -210,5 +209,3 @@ class VolumeTest : public Store
     std::map<uint32_t, Machine> machines;
     uint64_t term = 0;
 };
-
-#endif /* TESTS_UNIT_REPLICATION_VOLUME_FIXTURE_H */

@@ -1,6 +1,5 @@
 /* One count of an account's mail at its source (README.md). It blocks, and belongs to one thread. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_COUNT_COUNT_H
-#define DEPLOY_PROGRAM_MIGRATION_COUNT_COUNT_H
+#pragma once
 
 #include <sys/stat.h>
 
@@ -72,5 +71,3 @@ MUST_CHECK enum err count_compare(struct count *c, struct count_place place, siz
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_COUNT_COUNT_H */

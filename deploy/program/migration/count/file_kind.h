@@ -1,6 +1,5 @@
 /* Tells from a file's name and first bytes whether it holds mail. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_COUNT_FILE_KIND_H
-#define DEPLOY_PROGRAM_MIGRATION_COUNT_FILE_KIND_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -24,5 +23,3 @@ enum file_kind file_kind_of(const char *name, struct slice start);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_COUNT_FILE_KIND_H */

@@ -1,7 +1,6 @@
 /* Directories as the count reads them, and the number of messages in a Maildir's `cur` and `new`. It blocks. Nothing is
  * opened through a link. ERR_IO leaves errno. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_COUNT_MESSAGE_FILES_H
-#define DEPLOY_PROGRAM_MIGRATION_COUNT_MESSAGE_FILES_H
+#pragma once
 
 #include <dirent.h>
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err message_files_count(int folder, const struct count_copied *c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_COUNT_MESSAGE_FILES_H */

@@ -1,8 +1,7 @@
 /* What Courier keeps in files of its own: keywords, rights, and POP3's UIDLs and order. The functions block, and do
  * nothing if the folder lacks those files. They report bad ones as side_file.h has it, set *io_damaged for a damaged
  * one, and fail only with ERR_NOMEM. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_COURIER_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_COURIER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/file_list.h"
@@ -32,5 +31,3 @@ MUST_CHECK enum err courier_pop3_parse(struct slice text, struct file_list *s, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_COURIER_H */

@@ -1,7 +1,6 @@
 /* The names of folders on disk and in the file of subscriptions. They have no prefix, and are in modified UTF-7 if they
  * are valid as such, else in UTF-8. Pure; results lie in the arena. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_DISK_NAME_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_DISK_NAME_H
+#pragma once
 
 #include "proto/rpc/namespace.h"
 
@@ -49,5 +48,3 @@ bool disk_name_holds_messages(struct slice name);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_DISK_NAME_H */

@@ -1,6 +1,5 @@
 /* Matches the records of a folder's uidlist with the files in cur and new, while a server renames them. It blocks. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_FILE_LIST_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_FILE_LIST_H
+#pragma once
 
 #include "deploy/program/migration/maildir/tree.h"
 #include "deploy/program/migration/maildir/uidlist.h"
@@ -59,5 +58,3 @@ bool file_is_settled(const struct stat *st);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_FILE_LIST_H */

@@ -1,6 +1,5 @@
 /* Notes and problems for the operator. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -19,5 +18,3 @@ void findings_problem(const struct reader_options *options, enum err e, struct b
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H */

@@ -1,7 +1,6 @@
 /* What the directories of a Maildir tell of Dovecot's mail_location. The entries are those of a walk in the layout fs.
  * It blocks. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H
+#pragma once
 
 #include "deploy/program/migration/maildir/walk.h"
 
@@ -23,5 +22,3 @@ struct layout layout_of(const struct tree_dir *root, const struct walk_entry *en
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H */

@@ -1,6 +1,5 @@
 /* The letters behind ":2," in a file's name: capitals for flags, and a to z for the lines of dovecot-keywords. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LETTERS_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LETTERS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -35,5 +34,3 @@ MUST_CHECK enum err letters_keyword_add(struct slice keyword, struct buf *list);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LETTERS_H */

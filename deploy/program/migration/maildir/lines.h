@@ -1,6 +1,5 @@
 /* The lines of a Maildir's text files. An editor may have left a byte order mark, CR and spaces. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
+#pragma once
 
 #include "proto/base/bom.h"
 #include "proto/base/piece.h"
@@ -68,5 +67,3 @@ static inline bool lines_number(struct slice word, uint32_t *out)
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H */

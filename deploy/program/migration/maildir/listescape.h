@@ -1,8 +1,7 @@
 /* Dovecot's plugin listescape writes a character that a directory's name cannot have as an escape character and two hex
  * digits, so the folder shop.test lies in ".shop\2etest". Files do not tell whether it is on, so only the codes that it
  * writes are read. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LISTESCAPE_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LISTESCAPE_H
+#pragma once
 
 #include "deploy/program/migration/maildir/disk_name.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err listescape_decode(const char *name, struct disk_naming namin
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LISTESCAPE_H */

@@ -1,7 +1,6 @@
 /* Looks at a few Maildirs of a source for `source add`: who has written them, how their folders lie, and whether the
  * options fit. It needs no account, reads no message, and blocks. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "proto/schema/setting.pb-c.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err maildir_probe(const Pb__Source *source, const struct reader_
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H */

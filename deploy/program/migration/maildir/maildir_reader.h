@@ -1,6 +1,5 @@
 /* Reads an account from the files of a Dovecot or Courier Maildir (deploy/docs/operating/maildir.md). */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_READER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "proto/schema/setting.pb-c.h"
@@ -26,5 +25,3 @@ bool maildir_path_is_shared(const char *pattern);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_READER_H */

@@ -1,6 +1,5 @@
 /* Copies an account from any reader into a Maildir for Dovecot (deploy/docs/operating/maildir.md). It blocks. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_WRITER_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_WRITER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err maildir_export(struct mail_reader *from, const struct maildi
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_WRITER_H */

@@ -1,7 +1,6 @@
 /* From the bytes of a message's file to the octets that IMAP gives: they are decompressed, and LF becomes CRLF. Pure.
  */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_OCTETS_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_OCTETS_H
+#pragma once
 
 #include "proto/base/buf.h"
 
@@ -29,5 +28,3 @@ size_t octets_bare_lfs(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_OCTETS_H */

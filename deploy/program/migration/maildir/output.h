@@ -1,7 +1,6 @@
 /* Writes below the directories of tree.h, and like them follows no link. What root makes gets the owner of the tree.
  * Functions block, and append a reason if they fail. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_OUTPUT_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_OUTPUT_H
+#pragma once
 
 #include "deploy/program/migration/maildir/tree.h"
 
@@ -32,5 +31,3 @@ MUST_CHECK enum err output_sync(const struct tree_dir *d, struct buf *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_OUTPUT_H */

@@ -4,8 +4,7 @@
  *     modifier = "L" / "U" / "X" / "R" / "M" / "N" / "H"
  *
  * A width that begins with 0 pads with zeros. Another one cuts the value. pattern_filter.h has the filters. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err pattern_uidl(const char *format, const struct pattern_messag
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_H */

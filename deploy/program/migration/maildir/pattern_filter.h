@@ -4,8 +4,7 @@
  *     argument = ["-"] number / "'" text "'" / DQUOTE text DQUOTE
  *
  * ERR_INVAL: the filter is unknown, or does not take these arguments or this value. ERR_LIMIT. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_FILTER_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_FILTER_H
+#pragma once
 
 #include "proto/base/slice.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err pattern_filters_apply(struct slice filters, struct pattern_v
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_FILTER_H */

@@ -1,6 +1,5 @@
 /* The names that users saw for the folders of a Maildir, and what is reported where the options cannot give them. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H
+#pragma once
 
 #include "deploy/program/migration/maildir/reading.h"
 #include "deploy/program/migration/maildir/walk.h"
@@ -20,5 +19,3 @@ MUST_CHECK enum err maildir_read_name(const struct reading *r, const struct walk
 /* Gives the subscriptions the names that the folders get. ERR_NOMEM. */
 MUST_CHECK enum err maildir_read_subscribed_names(const struct reading *r, struct name_settings settings,
                                                   struct arena *arena, struct reader_account *io);
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H */

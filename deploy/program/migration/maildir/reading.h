@@ -1,6 +1,5 @@
 /* What the parts of the reader share. Each part is one function of struct reader_ops, or fills a part of its result. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_READING_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_READING_H
+#pragma once
 
 #include "deploy/program/migration/maildir/disk_name.h"
 #include "deploy/program/migration/maildir/maildir_reader.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err maildir_read_bodies(struct mail_reader *reader, const struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_READING_H */

@@ -3,8 +3,7 @@
  *
  * One that is damaged is a note, since the old server has lost its content too. One that cannot be read is a problem,
  * since the old server may well read it. Both name the file and what is lost. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_SIDE_FILE_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_SIDE_FILE_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/tree.h"
@@ -32,5 +31,3 @@ void side_file_note_damage(const struct side_file *f, size_t line);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_SIDE_FILE_H */

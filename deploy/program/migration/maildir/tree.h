@@ -2,8 +2,7 @@
  * link is followed, and only regular files are read, so a customer can neither point ctl elsewhere nor make it wait.
  *
  * Functions block. If they fail they append "PATH: reason" to `why`. ERR_NOTFOUND: there is no such name. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_TREE_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_TREE_H
+#pragma once
 
 #include <sys/stat.h>
 
@@ -66,5 +65,3 @@ enum err tree_fail(const struct tree_dir *d, const char *name, struct buf *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_TREE_H */

@@ -2,8 +2,7 @@
  *
  *     3 V<uidvalidity> N<next> G<guid>        1 <uidvalidity> <next>
  *     <uid> [<key><value> ...] :<name>        <uid> <name> */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H
+#pragma once
 
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err uidlist_parse(struct slice text, struct arena *arena, struct
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H */

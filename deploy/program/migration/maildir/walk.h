@@ -1,6 +1,5 @@
 /* Finds the directories of a Maildir's folders. It blocks. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_WALK_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_WALK_H
+#pragma once
 
 #include "deploy/program/migration/maildir/tree.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err walk_folders(const struct tree_dir *root, bool fs, struct ar
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_WALK_H */

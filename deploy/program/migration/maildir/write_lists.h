@@ -1,6 +1,5 @@
 /* The content of a folder's dovecot-keywords and dovecot-uidlist, from a list of its messages. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITE_LISTS_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITE_LISTS_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/letters.h"
@@ -23,5 +22,3 @@ MUST_CHECK enum err write_lists_uidlist(const struct reader_list *list, const ch
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITE_LISTS_H */

@@ -1,6 +1,5 @@
 /* What the parts of the writer share. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITING_H
-#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITING_H
+#pragma once
 
 #include "deploy/program/migration/maildir/disk_name.h"
 #include "deploy/program/migration/maildir/maildir_writer.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err maildir_write_scripts(struct writing *w, const struct tree_d
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_WRITING_H */

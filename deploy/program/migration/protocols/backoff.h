@@ -1,6 +1,5 @@
 /* The pauses before a source is asked again, by IMAP or POP3. They block their thread. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_BACKOFF_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_BACKOFF_H
+#pragma once
 
 #include "deploy/program/migration/protocols/server_link.h"
 
@@ -24,5 +23,3 @@ bool backoff_after_throttle(const struct source_account *account, uint64_t sugge
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_BACKOFF_H */

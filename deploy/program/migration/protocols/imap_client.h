@@ -1,7 +1,6 @@
 /* A session with a source's IMAP server: commands go out, and their responses come back parsed. It blocks its thread.
  * After an error the connection is closed, and imap_client_connect makes a new one. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_H
+#pragma once
 
 #include "deploy/program/migration/protocols/backoff.h"
 #include "deploy/program/migration/protocols/imap_response.h"
@@ -84,5 +83,3 @@ MUST_CHECK enum err imap_client_resume(struct imap_client *c, struct buf *why);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_H */

@@ -1,7 +1,6 @@
 /* Fetches the same items for many messages of the open folder, and finds out what is the matter with those that do not
  * come. Only one message is in memory at a time. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FETCH_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FETCH_H
+#pragma once
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err imap_client_fetch(struct imap_client *c, const struct imap_c
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FETCH_H */

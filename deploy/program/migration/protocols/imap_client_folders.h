@@ -1,6 +1,5 @@
 /* What IMAP tells of an account's folders: namespaces, LIST, LSUB, STATUS and GETACL. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FOLDERS_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FOLDERS_H
+#pragma once
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
@@ -25,5 +24,3 @@ MUST_CHECK enum err imap_client_rights(struct imap_client *c, const struct reade
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_FOLDERS_H */

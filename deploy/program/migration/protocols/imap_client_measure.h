@@ -1,7 +1,6 @@
 /* Finds out where messages end, without fetching them: a partial FETCH of two octets from the supposed last one on must
  * give exactly one. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H
+#pragma once
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
@@ -19,5 +18,3 @@ MUST_CHECK enum err imap_client_sample(struct imap_client *c, const char *quoted
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H */

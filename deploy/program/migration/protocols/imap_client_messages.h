@@ -1,6 +1,5 @@
 /* The messages of a folder by IMAP: their list, and their bodies. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MESSAGES_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MESSAGES_H
+#pragma once
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
@@ -21,5 +20,3 @@ MUST_CHECK enum err imap_client_has_from(struct imap_client *c, uint32_t uid, bo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MESSAGES_H */

@@ -1,6 +1,5 @@
 /* Parses one response of an IMAP server (RFC 3501, 7), as far as the reader needs it. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_RESPONSE_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_RESPONSE_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -88,5 +87,3 @@ MUST_CHECK enum err imap_response_parse(struct slice text, struct arena *arena, 
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_RESPONSE_H */

@@ -1,6 +1,5 @@
 /* The UIDLs and the order of INBOX, from a source's POP3 server. It uses TOP and never RETR, which sets \Seen. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H
+#pragma once
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err pop3_client_uidls(struct imap_client *imap, struct reader_li
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H */

@@ -1,6 +1,5 @@
 /* Finds out which of IMAP's messages each of POP3's is. The protocols have no name in common for a message. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_MATCH_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_MATCH_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 
@@ -42,5 +41,3 @@ uint64_t pop3_match_digest(struct slice text);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_MATCH_H */

@@ -1,6 +1,5 @@
 /* The reader of an account on a source's servers: IMAP, with POP3 and ManageSieve beside it (README.md). */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "frontend/source/source.h"
@@ -20,5 +19,3 @@ struct imap_client *protocols_reader_session(struct mail_reader *r);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H */

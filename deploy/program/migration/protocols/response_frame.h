@@ -1,7 +1,6 @@
 /* Cuts the bytes of an IMAP or ManageSieve server into responses: lines with their literals. Pure and resumable: any
  * split of the input gives the same responses. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_RESPONSE_FRAME_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_RESPONSE_FRAME_H
+#pragma once
 
 #include "frontend/imap/imap_frame.h"
 
@@ -36,5 +35,3 @@ struct slice response_frame_text(const struct response_frame *f);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_RESPONSE_FRAME_H */

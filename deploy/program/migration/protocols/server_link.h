@@ -2,8 +2,7 @@
  *
  * A call that fails has closed the link. ERR_CLOSED: the server has ended or reset the connection. ERR_TIMEOUT,
  * ERR_TLS, ERR_LIMIT, ERR_NOMEM. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_LINK_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_LINK_H
+#pragma once
 
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/protocols/response_frame.h"
@@ -74,5 +73,3 @@ MUST_CHECK enum err server_link_response(struct server_link *l, struct slice *ou
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_LINK_H */

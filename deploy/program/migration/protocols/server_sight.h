@@ -1,6 +1,5 @@
 /* What `source add` sees of an IMAP server: which program it is, and a user's prefix and separator. Pure. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_SIGHT_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_SIGHT_H
+#pragma once
 
 #include "deploy/program/migration/protocols/server_link.h"
 #include "deploy/program/migration/protocols/source_probe.h"
@@ -24,5 +23,3 @@ void server_sight_report(const struct server_sight *sight, const struct source_p
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SERVER_SIGHT_H */

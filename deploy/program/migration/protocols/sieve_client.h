@@ -1,6 +1,5 @@
 /* An account's scripts, from a source's ManageSieve server (RFC 5804). */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SIEVE_CLIENT_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SIEVE_CLIENT_H
+#pragma once
 
 #include "deploy/program/migration/protocols/server_link.h"
 
@@ -27,5 +26,3 @@ MUST_CHECK enum err sieve_client_scripts(const struct source_account *account, s
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SIEVE_CLIENT_H */

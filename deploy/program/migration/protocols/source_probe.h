@@ -1,7 +1,6 @@
 /* Looks at a source's servers for `source add`: whether they answer, their TLS, and what they offer that we lack. It
  * blocks its thread, for some seconds at most for each step. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H
-#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H
+#pragma once
 
 #include "frontend/source/source.h"
 
@@ -36,5 +35,3 @@ MUST_CHECK enum err source_probe_own(struct sources *sources, enum probe_protoco
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H */

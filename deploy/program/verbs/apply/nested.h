@@ -1,6 +1,5 @@
 /* Runs a verb from within another one, with the same caller's rights and on the same connection. */
-#ifndef DEPLOY_PROGRAM_VERBS_APPLY_NESTED_H
-#define DEPLOY_PROGRAM_VERBS_APPLY_NESTED_H
+#pragma once
 
 #include <jansson.h>
 
@@ -30,5 +29,3 @@ bool verb_is_nested(const struct verb *v);
 
 /* Returns the verb's error, and leaves it to the caller to report it. Any of verb_parallel's threads may call it. */
 MUST_CHECK enum err verb_nested_run(struct verb *v, const struct verb_nested *n, struct verb_nested_end *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_APPLY_NESTED_H */

@@ -1,6 +1,5 @@
 /* The steps that lead from the cluster's state to a document's. The functions report their failures. */
-#ifndef DEPLOY_PROGRAM_VERBS_APPLY_PLAN_H
-#define DEPLOY_PROGRAM_VERBS_APPLY_PLAN_H
+#pragma once
 
 #include "deploy/program/verbs/apply/state.h"
 
@@ -56,5 +55,3 @@ enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct appl
 /* What no single verb can tell: whether the entries fit each other, and then the tenant's limits. */
 MUST_CHECK enum err verb_plan_check_names(struct verb *v, const struct verb_plan *p);
 MUST_CHECK enum err verb_plan_check_limits(struct verb *v, const struct verb_plan *p);
-
-#endif /* DEPLOY_PROGRAM_VERBS_APPLY_PLAN_H */

@@ -1,7 +1,6 @@
 /* A tenant's state in the form of `apply` (deploy/docs/operating/apply.md): as a document has it, or as the cluster
  * does. */
-#ifndef DEPLOY_PROGRAM_VERBS_APPLY_STATE_H
-#define DEPLOY_PROGRAM_VERBS_APPLY_STATE_H
+#pragma once
 
 #include "deploy/program/verbs/apply/nested.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err verb_state_read(struct verb *v, const char *tenant, struct v
 bool verb_state_is_forward(const json_t *alias);
 /* A user whose making or removal was cut short has only its name. */
 bool verb_state_is_only_name(enum state_kind kind, const json_t *present);
-
-#endif /* DEPLOY_PROGRAM_VERBS_APPLY_STATE_H */

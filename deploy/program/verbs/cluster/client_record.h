@@ -1,6 +1,5 @@
 /* What the cluster knows of a client's address, for `client show` and `client forget`. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/limits/networks.h"
@@ -15,5 +14,3 @@ MUST_CHECK enum err verb_client_address(struct verb *v, struct network_address *
 MUST_CHECK enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out);
 /* Until when the address is allowlisted; 0: it is not. ERR_UNSUPPORTED: some node runs an older program. */
 MUST_CHECK enum err verb_client_allowlisted_until(struct verb *v, const struct network_address *a, uint64_t *out_ms);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H */

@@ -1,7 +1,6 @@
 /* The damage in the nodes' stores: asks a node about it, gives orders, and finds out whose mail it concerns. Results
  * lie in the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_DAMAGE_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_DAMAGE_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/schema/damage.pb-c.h"
@@ -35,5 +34,3 @@ struct verb_unsound {
 /* A node that does not answer is left out. */
 MUST_CHECK enum err verb_unsound_find(struct verb *v, struct verb_unsound *out);
 Pb__ReplicaHealth verb_unsound_health(const struct verb_unsound *u, uint64_t node, uint32_t shard);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_DAMAGE_H */

@@ -1,6 +1,5 @@
 /* Adds shards, and starts and watches splits (deploy/docs/adr/0016). */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H
+#pragma once
 
 #include <assert.h>
 
@@ -42,5 +41,3 @@ static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64, "the texts name them"
             ERR_TIMEOUT, "timed out; what was begun goes on (see `pillarbox ctl shard split --status`)"                \
         }                                                                                                              \
     }
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H */

@@ -1,6 +1,5 @@
 /* What `index status` and `index build` share: each node has a full-text index of its own, so they ask every node. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/nodes.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_node *node
                                     const ProtobufCMessage *request, ProtobufCMessage **out_reply);
 /* Says why a node has not done its part. Returns e, which may be OK. */
 enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H */

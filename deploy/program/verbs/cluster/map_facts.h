@@ -1,6 +1,5 @@
 /* What a map (verb_map) says of the cluster and its nodes, as the node that was asked sees them. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_MAP_FACTS_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_MAP_FACTS_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -25,5 +24,3 @@ size_t verb_nodes_down(const Pb__ReadMapResult *map);
 /* The cluster's setting. */
 uint32_t verb_replicas(const Pb__ReadMapResult *map);
 bool verb_is_restoring(const Pb__ReadMapResult *map);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_MAP_FACTS_H */

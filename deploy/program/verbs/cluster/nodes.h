@@ -1,6 +1,5 @@
 /* The node table, as verbs change it. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_NODES_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_NODES_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/map_facts.h"
 #include "deploy/program/verbs/verb.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err verb_node_set(struct verb *v, Pb__OpNodeSet *op);
 /* The number of shards that the node has a replica of. The directory's standby does not count, as it holds no mail and
  * no vote. */
 MUST_CHECK enum err verb_node_holds(struct verb *v, uint64_t node, uint32_t *out_shards);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_NODES_H */

@@ -1,7 +1,6 @@
 /* Outages that last longer than a call can wait. If the map shows one, these functions say so in a warning, and the
  * call ends at once. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_OUTAGE_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_OUTAGE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "proto/base/id.h"
@@ -12,5 +11,3 @@
 bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struct shard_id shard);
 /* The cluster is being restored, and refuses the method until then. */
 bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum method method, uint64_t waited_ms);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_OUTAGE_H */

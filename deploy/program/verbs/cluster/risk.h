@@ -1,6 +1,5 @@
 /* What the loss of each zone and host would stop, by the shards' voters as the directory's leader knows them. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_RISK_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_RISK_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "storage/node/balance/shards_at_risk.h"
@@ -9,5 +8,3 @@
  * that works without a majority. After an error the numbers are not known: the directory has no leader, or that runs an
  * older program. */
 MUST_CHECK enum err verb_shards_at_risk(struct verb *v, const Pb__ReadMapResult *map, struct shards_at_risk *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_RISK_H */

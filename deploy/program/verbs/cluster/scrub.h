@@ -1,6 +1,5 @@
 /* What the verbs `scrub ...` share: the nodes that they concern, and the status that they show. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_SCRUB_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_SCRUB_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/damage.h"
 
@@ -15,5 +14,3 @@ MUST_CHECK enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
 extern const struct verb_cell verb_scrub_cells[];
 /* Gives the whole result. Fails, and has said why, if a node does not answer or something is not repaired. */
 MUST_CHECK enum err verb_scrub_status(struct verb *v, const struct verb_node_list *nodes);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_SCRUB_H */

@@ -1,6 +1,5 @@
 /* A shard's group of replicas: reads it, pins it, and waits for it. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_SHARDS_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_SHARDS_H
+#pragma once
 
 #include "deploy/program/verbs/cluster/damage.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err verb_shard_set(struct verb *v, const Pb__OpShardSet *op);
 /* Waits until the group is settled and done(group, node). Gives a row whenever its leader or its replicas change. */
 MUST_CHECK enum err verb_shard_wait(struct verb *v, uint32_t shard,
                                     bool (*done)(const Pb__ReadShardResult *s, uint64_t node), uint64_t node);
-
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_SHARDS_H */

@@ -1,7 +1,6 @@
 /* Aliases: what one is now, and changes that nobody else's change gets in between. Addresses are as they are stored
  * (verb_name). Results lie in the arena. Nothing here prints. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -40,5 +39,3 @@ MUST_CHECK enum err verb_alias_follow(struct verb *v, const char *address, verb_
 /* The same for targets that do not depend on the old ones. out_old may be NULL. */
 MUST_CHECK enum err verb_alias_replace(struct verb *v, const char *address, const struct verb_targets *targets,
                                        struct verb_targets *out_old);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_H */

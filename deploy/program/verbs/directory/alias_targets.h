@@ -1,6 +1,5 @@
 /* What the verbs that give an alias new targets share: they check where its mail would go, and say so. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H
+#pragma once
 
 #include "deploy/program/verbs/directory/alias.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err verb_alias_targets_change(struct verb *v, verb_targets_edit 
 /* Before targets are taken away. ERR_NOTFOUND: there are none. It reports a precondition that fails, and an alias
  * domain that the caller may not change. */
 MUST_CHECK enum err verb_alias_removable(struct verb *v, const struct verb_targets *old);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H */

@@ -1,6 +1,5 @@
 /* The aliases that lead to an account, by however many steps. Only those in the caller's view are followed. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -9,5 +8,3 @@ typedef void (*verb_alias_found)(struct verb *v, const char *user, const char *a
 /* user: the account's name as it is stored. Resets the arena, so the name must lie elsewhere. */
 MUST_CHECK enum err verb_aliases_of(struct verb *v, const char *user, struct account_id account,
                                     verb_alias_found found);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H */

@@ -1,6 +1,5 @@
 /* The delimiters of addresses' details, as the cluster has them (proto/message/detail.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/message/detail.h"
@@ -9,5 +8,3 @@
 MUST_CHECK enum err verb_delimiters(struct verb *v, struct detail_delimiters *out);
 /* The characters as they are stored, in the arena. NULL: no frontend has stored any. */
 MUST_CHECK enum err verb_delimiters_stored(struct verb *v, const char **out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H */

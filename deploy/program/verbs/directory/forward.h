@@ -1,7 +1,6 @@
 /* A user's forward: the alias of the user's own name. It keeps a copy if it names the user. Nothing here looks its
  * targets up, so nothing tells whether another's address exists, or where it leads. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_FORWARD_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_FORWARD_H
+#pragma once
 
 #include "deploy/program/verbs/directory/alias.h"
 
@@ -20,5 +19,3 @@ uint64_t verb_forward_version(const struct verb_forward *f);
 MUST_CHECK enum err verb_forward_end(struct verb *v, const char *user, struct account_id account);
 /* Gives the fields and the version. */
 void verb_forward_give(struct verb *v, const struct verb_forward *f);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_FORWARD_H */

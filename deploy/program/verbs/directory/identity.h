@@ -1,6 +1,5 @@
 /* What the verbs that change a user's grants share. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H
+#pragma once
 
 #include "deploy/program/verbs/directory/setting.h"
 
@@ -30,5 +29,3 @@ MUST_CHECK enum err verb_identity_revoke(struct verb *v, const char *user, struc
                                          size_t *io_revoked);
 /* Waits until no frontend has a revoked grant in its cache. */
 void verb_identity_await(size_t revoked);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H */

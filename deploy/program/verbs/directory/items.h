@@ -1,6 +1,5 @@
 /* Lists that an operator gives to a verb, as values or in a file, and what is wrong with them. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ITEMS_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_ITEMS_H
+#pragma once
 
 #include "deploy/program/verbs/directory/set.h"
 #include "deploy/program/import/import.h"
@@ -12,5 +11,3 @@ void verb_file_messages(struct verb *v, const char *label, const struct import_s
  * its failure, and each item that is bad. */
 MUST_CHECK enum err verb_items_read(struct verb *v, const char *param, import_item_kind kind, struct import_set *set,
                                     struct verb_set *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ITEMS_H */

@@ -1,6 +1,5 @@
 /* The directory's lists: domains, accounts and aliases. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_LIST_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_LIST_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -13,5 +12,3 @@ MUST_CHECK enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What 
 /* The same with `import_id` and `origin`. */
 MUST_CHECK enum err verb_list_visit_imports(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
                                             verb_item_visit visit, void *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_LIST_H */

@@ -1,7 +1,6 @@
 /* Names of the directory as operators type them. An internationalised domain has two spellings; each is understood,
  * whichever is stored. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err verb_domain_new(struct verb *v, const char *domain, const ch
 bool verb_name_same(struct verb *v, const char *x, const char *y);
 /* The name as people write it, when it is stored otherwise; NULL: it is the same. */
 const char *verb_name_for_people(struct verb *v, const char *name);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_NAMES_H */

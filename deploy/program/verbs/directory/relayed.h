@@ -1,7 +1,6 @@
 /* Relayed domains and their lists (storage/directory/relayed.h). Domains are as they are stored, and names are folded
  * local parts. Results lie in the arena. Nothing here prints; errors are those of verb_setting_change. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_RELAYED_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_RELAYED_H
+#pragma once
 
 #include "deploy/program/verbs/directory/set.h"
 
@@ -20,5 +19,3 @@ typedef enum err (*verb_relayed_edit)(struct verb *v, struct verb_set *io, const
 MUST_CHECK enum err verb_relayed_replace(struct verb *v, struct verb_set *io, const struct verb_set *given);
 MUST_CHECK enum err verb_relayed_list_change(struct verb *v, const char *domain, verb_relayed_edit edit,
                                              const struct verb_set *names);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_RELAYED_H */

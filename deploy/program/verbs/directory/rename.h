@@ -1,7 +1,6 @@
 /* Renames of a user or a domain. They take many steps, after each of which mail for the old and the new name arrives.
  * A rename that was cut short is finished by running it again. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
+#pragma once
 
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/tenants/owner.h"
@@ -55,5 +54,3 @@ MUST_CHECK enum err verb_rename_senders(struct verb *v, const struct verb_rename
 MUST_CHECK enum err verb_rename_references(struct verb *v, const struct verb_rename *r);
 /* Reports the error of a rename that has begun, and how to go on. */
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H */

@@ -1,6 +1,5 @@
 /* The users and aliases that a caller may be told of. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
+#pragma once
 
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/page.h"
@@ -44,5 +43,3 @@ MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, P
 typedef enum err (*verb_items_give)(struct verb *v, Pb__DirectoryItem *const *items, size_t n);
 /* Runs a verb that has these parameters. */
 MUST_CHECK enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H */

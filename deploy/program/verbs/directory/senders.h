@@ -1,6 +1,5 @@
 /* A user's lists of senders. An entry stands in one of them at most. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H
+#pragma once
 
 #include "deploy/program/verbs/directory/set.h"
 
@@ -43,5 +42,3 @@ struct verb_senders_kind {
 };
 
 MUST_CHECK enum err verb_senders_run(struct verb *v, const struct verb_senders_kind *kind);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H */

@@ -1,6 +1,5 @@
 /* Sets of texts: sorted arrays without doubles. Results lie in the arena, and share the texts. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SET_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SET_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -15,5 +14,3 @@ bool verb_set_has(const struct verb_set *s, const char *text);
 bool verb_set_same(const struct verb_set *a, const struct verb_set *b);
 MUST_CHECK enum err verb_set_add(struct verb *v, struct verb_set *io, const struct verb_set *other);
 MUST_CHECK enum err verb_set_remove(struct verb *v, struct verb_set *io, const struct verb_set *other);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SET_H */

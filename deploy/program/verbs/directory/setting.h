@@ -1,7 +1,6 @@
 /* The directory's settings (proto/schema/setting.proto) for commands. Names of users and domains are as they are stored
  * (verb_name, verb_domain_find). Results lie in the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/setting.pb-c.h"
@@ -34,5 +33,3 @@ MUST_CHECK enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting
     {                                                                                                                  \
         ERR_LIMIT, "the setting would have more than 64 KiB"                                                           \
     }
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H */

@@ -1,8 +1,7 @@
 /* An address can be a shorter name with a detail, as anna-maria is anna's if "-" is a delimiter. So a verb that removes
  * or adds a name can move mail from one person to another, and warns of that here, after its write. The change is done
  * by then, so nothing here fails. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SHORTER_NAME_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SHORTER_NAME_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/message/detail.h"
@@ -14,5 +13,3 @@ bool verb_freed_address_warn(struct verb *v, const char *address);
 void verb_freed_address_warn_with(struct verb *v, const struct detail_delimiters *d, const char *address);
 /* For an address that has got a user or an alias: warns if a shorter name loses its mail. */
 void verb_taken_address_warn(struct verb *v, const char *address);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SHORTER_NAME_H */

@@ -1,6 +1,5 @@
 /* A user's vacation reply. Users are named as they are stored. Results lie in the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_VACATION_H
-#define DEPLOY_PROGRAM_VERBS_DIRECTORY_VACATION_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/setting.pb-c.h"
@@ -21,5 +20,3 @@ MUST_CHECK enum err verb_vacation_change(struct verb *v, const char *name, verb_
 MUST_CHECK enum err verb_vacation_precondition(struct verb *v, const Pb__Vacation *old);
 /* Stores that of a file. Without `replace` a user's own stays. */
 MUST_CHECK enum err verb_vacation_import(struct verb *v, const char *name, const Pb__Vacation *vacation, bool replace);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_VACATION_H */

@@ -1,6 +1,5 @@
 /* A new domain. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 
@@ -9,5 +8,3 @@
 MUST_CHECK enum err verb_domain_add(struct verb *v, const char *domain, bool with_dkim);
 /* Those keys alone, for a domain that has just been added. */
 MUST_CHECK enum err verb_domain_first_keys(struct verb *v, const char *domain);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H */

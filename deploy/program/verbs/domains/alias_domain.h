@@ -1,7 +1,6 @@
 /* Alias domains, whose unknown addresses stand for the same names in another domain. Domains are as they are stored,
  * and the functions report their refusals. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_ALIAS_DOMAIN_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_ALIAS_DOMAIN_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -9,5 +8,3 @@
 MUST_CHECK enum err verb_alias_domain_check(struct verb *v, const char *domain, const char *target);
 /* target NULL: it is to be an alias no more. */
 MUST_CHECK enum err verb_alias_domain_set(struct verb *v, const char *domain, const char *target);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_ALIAS_DOMAIN_H */

@@ -1,6 +1,5 @@
 /* What the verbs about a domain's DKIM keys share. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_DKIM_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_DKIM_H
+#pragma once
 
 #include "deploy/program/verbs/directory/setting.h"
 #include "frontend/sign/dkim_key.h"
@@ -41,5 +40,3 @@ MUST_CHECK enum err verb_dkim_pending_rows(struct verb *v, const struct verb_dki
 
 extern const struct verb_cell verb_dkim_key_cells[];
 void verb_dkim_key_rows(struct verb *v, const char *domain, const Pb__DkimKeys *ring, int64_t now_s);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_DKIM_H */

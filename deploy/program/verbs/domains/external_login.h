@@ -1,6 +1,5 @@
 /* What `domain login` and the verbs of issuers share. Results lie in the arena; functions report their failures. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_EXTERNAL_LOGIN_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_EXTERNAL_LOGIN_H
+#pragma once
 
 #include "deploy/program/verbs/directory/set.h"
 #include "proto/schema/setting.pb-c.h"
@@ -27,5 +26,3 @@ MUST_CHECK enum err verb_issuer_domains_drop(struct verb *v, const struct verb_i
                                              const struct verb_set *keep);
 /* As options of `issuer add`, without the password. NULL without memory. */
 const char *verb_issuer_options(struct verb *v, const Pb__Issuer *issuer, const struct verb_set *domains);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_EXTERNAL_LOGIN_H */

@@ -1,6 +1,5 @@
 /* The public profile as verbs see it: what the directory has, and the caller's configuration (public_site.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_PUBLIC_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_PUBLIC_H
+#pragma once
 
 #include "deploy/program/public_site.h"
 #include "deploy/program/verbs/verb.h"
@@ -12,5 +11,3 @@ MUST_CHECK enum err verb_public_get(struct verb *v, const struct config *config,
 MUST_CHECK enum err verb_public_settings(struct verb *v, struct autoconfig_settings *out);
 /* A setting's state for the audit log, in the arena; NULL without memory. */
 const char *verb_public_state(struct verb *v, const Pb__Setting *setting);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_PUBLIC_H */

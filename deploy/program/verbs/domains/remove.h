@@ -1,7 +1,6 @@
 /* The removal of a domain, for `domain remove` and `tenant remove`. A run that ends early is finished by the next one.
  * Both functions reset the arena, so the domain must not lie there. ERR_NOTFOUND: it is gone, or has another owner. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_REMOVE_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_REMOVE_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 
@@ -9,5 +8,3 @@
 MUST_CHECK enum err verb_domain_empty(struct verb *v, const Pb__HostedDomain *domain, struct verb_progress *progress);
 /* ERR_NONEMPTY. */
 MUST_CHECK enum err verb_domain_drop(struct verb *v, const Pb__HostedDomain *domain);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_REMOVE_H */

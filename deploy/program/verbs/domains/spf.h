@@ -1,6 +1,5 @@
 /* The servers from which a domain's mail reaches the world, by the configuration and the routes. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_SPF_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_SPF_H
+#pragma once
 
 #include "deploy/program/verbs/domains/public.h"
 #include "deploy/program/verbs/domains/zone.h"
@@ -10,5 +9,3 @@
  * goes to why. */
 MUST_CHECK enum err verb_spf_gather(struct verb *v, const struct config *config, const struct public_values *profile,
                                     struct slice given, struct zone_facts *f, struct buf *why);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_SPF_H */

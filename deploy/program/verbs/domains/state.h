@@ -1,6 +1,5 @@
 /* A domain with its owner and its main settings, as `domain show` and `domain set` give it. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_STATE_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_STATE_H
+#pragma once
 
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/tenants/tenant.h"
@@ -40,5 +39,3 @@ const char *verb_dmarc_name(Pb__Incoming__Policy policy);
 MUST_CHECK enum err verb_dmarc_get(struct verb *v, const char *domain, Pb__Incoming__Policy *out);
 MUST_CHECK enum err verb_dmarc_set(struct verb *v, const char *domain, Pb__Incoming__Policy policy);
 MUST_CHECK enum err verb_default_quota_set(struct verb *v, const char *domain, struct verb_quota quota);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_STATE_H */

@@ -1,6 +1,5 @@
 /* A domain's DNS records as results, and their lookup. */
-#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_ZONE_H
-#define DEPLOY_PROGRAM_VERBS_DOMAINS_ZONE_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/verb.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err verb_zone_say(struct verb *v, const struct zone_record *r);
 MUST_CHECK enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out);
 /* Also of a zeroed one. */
 void verb_zone_dns_close(struct zone_dns *dns);
-
-#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_ZONE_H */

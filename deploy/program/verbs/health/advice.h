@@ -1,6 +1,5 @@
 /* Whom a finding affects, and its command, where several checks need the same words. */
-#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_ADVICE_H
-#define DEPLOY_PROGRAM_VERBS_HEALTH_ADVICE_H
+#pragma once
 
 #include "deploy/program/verbs/health/findings.h"
 #include "deploy/program/verbs/health/survey.h"
@@ -10,5 +9,3 @@ const char *advice_share(const struct health_survey *s, struct findings *f, uint
 /* The commands that show the state and the log of a pod, or of a service on the machine where they are run. */
 const char *advice_state_command(struct findings *f, bool pod, const char *name);
 const char *advice_log_command(struct findings *f, bool pod, const char *name);
-
-#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_ADVICE_H */

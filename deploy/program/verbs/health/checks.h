@@ -1,7 +1,6 @@
 /* All that `ctl health` can find. Each rule of deploy/integrations/prometheus/alerts.yml has a check of its severity.
  */
-#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_CHECKS_H
-#define DEPLOY_PROGRAM_VERBS_HEALTH_CHECKS_H
+#pragma once
 
 #ifdef __cplusplus
 extern "C" {
@@ -83,5 +82,3 @@ extern const struct health_check health_checks[CHECKS];
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_CHECKS_H */

@@ -1,6 +1,5 @@
 /* The conditions of the checks. Pure. They are those of the alert rules, without the time for which a rule waits. */
-#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H
-#define DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H
+#pragma once
 
 #include "deploy/program/verbs/health/findings.h"
 #include "deploy/program/verbs/health/survey.h"
@@ -26,5 +25,3 @@ void evaluate_queue(const struct health_survey *s, struct findings *f);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H */

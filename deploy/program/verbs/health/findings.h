@@ -1,7 +1,6 @@
 /* The findings of one run of `ctl health`. They lie in an arena. If that fails, `error` says so, and the functions here
  * still give something that can be used. */
-#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_FINDINGS_H
-#define DEPLOY_PROGRAM_VERBS_HEALTH_FINDINGS_H
+#pragma once
 
 #include "deploy/program/verbs/health/checks.h"
 #include "proto/base/arena.h"
@@ -50,5 +49,3 @@ const char *findings_duration(struct findings *f, uint64_t seconds);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_FINDINGS_H */

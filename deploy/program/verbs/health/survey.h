@@ -1,6 +1,5 @@
 /* What the storage nodes have said about the service, as one view. Pure. */
-#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_SURVEY_H
-#define DEPLOY_PROGRAM_VERBS_HEALTH_SURVEY_H
+#pragma once
 
 #include "proto/rpc/figures.h"
 #include "proto/schema/read.pb-c.h"
@@ -60,5 +59,3 @@ uint64_t health_max(const struct health_survey *s, enum figure_id id);
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_SURVEY_H */

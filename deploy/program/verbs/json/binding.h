@@ -3,8 +3,7 @@
  *
  * A secret or an input is the member's text itself, so nothing here names a file. null and [] clear a PARAM_NULLABLE,
  * and are refused for any other parameter. A flag that is false is not given. */
-#ifndef DEPLOY_PROGRAM_VERBS_JSON_BINDING_H
-#define DEPLOY_PROGRAM_VERBS_JSON_BINDING_H
+#pragma once
 
 #include <jansson.h>
 
@@ -47,5 +46,3 @@ enum err verb_bind_fail(struct verb_binding *b, const char *field, const char *p
 MUST_CHECK enum err verb_binding_secret(const struct verb_binding *b, struct verb *v, const struct verb_param *p,
                                         struct slice *out);
 MUST_CHECK enum err verb_binding_read(const struct verb_binding *b, struct verb *v, const char *name, struct buf *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_JSON_BINDING_H */

@@ -1,8 +1,7 @@
 /* Writes a verb's result as JSON, for `ctl --json` and for the API. A sink (caller.h) passes its four calls on.
  *
  * A dot in a cell's name nests. The cells of one nested object must follow each other. */
-#ifndef DEPLOY_PROGRAM_VERBS_JSON_WRITER_H
-#define DEPLOY_PROGRAM_VERBS_JSON_WRITER_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 
@@ -32,5 +31,3 @@ void verb_json_end(struct verb_json *j);
 
 /* Appends a string, with U+FFFD for each byte that is not UTF-8. */
 MUST_CHECK enum err verb_json_string(struct buf *out, struct slice text);
-
-#endif /* DEPLOY_PROGRAM_VERBS_JSON_WRITER_H */

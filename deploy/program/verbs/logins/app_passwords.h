@@ -1,6 +1,5 @@
 /* An account's application passwords. */
-#ifndef DEPLOY_PROGRAM_VERBS_LOGINS_APP_PASSWORDS_H
-#define DEPLOY_PROGRAM_VERBS_LOGINS_APP_PASSWORDS_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 
@@ -9,5 +8,3 @@ MUST_CHECK enum err verb_app_passwords_read(struct verb *v, const char *address,
                                             const Pb__Credentials **out);
 /* Sends the request for this user, with its line for the audit log. */
 MUST_CHECK enum err verb_app_password_set(struct verb *v, const Pb__ResolvedTarget *user, Pb__OpAppPasswordSet *op);
-
-#endif /* DEPLOY_PROGRAM_VERBS_LOGINS_APP_PASSWORDS_H */

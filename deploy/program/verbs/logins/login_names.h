@@ -1,6 +1,5 @@
 /* A user's login names. Addresses are as they are stored. */
-#ifndef DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H
-#define DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -12,5 +11,3 @@ MUST_CHECK enum err verb_login_names_set(struct verb *v, const char *user, struc
 MUST_CHECK enum err verb_login_user_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out);
 /* In the same order and spelling. */
 bool verb_login_names_same(struct verb_texts a, struct verb_texts b);
-
-#endif /* DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H */

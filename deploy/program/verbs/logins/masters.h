@@ -1,7 +1,6 @@
 /* The domains of masters. Each domain has a setting with its masters' ids, which is removed with the domain. So a
  * domain or a master that is made again under an old name inherits nothing. Domains are as they are stored. */
-#ifndef DEPLOY_PROGRAM_VERBS_LOGINS_MASTERS_H
-#define DEPLOY_PROGRAM_VERBS_LOGINS_MASTERS_H
+#pragma once
 
 #include "deploy/program/verbs/directory/setting.h"
 
@@ -13,5 +12,3 @@ MUST_CHECK enum err verb_master_domains(struct verb *v, uint64_t master, struct 
 const char *verb_master_words(struct verb *v, const Pb__Master *master, struct verb_texts domains);
 /* For `domain rename`. strangers: the new domain has users of its own, whom the old one's masters must not reach. */
 MUST_CHECK enum err verb_masters_follow(struct verb *v, const char *from, const char *to, bool strangers);
-
-#endif /* DEPLOY_PROGRAM_VERBS_LOGINS_MASTERS_H */

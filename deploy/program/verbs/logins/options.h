@@ -1,6 +1,5 @@
 /* The parameters that masters, application passwords and tokens have in common, and their words. */
-#ifndef DEPLOY_PROGRAM_VERBS_LOGINS_OPTIONS_H
-#define DEPLOY_PROGRAM_VERBS_LOGINS_OPTIONS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/rpc/login.h"
@@ -20,5 +19,3 @@ struct verb_texts verb_protocol_names(uint32_t protocols, char *room[VERB_PROTOC
 /* In the arena; NULL without memory. */
 const char *verb_protocol_words(struct verb *v, uint32_t protocols);
 const char *verb_texts_join(struct verb *v, struct verb_texts texts, const char *between);
-
-#endif /* DEPLOY_PROGRAM_VERBS_LOGINS_OPTIONS_H */

@@ -1,6 +1,5 @@
 /* What the `limit` verbs share. The functions report their failures. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_H
+#pragma once
 
 #include "deploy/program/verbs/directory/setting.h"
 #include "frontend/mail/limit_values.h"
@@ -41,5 +40,3 @@ struct verb_limit_edit {
 /* Changes the limits of the subject: those of each user, or with VERB_LIMIT_TOTAL_PARAM their total. Nothing is
  * written if they are so already. *out: those limits as they are now. */
 MUST_CHECK enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, Pb__LimitValues *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_H */

@@ -1,6 +1,5 @@
 /* The limits that apply to a subject, where each is set, and how much of it is used. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H
+#pragma once
 
 #include "deploy/program/verbs/sending/limit.h"
 
@@ -30,5 +29,3 @@ void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use);
 /* A row's numbers for people: "-", "none" and "default" where there is none. */
 const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16]);
 const char *verb_limit_max_text(const struct verb_limit_row *row, char out[16]);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H */

@@ -1,7 +1,6 @@
 /* What the `queue` verbs share: the mail that their parameters select, and walks over it. A walk needs the memory of
  * one page: what its visitor gets, and what that allocates in the arena, lasts for the visit. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -155,5 +154,3 @@ MUST_CHECK enum err verb_queue_hold_stolen(struct verb *v, const struct account_
 /* Releases the held accounts that `from` names: a user, a domain or, when empty, all. Gives the list "released", and
  * reports its failures. */
 MUST_CHECK enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t *out_n);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H */

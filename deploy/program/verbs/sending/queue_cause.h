@@ -1,6 +1,5 @@
 /* Finds the recipients that a user's forward or script has added to mail in the queues of other accounts. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CAUSE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CAUSE_H
+#pragma once
 
 #include "deploy/program/verbs/sending/queue.h"
 
@@ -17,5 +16,3 @@ struct verb_queue_copies {
 /* Adds those of one item, which was read without a scope. */
 MUST_CHECK enum err verb_queue_copies_count(struct verb *v, const struct account_ref *user, const Pb__QueueItem *item,
                                             struct verb_queue_copies *io);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CAUSE_H */

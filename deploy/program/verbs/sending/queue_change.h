@@ -1,6 +1,5 @@
 /* One command for queued mail while it runs (queue_change.c), for those that choose the mail themselves. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CHANGE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CHANGE_H
+#pragma once
 
 #include "deploy/program/verbs/sending/queue.h"
 
@@ -28,5 +27,3 @@ MUST_CHECK enum err verb_queue_change_commit(struct verb *v, struct shard_id sha
 /* Two of verb_page_visit, which take the struct. They change the items that the command applies to. */
 MUST_CHECK enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const void *page, void *change);
 MUST_CHECK enum err verb_queue_change_handoffs(struct verb *v, struct shard_id shard, const void *page, void *change);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CHANGE_H */

@@ -1,6 +1,5 @@
 /* Routes in words. Never with a password. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_ROUTE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_ROUTE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/setting.pb-c.h"
@@ -9,5 +8,3 @@
 const char *verb_route_options(struct verb *v, const Pb__Route *route);
 /* "smtps://[2001:db8::1]:465", likewise. */
 const char *verb_route_server(struct verb *v, const Pb__Smarthost *smarthost);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_ROUTE_H */

@@ -1,6 +1,5 @@
 /* The parts of the verb `trace`. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_TRACE_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_TRACE_H
+#pragma once
 
 #include "deploy/program/verbs/sending/queue.h"
 
@@ -23,5 +22,3 @@ MUST_CHECK enum err verb_trace_shards(struct verb *v, verb_shard_visit visit, vo
 MUST_CHECK enum err verb_trace_all(struct verb *v, const Pb__ReadTrace *req, size_t *out_n);
 /* Gives the page that VERB_PAGE_PARAMS ask for, the newest first. */
 MUST_CHECK enum err verb_trace_page(struct verb *v, const Pb__ReadTrace *req);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_TRACE_H */

@@ -1,7 +1,6 @@
 /* What the `sieve` verbs share. Their subject is a user, or for global scripts a domain or "*". Users' scripts go
  * through the frontends' store of scripts, over the verb's client. Results lie in the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
-#define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/sieve_host/script_store.h"
@@ -91,5 +90,3 @@ void verb_script_file_fini(struct verb_script_file *f);
 MUST_CHECK enum err verb_script_file_read(struct verb *v, const char *param, struct verb_script_file *out);
 /* "main" for "old/main.sieve"; "" where the path says nothing, as that of stdin does. NULL without memory. */
 const char *verb_script_file_name(struct arena *arena, const char *path);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H */

@@ -1,6 +1,5 @@
 /* The scripts of a user that run by themselves, at deliveries or at IMAP's events, and the mail that they can send. */
-#ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_RUNNING_H
-#define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_RUNNING_H
+#pragma once
 
 #include "deploy/program/verbs/sieve/sieve.h"
 
@@ -31,5 +30,3 @@ typedef enum err (*verb_running_visit)(struct verb_sieve *s, const struct verb_r
 MUST_CHECK enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit visit, void *user);
 /* It no longer runs, and is kept. Each change has its line in the audit log. */
 MUST_CHECK enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_running_script *script);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_RUNNING_H */

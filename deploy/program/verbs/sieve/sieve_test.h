@@ -1,6 +1,5 @@
 /* The message that `sieve test` reads, and the result of a run. */
-#ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
-#define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/mail/spooled_message.h"
@@ -28,5 +27,3 @@ void verb_sieve_trace_row(void *user, const struct sieve_script *script, uint32_
 /* Gives the lists "actions" and "problems". Fails as the host does. */
 MUST_CHECK enum err verb_sieve_result_give(struct verb *v, const struct sieve_job *job,
                                            const struct sieve_result *result);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H */

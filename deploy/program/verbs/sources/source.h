@@ -1,6 +1,5 @@
 /* Sources, the old servers from which accounts move in, for verbs. */
-#ifndef DEPLOY_PROGRAM_VERBS_SOURCES_SOURCE_H
-#define DEPLOY_PROGRAM_VERBS_SOURCES_SOURCE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/source/source.h"
@@ -37,5 +36,3 @@ const char *verb_source_layout(struct verb *v, const Pb__Source *source);
 const char *verb_source_skipped(struct verb *v, const Pb__Source *source);
 /* "junk=Spam,sent=Outbox" */
 const char *verb_source_uses(struct verb *v, const Pb__Source *source);
-
-#endif /* DEPLOY_PROGRAM_VERBS_SOURCES_SOURCE_H */

@@ -1,6 +1,5 @@
 /* The accounts of a domain, a page at a time. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_ACCOUNTS_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_ACCOUNTS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -17,5 +16,3 @@ struct verb_domain_account {
 typedef enum err (*verb_accounts_visit)(struct verb *v, const struct verb_domain_account *page, size_t n, void *user);
 /* domain: as it is stored. What a visit allocates lasts for that visit. */
 MUST_CHECK enum err verb_domain_accounts(struct verb *v, const char *domain, verb_accounts_visit visit, void *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_ACCOUNTS_H */

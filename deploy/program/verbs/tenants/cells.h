@@ -1,6 +1,5 @@
 /* A tenant as the result of a verb. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_CELLS_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_CELLS_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 
@@ -8,5 +7,3 @@ extern const struct verb_cell verb_tenant_cells[];
 
 /* give: verb_row or verb_fields. */
 void verb_tenant_give(struct verb *v, const Pb__Tenant *t, void (*give)(struct verb *, struct verb_value *, size_t));
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_CELLS_H */

@@ -1,6 +1,5 @@
 /* A tenant's claims of domains. Whoever can publish a claim's record in the domain's DNS controls the domain. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/zone/zone_dns.h"
@@ -51,5 +50,3 @@ extern const struct verb_cell verb_claim_cells[];
 /* give: verb_row or verb_fields. */
 MUST_CHECK enum err verb_claim_give(struct verb *v, const struct verb_claim_state *s,
                                     void (*give)(struct verb *, struct verb_value *, size_t));
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H */

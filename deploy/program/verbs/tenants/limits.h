@@ -1,8 +1,7 @@
 /* A tenant's limits, for the verbs that make users and aliases and set quotas. The directory enforces them. For the sum
  * of quotas it keeps a reservation for each user, which is never less than the quota in the account's shard.
  * Addresses are as they are stored (verb_name). */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_LIMITS_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_LIMITS_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/verbs/users/quota.h"
@@ -44,5 +43,3 @@ struct verb_quota_change {
 /* The only way to change a quota: it writes the reservation and the account, with the audit log's words. It writes
  * nothing that is right already, so call it also if before equals after. Reports a tenant's limit as above. */
 MUST_CHECK enum err verb_quota_store(struct verb *v, const struct verb_quota_change *change);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_LIMITS_H */

@@ -1,7 +1,6 @@
 /* Requests that give a domain, or an account, to another owner: who may make them, and what their answers say. Owners
  * are tenants' ids, and 0 is none. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_MOVES_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_MOVES_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/verbs/tokens/bearer.h"
@@ -19,5 +18,3 @@ MUST_CHECK enum err verb_move_check(struct verb *v, const char *param, const cha
 MUST_CHECK enum err verb_move_warn(struct verb *v, const char *subject, struct verb_move move, uint64_t mailboxes);
 /* Today's owners of two addresses or domains. A name that is not ours has none. */
 MUST_CHECK enum err verb_move_between(struct verb *v, const char *from, const char *to, struct verb_move *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_MOVES_H */

@@ -1,6 +1,5 @@
 /* Gives a domain to a tenant, or takes it away from one. The functions report their failures, and reset the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_OWNER_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_OWNER_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "storage/directory/tenants.h"
@@ -28,5 +27,3 @@ MUST_CHECK enum err verb_transfer_plan(struct verb *v, const char *tenant, struc
 MUST_CHECK enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t);
 /* Reserves the quotas that the users had before the domain's first owner. It writes nothing if that is done. */
 MUST_CHECK enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_OWNER_H */

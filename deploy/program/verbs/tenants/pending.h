@@ -1,7 +1,6 @@
 /* Domains that are ordered before DNS has proven them (deploy/docs/operating/pending.md). A pending domain is stored as
  * DNS spells it. Functions report their failures. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_PENDING_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_PENDING_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "storage/directory/pending.h"
@@ -25,5 +24,3 @@ MUST_CHECK enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d
  * code domain_taken. If it is pending, the order rules out a proof by MX, and the tenant gets a claim of it if its
  * limits allow. */
 enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenant);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_PENDING_H */

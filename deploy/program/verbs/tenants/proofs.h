@@ -1,7 +1,6 @@
 /* One round of the search for the proofs of pending domains. It asks DNS for those that are due, proves them or lets
  * them yield, and finishes yieldings that were interrupted. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_PROOFS_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_PROOFS_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/quiet.h"
@@ -20,5 +19,3 @@ struct verb_proofs {
 
 /* Blocks. A failure with one domain is told, and the round goes on. */
 MUST_CHECK enum err verb_proofs_round(struct verb_quiet *q, const struct verb_proofs *p);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_PROOFS_H */

@@ -1,6 +1,5 @@
 /* Ends the requests of an owner, who may be 0, after accounts have left it (storage/directory/revocations.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_REVOKE_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_REVOKE_H
+#pragma once
 
 #include "deploy/program/verbs/context.h"
 #include "proto/base/id.h"
@@ -16,5 +15,3 @@ MUST_CHECK enum err verb_former_owner(struct verb *v, const char *domain, uint64
  * unless the name `to` is that customer's too. */
 MUST_CHECK enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *left, const char *to,
                                                   struct shard_id shard, struct account_id account);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_REVOKE_H */

@@ -1,8 +1,7 @@
 /* Reads tenants and the owners of domains (proto/schema/tenant.proto). Each function makes one call, or one for each
  * page. Results lie in the arena. Nothing here prints or looks at the caller's scope. A cluster below FEATURE_TENANTS
  * has no tenants, and its domains have no owner. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_TENANT_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_TENANT_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/tenant.pb-c.h"
@@ -30,5 +29,3 @@ MUST_CHECK enum err verb_tenant_domains_visit(struct verb *v, uint64_t tenant, v
 
 /* Whether something that was made under that tenant and generation of a domain is still its owner's. */
 bool verb_domain_inherits(const Pb__HostedDomain *domain, uint64_t tenant, uint64_t generation);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_TENANT_H */

@@ -1,8 +1,7 @@
 /* What ties a domain to other domains, and would let one customer reach another once the domain has a new owner. An
  * alias domain would pass its mail on, and an identity would let a user send in the other's name. Rights on folders
  * count only within a domain. Domains are as they are stored. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_TIES_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_TIES_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 
@@ -16,5 +15,3 @@ MUST_CHECK enum err verb_ties_check(struct verb *v, const char *domain, uint64_t
 MUST_CHECK enum err verb_ties_check_tenant(struct verb *v, uint64_t tenant);
 /* Removes the identities between the domain and those of our domains that do not belong to `keeper`. */
 MUST_CHECK enum err verb_ties_cut(struct verb *v, const char *domain, uint64_t keeper);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_TIES_H */

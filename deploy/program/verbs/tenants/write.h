@@ -1,6 +1,5 @@
 /* Changes of a tenant, with their lines in the audit log. */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_WRITE_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_WRITE_H
+#pragma once
 
 #include "deploy/program/verbs/tenants/tenant.h"
 
@@ -10,5 +9,3 @@ typedef enum err (*verb_tenant_edit)(struct verb *v, Pb__Tenant *io);
 MUST_CHECK enum err verb_tenant_change(struct verb *v, const char *name, verb_tenant_edit edit, bool *out_made);
 /* ERR_NOTFOUND, ERR_NONEMPTY: it has domains. */
 MUST_CHECK enum err verb_tenant_remove(struct verb *v, uint64_t id);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_WRITE_H */

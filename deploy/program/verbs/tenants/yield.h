@@ -1,6 +1,5 @@
 /* A pending domain yields to a tenant that has proven it (storage/directory/pending.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_YIELD_H
-#define DEPLOY_PROGRAM_VERBS_TENANTS_YIELD_H
+#pragma once
 
 #include "deploy/program/verbs/quiet.h"
 #include "proto/schema/tenant.pb-c.h"
@@ -10,5 +9,3 @@
  * failure is in `why`. Several may run at once. */
 MUST_CHECK enum err verb_yield(struct verb *v, const Pb__HostedDomain *held, uint64_t claimant,
                                char why[VERB_QUIET_WHY_BYTES]);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_YIELD_H */

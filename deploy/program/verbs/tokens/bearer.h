@@ -1,6 +1,5 @@
 /* What a caller of the API has shown, and the checks that follow from it. */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H
+#pragma once
 
 #include <netinet/in.h>
 
@@ -38,5 +37,3 @@ MUST_CHECK enum err verb_password_confirm(struct verb *v, const char *param, con
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H */

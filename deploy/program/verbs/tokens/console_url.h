@@ -1,6 +1,5 @@
 /* Where browsers reach the console. */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_CONSOLE_URL_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_CONSOLE_URL_H
+#pragma once
 
 #include "deploy/program/config.h"
 #include "proto/base/arena.h"
@@ -11,5 +10,3 @@ MUST_CHECK enum err console_url(const struct config *c, struct arena *a, const c
 int console_url_bytes(const char *url);
 /* Whether "HOST:PORT", or a host alone, names the machine itself. */
 bool console_host_is_loopback(struct slice address);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_CONSOLE_URL_H */

@@ -1,6 +1,5 @@
 /* Verifies an operator's token while no leader can (deploy/docs/adr/0020-api.md). */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_LEADERLESS_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_LEADERLESS_H
+#pragma once
 
 #include "deploy/program/verbs/tokens/token.h"
 
@@ -10,5 +9,3 @@
  * and if the directory and the shard of the token's mailbox both have a leader. */
 MUST_CHECK enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct slice secret,
                                                  const char *client, const Pb__TokenState **out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_LEADERLESS_H */

@@ -1,7 +1,6 @@
 /* The rights that a caller gives to a new token, link or administrator: their parameters, their cells, and the rule
  * that nobody gives more than they have. */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_RIGHTS_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_RIGHTS_H
+#pragma once
 
 #include "deploy/program/verbs/tokens/token.h"
 
@@ -39,5 +38,3 @@ MUST_CHECK enum err verb_rights_give(struct verb *v, Pb__Token *t, struct token_
 MUST_CHECK enum err verb_rights_values(struct verb *v, const Pb__Token *t, struct verb_value out[VERB_RIGHTS_VALUES]);
 /* The value of a cell that may have none. */
 struct verb_value verb_text_value(const char *name, const char *text);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_RIGHTS_H */

@@ -1,7 +1,6 @@
 /* Reads and writes the API's tokens, links, sessions and grants (proto/schema/token.proto). Results lie in the arena.
  * Only the functions that say so look at the caller's rights. */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_TOKEN_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_TOKEN_H
+#pragma once
 
 #include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/verb.h"
@@ -62,5 +61,3 @@ void verb_token_audit(struct verb *v, const char *subject, const Pb__Token *befo
 #ifdef __cplusplus
 }
 #endif
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_TOKEN_H */

@@ -1,6 +1,5 @@
 /* A user's second factor for the console. Addresses are as they are stored. These report a wrong code. */
-#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_TOTP_H
-#define DEPLOY_PROGRAM_VERBS_TOKENS_TOTP_H
+#pragma once
 
 #include "deploy/program/verbs/tokens/token.h"
 
@@ -13,5 +12,3 @@ MUST_CHECK enum err verb_totp_confirm(struct verb *v, const char *address, const
 MUST_CHECK enum err verb_totp_take(struct verb *v, const char *address, const char *code);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_totp_remove(struct verb *v, const char *address);
-
-#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_TOTP_H */

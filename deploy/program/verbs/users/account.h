@@ -1,6 +1,5 @@
 /* One account: finds it, reads it, makes it. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_ACCOUNT_H
-#define DEPLOY_PROGRAM_VERBS_USERS_ACCOUNT_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 #include "deploy/program/verbs/users/quota.h"
@@ -17,5 +16,3 @@ MUST_CHECK enum err verb_account_make(struct verb *v, const char *address, Pb__C
                                       const uint64_t *quota_bytes);
 /* The same for a name as it is stored, with this quota. ERR_EXISTS. Both report a limit of the tenant. */
 MUST_CHECK enum err verb_account_create(struct verb *v, char *name, Pb__Credentials *cred, struct verb_quota quota);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_ACCOUNT_H */

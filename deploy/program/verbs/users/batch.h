@@ -1,7 +1,6 @@
 /* Makes and reads many accounts with few calls: each call has up to VERB_BATCH_MAX accounts of one shard. The callbacks
  * run on the threads of verb_parallel, and get the account's number among the caller's. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_BATCH_H
-#define DEPLOY_PROGRAM_VERBS_USERS_BATCH_H
+#pragma once
 
 #include "deploy/program/verbs/parallel.h"
 #include "deploy/program/verbs/users/quota.h"
@@ -47,5 +46,3 @@ struct verb_batch_reader {
 /* Sorts the items. */
 MUST_CHECK enum err verb_batch_read(struct verb *v, const struct verb_batch_reader *reader,
                                     struct verb_batch_item *items, size_t n);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_BATCH_H */

@@ -1,6 +1,5 @@
 /* The changes of a user who exists. Each has its line in the audit log. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_CHANGE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_CHANGE_H
+#pragma once
 
 #include "deploy/program/verbs/users/quota.h"
 
@@ -22,5 +21,3 @@ MUST_CHECK enum err verb_user_credentials_set(struct verb *v, const struct verb_
 MUST_CHECK enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled);
 /* Writes nothing if the user has this quota. Reports a limit of the tenant. */
 MUST_CHECK enum err verb_user_quota_set(struct verb *v, const struct verb_user_row *u, struct verb_quota quota);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_CHANGE_H */

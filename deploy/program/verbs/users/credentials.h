@@ -1,6 +1,5 @@
 /* A password that a verb is given, or its hash. The functions report what is wrong with it. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_CREDENTIALS_H
-#define DEPLOY_PROGRAM_VERBS_USERS_CREDENTIALS_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 #include "frontend/auth/credentials_hash.h"
@@ -37,5 +36,3 @@ MUST_CHECK enum err verb_password_is_set(const struct verb_password *p, const Pb
 MUST_CHECK enum err verb_password_make(struct verb *v, const struct verb_password *p, Pb__Credentials *out);
 /* Whether only a login URL has the password. One of our own would outlast the user's removal from that server. */
 bool verb_password_is_external(const Pb__ResolvedTarget *user, const Pb__Credentials *has);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_CREDENTIALS_H */

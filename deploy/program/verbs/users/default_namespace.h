@@ -1,6 +1,5 @@
 /* The namespace that a domain gives its new users. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_DEFAULT_NAMESPACE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_DEFAULT_NAMESPACE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/rpc/namespace.h"
@@ -11,5 +10,3 @@ MUST_CHECK enum err verb_namespace_default(struct verb *v, const char *domain, s
  * domain that saves a call. */
 MUST_CHECK enum err verb_namespace_inherit(struct verb *v, const Pb__OpAccountCreate *previous,
                                            Pb__OpAccountCreate *io_row);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_DEFAULT_NAMESPACE_H */

@@ -1,6 +1,5 @@
 /* Takes a page of ReadFetchResult apart into its messages. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_FETCH_ROWS_H
-#define DEPLOY_PROGRAM_VERBS_USERS_FETCH_ROWS_H
+#pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/rpc/fetch_columns.h"
@@ -36,5 +35,3 @@ MUST_CHECK enum err fetch_rows_next(struct fetch_rows *r, struct fetch_row *out)
 /* The row's keywords, and how many they are. */
 size_t fetch_row_keywords(const Pb__ReadFetchResult *page, const struct fetch_row *row,
                           char *out[FETCH_ROW_KEYWORDS_MAX]);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_FETCH_ROWS_H */

@@ -1,6 +1,5 @@
 /* `account import` after the file is read: compares its entries with the cluster, then makes the changes. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_IMPORT_H
-#define DEPLOY_PROGRAM_VERBS_USERS_IMPORT_H
+#pragma once
 
 #include <pthread.h>
 
@@ -246,5 +245,3 @@ MUST_CHECK enum err verb_import_aliases_find(struct verb *v, struct verb_import 
 MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_import *job);
 /* After the writes, also if they have failed: warns of the removed aliases whose mail goes to shorter names. */
 void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_IMPORT_H */

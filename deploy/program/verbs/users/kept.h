@@ -1,6 +1,5 @@
 /* A user's expunged messages that can be brought back (ReadKept), in the order of their deletion. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_KEPT_H
-#define DEPLOY_PROGRAM_VERBS_USERS_KEPT_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -53,5 +52,3 @@ const char *verb_kept_header(struct verb *v, struct slice raw);
 /* A key as callers see it. The second fails with ERR_INVAL. */
 void verb_kept_id_write(struct verb_kept_key key, char out[VERB_KEPT_ID_BYTES]);
 MUST_CHECK enum err verb_kept_id_parse(const char *id, struct verb_kept_key *out);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_KEPT_H */

@@ -1,6 +1,5 @@
 /* An account's mailboxes. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H
-#define DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -12,5 +11,3 @@ MUST_CHECK enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct
 /* Also visits the names that are only a parent, or only subscribed. */
 MUST_CHECK enum err verb_mailbox_entries(struct verb *v, struct shard_id shard, struct account_id account,
                                          verb_mailbox_visit visit, void *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H */

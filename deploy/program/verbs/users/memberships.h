@@ -1,7 +1,6 @@
 /* The aliases and forwards that have a user among their targets, for the user's removal. Only those count that are in
  * the caller's view, and whose domain has the same owner as the user's. Both functions reset the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_MEMBERSHIPS_H
-#define DEPLOY_PROGRAM_VERBS_USERS_MEMBERSHIPS_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -10,5 +9,3 @@
 MUST_CHECK enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_changed);
 /* Tells the operator which of them still name the address. */
 void verb_memberships_advise(struct verb *v, const char *address);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_MEMBERSHIPS_H */

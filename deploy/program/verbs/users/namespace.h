@@ -1,6 +1,5 @@
 /* The namespaces of accounts (proto/rpc/namespace.h). */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_NAMESPACE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_NAMESPACE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "proto/rpc/namespace.h"
@@ -30,5 +29,3 @@ const char *verb_namespace_words(struct verb *v, struct folder_namespace names);
  * ERR_EXISTS, reported: such a folder is there already, and nothing has changed. */
 MUST_CHECK enum err verb_namespace_set(struct verb *v, struct shard_id shard, struct account_id account,
                                        const char *address, struct folder_namespace names);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_NAMESPACE_H */

@@ -1,6 +1,5 @@
 /* The quota that the new users of a domain get. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_QUOTA_H
-#define DEPLOY_PROGRAM_VERBS_USERS_QUOTA_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -14,5 +13,3 @@ struct verb_quota {
 MUST_CHECK enum err verb_quota_default(struct verb *v, const char *domain, struct verb_quota *out);
 /* For the audit log; NULL without memory. */
 const char *verb_quota_words(struct verb *v, uint64_t bytes, uint64_t messages);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_QUOTA_H */

@@ -1,6 +1,5 @@
 /* The removal of a user. A run that ends early is finished by the next one. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -19,5 +18,3 @@ MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H */

@@ -1,7 +1,6 @@
 /* Accounts that were removed and can be brought back. The directory has forgotten them, so each shard is asked.
  * Nothing here prints. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_REMOVED_H
-#define DEPLOY_PROGRAM_VERBS_USERS_REMOVED_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -21,5 +20,3 @@ MUST_CHECK enum err verb_removed_directory_save(struct verb *v, const char *name
 /* Gives them to the user `name`, who was called `old_name`. */
 MUST_CHECK enum err verb_removed_directory_restore(struct verb *v, const char *name, const char *old_name,
                                                    ProtobufCBinaryData packed);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_REMOVED_H */

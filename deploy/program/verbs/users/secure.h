@@ -1,7 +1,6 @@
 /* The steps of `user secure`. Each finds one kind of thing that a thief may have left, gives it as a part of the result
  * in the first pass, and ends it. Each may reset the arena. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_SECURE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_SECURE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -29,5 +28,3 @@ MUST_CHECK enum err verb_secure_totp(struct verb *v, struct verb_secure *s);
 MUST_CHECK enum err verb_secure_forward(struct verb *v, struct verb_secure *s);
 MUST_CHECK enum err verb_secure_vacation(struct verb *v, struct verb_secure *s);
 MUST_CHECK enum err verb_secure_scripts(struct verb *v, struct verb_secure *s);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_SECURE_H */

@@ -1,6 +1,5 @@
 /* Who is logged in with a mail program. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_SESSION_H
-#define DEPLOY_PROGRAM_VERBS_USERS_SESSION_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -18,5 +17,3 @@ MUST_CHECK enum err verb_sessions_end(struct verb *v, bool partial);
  * still run. A command that is under way is cut up to VERB_SESSIONS_UPDATE_MS later. */
 MUST_CHECK enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct account_id account,
                                        const char *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_SESSION_H */

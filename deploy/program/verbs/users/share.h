@@ -1,7 +1,6 @@
 /* What the verbs for shared folders have in common. The changes themselves are those of IMAP's SETACL
  * (frontend/backend/shares.h). The functions for owners who change their domain do not report their failure. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/backend/shares.h"
@@ -51,5 +50,3 @@ MUST_CHECK enum err verb_unshared_find(struct verb *v, const struct account_ref 
                                        struct verb_unshared *out);
 /* After that write. It says nothing if there were none. */
 void verb_unshared_warn(struct verb *v, const char *address, const struct verb_unshared *u);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_SHARE_H */

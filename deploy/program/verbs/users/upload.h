@@ -1,7 +1,6 @@
 /* One message on its way into an account. It is parsed, compressed if there is an encoder, and staged if it is large.
  */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_UPLOAD_H
-#define DEPLOY_PROGRAM_VERBS_USERS_UPLOAD_H
+#pragma once
 
 #include "deploy/program/verbs/call.h"
 #include "proto/message/message.h"
@@ -38,5 +37,3 @@ MUST_CHECK enum err verb_upload_finish(struct verb_upload *u, Pb__OpAppend *io_o
 /* Sends a write that stores the finished message. out_reply as for verb_call. */
 MUST_CHECK enum err verb_upload_send(struct verb_upload *u, enum method method, const ProtobufCMessage *op,
                                      ProtobufCMessage **out_reply);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_UPLOAD_H */

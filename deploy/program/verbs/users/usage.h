@@ -1,6 +1,5 @@
 /* An account's quota and use, as `user quota`, `user show` and `user usage` give them. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
-#define DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
+#pragma once
 
 #include "deploy/program/verbs/verb.h"
 
@@ -35,5 +34,3 @@ const char *verb_quota_shown(const struct verb *v, uint64_t quota);
 /* give: verb_row or verb_fields. */
 void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,
                      void (*give)(struct verb *v, struct verb_value *values, size_t n));
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_USAGE_H */

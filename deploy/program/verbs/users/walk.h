@@ -1,6 +1,5 @@
 /* Walks through users together with what their accounts say. */
-#ifndef DEPLOY_PROGRAM_VERBS_USERS_WALK_H
-#define DEPLOY_PROGRAM_VERBS_USERS_WALK_H
+#pragma once
 
 #include "deploy/program/verbs/users/quota.h"
 #include "frontend/auth/auth.h"
@@ -22,5 +21,3 @@ struct verb_user {
 /* In the order of `user list`; domain: "" for all. A name without an account is passed over. Resets the arena. */
 typedef enum err (*verb_users_visit)(struct verb *v, const struct verb_user *u, void *user);
 MUST_CHECK enum err verb_users_walk(struct verb *v, const char *domain, verb_users_visit visit, void *user);
-
-#endif /* DEPLOY_PROGRAM_VERBS_USERS_WALK_H */

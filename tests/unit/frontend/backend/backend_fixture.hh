@@ -1,7 +1,6 @@
 /* A frontend's session layer over a real storage node: loops, connections and fibers of frontend/net, calls over RPC. A
  * test hands functions to run on a connection's fiber. */
-#ifndef TESTS_UNIT_FRONTEND_BACKEND_BACKEND_FIXTURE_HH
-#define TESTS_UNIT_FRONTEND_BACKEND_BACKEND_FIXTURE_HH
+#pragma once
 
 #include <arpa/inet.h>
 #include <sys/socket.h>
@@ -268,5 +267,3 @@ class SessionTest : public NodeTest
         return at == std::string::npos ? 0 : std::stol(text.substr(at + name.size() + 2));
     }
 };
-
-#endif /* TESTS_UNIT_FRONTEND_BACKEND_BACKEND_FIXTURE_HH */

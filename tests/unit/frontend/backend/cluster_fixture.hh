@@ -1,6 +1,5 @@
 /* A frontend over scripted storage nodes: RPC servers of this process that say of the cluster whatever a test wants. */
-#ifndef TESTS_UNIT_FRONTEND_BACKEND_CLUSTER_FIXTURE_HH
-#define TESTS_UNIT_FRONTEND_BACKEND_CLUSTER_FIXTURE_HH
+#pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/rpc/server.h"
@@ -399,5 +398,3 @@ class ClusterTest : public ::testing::Test
         return at == std::string::npos ? 0 : std::stol(text.substr(at + name.size() + 2));
     }
 };
-
-#endif /* TESTS_UNIT_FRONTEND_BACKEND_CLUSTER_FIXTURE_HH */

@@ -1,6 +1,5 @@
 /* What the test and the fuzzer of a milter's packets share. */
-#ifndef TESTS_UNIT_FRONTEND_FILTER_MILTER_WIRE_HH
-#define TESTS_UNIT_FRONTEND_FILTER_MILTER_WIRE_HH
+#pragma once
 
 #include <string>
 #include <vector>
@@ -49,5 +48,3 @@ inline std::vector<std::string> milter_parse(const std::string &input, size_t pi
     }
     return packets;
 }
-
-#endif /* TESTS_UNIT_FRONTEND_FILTER_MILTER_WIRE_HH */

@@ -1,6 +1,5 @@
 /* What the IMAP tests share: an arena, a cursor over a string, and output gathered in a string. */
-#ifndef TESTS_UNIT_FRONTEND_IMAP_IMAP_FIXTURE_H
-#define TESTS_UNIT_FRONTEND_IMAP_IMAP_FIXTURE_H
+#pragma once
 
 #include <string>
 #include <vector>
@@ -135,5 +134,3 @@ inline enum err view_add(imap_view *v, const uidset *uids, uint32_t recent)
     enum err e = uidset_add_range(&v->claimed, recent == 0 ? 1 : recent, UINT32_MAX);
     return e == OK ? imap_view_add(v, uids) : e;
 }
-
-#endif

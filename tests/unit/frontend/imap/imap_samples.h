@@ -1,6 +1,5 @@
 /* Arguments for every command. */
-#ifndef TESTS_UNIT_FRONTEND_IMAP_IMAP_SAMPLES_H
-#define TESTS_UNIT_FRONTEND_IMAP_IMAP_SAMPLES_H
+#pragma once
 
 #include <map>
 #include <string>
@@ -60,5 +59,3 @@ inline const std::map<std::string, Sample> samples = {
     {"UNSELECT", {"", " x", nullptr}},
     {"UNSUBSCRIBE", {" a", "", nullptr}},
 };
-
-#endif

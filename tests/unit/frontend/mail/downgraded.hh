@@ -1,6 +1,5 @@
 /* Runs the downgrade over a whole message, for its tests and its fuzzer. */
-#ifndef TESTS_UNIT_FRONTEND_MAIL_DOWNGRADED_HH
-#define TESTS_UNIT_FRONTEND_MAIL_DOWNGRADED_HH
+#pragma once
 
 #include <string>
 
@@ -48,5 +47,3 @@ inline bool every_server_takes(const std::string &message)
     }
     return true;
 }
-
-#endif /* TESTS_UNIT_FRONTEND_MAIL_DOWNGRADED_HH */

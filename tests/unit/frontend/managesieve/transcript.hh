@@ -1,7 +1,6 @@
 /* Feeds a stream to the frame and the parser of ManageSieve, and writes down what they find: `atom` and `<string>` for
  * words, `!` for a syntax error, `long` and `large` for refusals, and `;` at each command's end. */
-#ifndef TESTS_UNIT_FRONTEND_MANAGESIEVE_TRANSCRIPT_HH
-#define TESTS_UNIT_FRONTEND_MANAGESIEVE_TRANSCRIPT_HH
+#pragma once
 
 #include <string>
 
@@ -68,5 +67,3 @@ class Transcript
         return all;
     }
 };
-
-#endif /* TESTS_UNIT_FRONTEND_MANAGESIEVE_TRANSCRIPT_HH */

@@ -1,7 +1,6 @@
 /* What the tests of frontend/net share: a blocking client socket with time limits, a small line protocol, a server on a
  * free loopback port, both I/O backends as parameters. */
-#ifndef TESTS_UNIT_FRONTEND_NET_NET_FIXTURE_H
-#define TESTS_UNIT_FRONTEND_NET_NET_FIXTURE_H
+#pragma once
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -307,5 +306,3 @@ inline std::string backend_name(const ::testing::TestParamInfo<enum io_backend> 
 #define NET_BOTH_BACKENDS(suite)                                                                                       \
     INSTANTIATE_TEST_SUITE_P(Backends, suite, ::testing::Values(IO_BACKEND_IO_URING, IO_BACKEND_EPOLL),                \
                              net_test::backend_name)
-
-#endif /* TESTS_UNIT_FRONTEND_NET_NET_FIXTURE_H */

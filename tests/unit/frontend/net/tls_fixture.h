@@ -1,6 +1,5 @@
 /* Certificates made on the spot and a TLS client, on BoringSSL. */
-#ifndef TESTS_UNIT_FRONTEND_NET_TLS_FIXTURE_H
-#define TESTS_UNIT_FRONTEND_NET_TLS_FIXTURE_H
+#pragma once
 
 #include <openssl/bio.h>
 #include <openssl/ec.h>
@@ -310,5 +309,3 @@ class TlsClient
 };
 
 } // namespace net_test
-
-#endif /* TESTS_UNIT_FRONTEND_NET_TLS_FIXTURE_H */

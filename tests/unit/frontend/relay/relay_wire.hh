@@ -1,6 +1,5 @@
 /* The relay's reply parser and dot-stuffing, fed in pieces: for unit tests and the fuzz target. */
-#ifndef TESTS_UNIT_FRONTEND_RELAY_RELAY_WIRE_HH
-#define TESTS_UNIT_FRONTEND_RELAY_RELAY_WIRE_HH
+#pragma once
 
 #include <string>
 #include <tuple>
@@ -60,5 +59,3 @@ inline std::string stuffed_by_lines(const std::string &input)
     }
     return out + ".\r\n";
 }
-
-#endif /* TESTS_UNIT_FRONTEND_RELAY_RELAY_WIRE_HH */

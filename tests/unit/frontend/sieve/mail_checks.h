@@ -1,6 +1,5 @@
 // Lists of tests that must hold, or must not, for the message of a rig.
-#ifndef TESTS_UNIT_FRONTEND_SIEVE_MAIL_CHECKS_H
-#define TESTS_UNIT_FRONTEND_SIEVE_MAIL_CHECKS_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -40,5 +39,3 @@ inline std::string times(size_t n, const std::string &text)
     }
     return all;
 }
-
-#endif // TESTS_UNIT_FRONTEND_SIEVE_MAIL_CHECKS_H

@@ -1,6 +1,5 @@
 // Compiles and runs scripts over a message, with a host in memory.
-#ifndef TESTS_UNIT_FRONTEND_SIEVE_SIEVE_RIG_H
-#define TESTS_UNIT_FRONTEND_SIEVE_SIEVE_RIG_H
+#pragma once
 
 #include <map>
 #include <set>
@@ -61,5 +60,3 @@ struct SieveRig {
     std::map<std::string, std::string> programs_included; // by the script's text
     std::vector<sieve_script> scripts_run;
 };
-
-#endif // TESTS_UNIT_FRONTEND_SIEVE_SIEVE_RIG_H

@@ -1,6 +1,5 @@
 /* What a verifier computes of a whole message, line by line, to compare the streaming canonicaliser with. */
-#ifndef TESTS_UNIT_FRONTEND_SIGN_DKIM_MODEL_HH
-#define TESTS_UNIT_FRONTEND_SIGN_DKIM_MODEL_HH
+#pragma once
 
 #include <algorithm>
 #include <sstream>
@@ -111,5 +110,3 @@ inline Hashes signer(const std::string &message, size_t first = 0, size_t step =
 }
 
 } // namespace dkim_model
-
-#endif /* TESTS_UNIT_FRONTEND_SIGN_DKIM_MODEL_HH */

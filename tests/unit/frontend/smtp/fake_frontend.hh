@@ -2,8 +2,7 @@
  * instead of those of frontend/net and frontend/backend, so that every byte boundary and every storage error can be
  * made to happen. The same sessions run against the real ones in tests/e2e. Include it in exactly one source of a
  * program. */
-#ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
-#define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
+#pragma once
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/abuse/srs_rate.h"
@@ -574,5 +573,3 @@ void upload_free(upload *u)
 }
 
 } // extern "C"
-
-#endif /* TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH */

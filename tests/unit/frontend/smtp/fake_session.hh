@@ -1,6 +1,5 @@
 /* How a test drives the connection and the backend of fake_frontend.hh. Any number of sources may include it. */
-#ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_SESSION_HH
-#define TESTS_UNIT_FRONTEND_SMTP_FAKE_SESSION_HH
+#pragma once
 
 #include <algorithm>
 #include <cstdarg>
@@ -177,5 +176,3 @@ template <class M> std::string pack(const M &m)
     protobuf_c_message_pack(&m.base, reinterpret_cast<uint8_t *>(&s[0]));
     return s;
 }
-
-#endif /* TESTS_UNIT_FRONTEND_SMTP_FAKE_SESSION_HH */

@@ -1,6 +1,5 @@
 /* Runs the dialogue of a login against a server's bytes. For the unit test and the fuzz target. */
-#ifndef TESTS_UNIT_FRONTEND_SOURCE_DIALOGUE_RUN_H
-#define TESTS_UNIT_FRONTEND_SOURCE_DIALOGUE_RUN_H
+#pragma once
 
 #include <arpa/inet.h>
 
@@ -81,5 +80,3 @@ inline Outcome run(const Wish &wish, const std::string &server, size_t first, si
 }
 
 } // namespace dialogue_test
-
-#endif /* TESTS_UNIT_FRONTEND_SOURCE_DIALOGUE_RUN_H */

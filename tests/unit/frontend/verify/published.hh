@@ -1,7 +1,6 @@
 /* DNS from a table, for the tests of SPF and DMARC. Questions and answers go through the resolver's own packet code, so
  * that names fare as they do in the program. */
-#ifndef TESTS_UNIT_FRONTEND_VERIFY_PUBLISHED_HH
-#define TESTS_UNIT_FRONTEND_VERIFY_PUBLISHED_HH
+#pragma once
 
 #include <arpa/inet.h>
 #include <map>
@@ -126,5 +125,3 @@ class Published : public resolver
     std::set<std::string> silent_;
     std::map<std::string, unsigned> sent_in_;
 };
-
-#endif /* TESTS_UNIT_FRONTEND_VERIFY_PUBLISHED_HH */

@@ -1,6 +1,5 @@
 /* Runs a whole message through signatures.h with keys from a table, and a plain model of the canonical bodies. */
-#ifndef TESTS_UNIT_FRONTEND_VERIFY_SIGNATURES_FIXTURE_HH
-#define TESTS_UNIT_FRONTEND_VERIFY_SIGNATURES_FIXTURE_HH
+#pragma once
 
 #include <map>
 #include <string>
@@ -152,5 +151,3 @@ inline std::string body_hash(const std::string &body, enum dkim_form form, size_
 }
 
 } // namespace signed_mail
-
-#endif /* TESTS_UNIT_FRONTEND_VERIFY_SIGNATURES_FIXTURE_HH */

@@ -1,6 +1,5 @@
 /* base64 as a client writes it: the program only reads it. */
-#ifndef TESTS_UNIT_PROTO_BASE_BASE64_HH
-#define TESTS_UNIT_PROTO_BASE_BASE64_HH
+#pragma once
 
 #include <algorithm>
 #include <cstdint>
@@ -32,5 +31,3 @@ inline std::string base64_lines(const std::string &in)
     }
     return out;
 }
-
-#endif

@@ -1,7 +1,6 @@
 /* Checks ENVELOPE and BODYSTRUCTURE against the grammar of RFC 3501, 9, and the structure against the record's parts.
  * Written from the ABNF, not from the code under test. */
-#ifndef TESTS_UNIT_PROTO_MESSAGE_GRAMMAR_H
-#define TESTS_UNIT_PROTO_MESSAGE_GRAMMAR_H
+#pragma once
 
 #include <string>
 #include <vector>
@@ -265,5 +264,3 @@ inline void expect_sound(const std::string &bytes, size_t message_bytes)
     EXPECT_GE(multiparts, g.multiparts);
     EXPECT_TRUE(!whole || multiparts == g.multiparts);
 }
-
-#endif /* TESTS_UNIT_PROTO_MESSAGE_GRAMMAR_H */

@@ -1,6 +1,5 @@
 /* What the tests of this folder share: parse a message at given splits, look at its record. */
-#ifndef TESTS_UNIT_PROTO_MESSAGE_PARSE_H
-#define TESTS_UNIT_PROTO_MESSAGE_PARSE_H
+#pragma once
 
 #include <dirent.h>
 #include <gtest/gtest.h>
@@ -166,5 +165,3 @@ inline std::string read_file(const std::string &path)
     text << in.rdbuf();
     return text.str();
 }
-
-#endif /* TESTS_UNIT_PROTO_MESSAGE_PARSE_H */

@@ -1,6 +1,5 @@
 /* Packed records that no encoder writes, with checksums that are right. */
-#ifndef TESTS_UNIT_PROTO_PACK_FORGE_HH
-#define TESTS_UNIT_PROTO_PACK_FORGE_HH
+#pragma once
 
 #include <string>
 #include <vector>
@@ -61,5 +60,3 @@ struct Forged {
         return le32(crc) + front + back + le32(crc32c(crc, back.data(), back.size()));
     }
 };
-
-#endif /* TESTS_UNIT_PROTO_PACK_FORGE_HH */

@@ -1,6 +1,5 @@
 /* What the tests of this folder share: octets of several kinds, and the codecs with strings in and out. */
-#ifndef TESTS_UNIT_PROTO_PACK_PACK_HH
-#define TESTS_UNIT_PROTO_PACK_PACK_HH
+#pragma once
 
 #include <random>
 
@@ -117,5 +116,3 @@ struct Pack : testing::Test {
 };
 
 inline const std::string CORRUPT = err_name(ERR_CORRUPT);
-
-#endif /* TESTS_UNIT_PROTO_PACK_PACK_HH */

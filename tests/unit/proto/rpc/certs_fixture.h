@@ -1,6 +1,5 @@
 /* CAs and certificates in files, and TLS made from them. */
-#ifndef TESTS_UNIT_PROTO_RPC_CERTS_FIXTURE_H
-#define TESTS_UNIT_PROTO_RPC_CERTS_FIXTURE_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -187,5 +186,3 @@ struct Certs {
 }
 
 } // namespace
-
-#endif /* TESTS_UNIT_PROTO_RPC_CERTS_FIXTURE_H */

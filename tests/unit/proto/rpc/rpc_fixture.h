@@ -1,6 +1,5 @@
 /* What the tests of proto/rpc share: servers, clients, links that can be cut, peers that speak raw bytes. */
-#ifndef TESTS_UNIT_PROTO_RPC_RPC_FIXTURE_H
-#define TESTS_UNIT_PROTO_RPC_RPC_FIXTURE_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -443,5 +442,3 @@ struct Listener {
 };
 
 } // namespace
-
-#endif /* TESTS_UNIT_PROTO_RPC_RPC_FIXTURE_H */

@@ -1,6 +1,5 @@
 /* Volumes on kv_checked stores whose rows are damaged by hand. */
-#ifndef TESTS_UNIT_REPLICATION_DAMAGE_REPAIR_FIXTURE_H
-#define TESTS_UNIT_REPLICATION_DAMAGE_REPAIR_FIXTURE_H
+#pragma once
 
 #include "../peers_fixture.h"
 #include "proto/base/kv_scope.h"
@@ -292,5 +291,3 @@ class Repair : public Peers
     struct volume_damage damage = {};
     uint64_t copies = 0;
 };
-
-#endif /* TESTS_UNIT_REPLICATION_DAMAGE_REPAIR_FIXTURE_H */

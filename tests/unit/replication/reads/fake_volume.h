@@ -1,6 +1,5 @@
 /* What replication/reads/reads.c asks of a volume, said by the test. */
-#ifndef TESTS_UNIT_REPLICATION_READS_FAKE_VOLUME_H
-#define TESTS_UNIT_REPLICATION_READS_FAKE_VOLUME_H
+#pragma once
 
 #include <map>
 #include <mutex>
@@ -23,5 +22,3 @@ struct volume {
     std::mutex lock;
     std::map<uint32_t, FakeShard> shards;
 };
-
-#endif /* TESTS_UNIT_REPLICATION_READS_FAKE_VOLUME_H */

@@ -1,6 +1,5 @@
 /* A cross copy between two shards without Raft, which may be the same one: its frontend and its driver. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_CROSS_COPY_RIG_H
-#define TESTS_UNIT_STORAGE_APPLY_CROSS_COPY_RIG_H
+#pragma once
 
 #include "proto/rpc/actor.h"
 #include "storage/apply/cross_driver.h"
@@ -165,5 +164,3 @@ class CrossCopy
 };
 
 } // namespace cross_copy_test
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_CROSS_COPY_RIG_H */

@@ -1,6 +1,5 @@
 /* A case of every operation for failure_test.cc. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
-#define TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
+#pragma once
 
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "tests/unit/storage/apply/failure_states.hh"
@@ -739,5 +738,3 @@ inline void each_entry(const Loop &loop)
 }
 
 } // namespace failure_cases
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH */

@@ -1,7 +1,6 @@
 /* The cases of failure_test.cc for cross copies: each request of a MOVE of two of Alice's messages to another account
  * of the shard, after those before it. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_CROSS_COPY_HH
-#define TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_CROSS_COPY_HH
+#pragma once
 
 #include "tests/unit/storage/apply/cross_copy_rig.h"
 
@@ -45,5 +44,3 @@ inline std::vector<FailureCase> failure_cases(void (*set_up)(Shard &), uint64_t 
 }
 
 } // namespace cross_copy_test
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_CROSS_COPY_HH */

@@ -1,6 +1,5 @@
 /* The states of a shard in which the entries of failure_cases.hh are applied. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_FAILURE_STATES_HH
-#define TESTS_UNIT_STORAGE_APPLY_FAILURE_STATES_HH
+#pragma once
 
 #include <functional>
 #include <set>
@@ -380,5 +379,3 @@ template <class T> std::string pack(const T &m)
 }
 
 } // namespace failure_cases
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_FAILURE_STATES_HH */

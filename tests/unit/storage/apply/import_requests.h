@@ -1,6 +1,5 @@
 /* Requests about a remote account, for unit tests, op_fuzz and the simulator. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_IMPORT_REQUESTS_H
-#define TESTS_UNIT_STORAGE_APPLY_IMPORT_REQUESTS_H
+#pragma once
 
 #include <optional>
 #include <string>
@@ -295,5 +294,3 @@ inline std::vector<Request> import_story(uint64_t account, const std::string &ra
 }
 
 } // namespace import_requests
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_IMPORT_REQUESTS_H */

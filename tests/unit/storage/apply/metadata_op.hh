@@ -1,6 +1,5 @@
 /* An OpMetadataSet for tests. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_METADATA_OP_HH
-#define TESTS_UNIT_STORAGE_APPLY_METADATA_OP_HH
+#pragma once
 
 #include <optional>
 
@@ -44,5 +43,3 @@ inline enum err metadata_set(Shard &s, uint64_t account, const std::string &mail
 }
 
 } // namespace shard_test
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_METADATA_OP_HH */

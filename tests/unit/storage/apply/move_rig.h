@@ -1,6 +1,5 @@
 /* Two shards and a directory, and the mover that drives an account from one to the other. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_MOVE_RIG_H
-#define TESTS_UNIT_STORAGE_APPLY_MOVE_RIG_H
+#pragma once
 
 #include <functional>
 
@@ -194,5 +193,3 @@ class Rig
 };
 
 } // namespace move_test
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_MOVE_RIG_H */

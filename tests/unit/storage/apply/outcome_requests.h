@@ -1,6 +1,5 @@
 /* Outcomes and the deliveries that carry them as plain values, and their packed requests. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_OUTCOME_REQUESTS_H
-#define TESTS_UNIT_STORAGE_APPLY_OUTCOME_REQUESTS_H
+#pragma once
 
 #include <optional>
 
@@ -230,5 +229,3 @@ inline Verdict rich_verdict(uint64_t message)
 }
 
 } // namespace outcome_requests
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_OUTCOME_REQUESTS_H */

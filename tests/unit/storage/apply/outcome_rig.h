@@ -1,6 +1,5 @@
 /* The two shards of the queue's rig at LEVEL_SIEVE, for deliveries with outcomes and pending deliveries. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_OUTCOME_RIG_H
-#define TESTS_UNIT_STORAGE_APPLY_OUTCOME_RIG_H
+#pragma once
 
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
@@ -153,5 +152,3 @@ class OutcomeRig : public QueueRig
 };
 
 } // namespace outcome_rig
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_OUTCOME_RIG_H */

@@ -1,6 +1,5 @@
 /* The steps of OpRestore, each with the row that a shard has before it. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H
-#define TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H
+#pragma once
 
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
@@ -81,5 +80,3 @@ inline std::vector<Step> shard_steps(uint64_t account)
 }
 
 } // namespace restoring_requests
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_RESTORING_REQUESTS_H */

@@ -1,6 +1,5 @@
 /* Requests about shared folders, and requests of guests. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_RIGHTS_REQUESTS_H
-#define TESTS_UNIT_STORAGE_APPLY_RIGHTS_REQUESTS_H
+#pragma once
 
 #include <algorithm>
 #include <utility>
@@ -157,5 +156,3 @@ inline std::vector<ShareCase> share_cases(uint64_t owner)
 }
 
 } // namespace rights_requests
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_RIGHTS_REQUESTS_H */

@@ -1,6 +1,5 @@
 /* Packed requests about Sieve scripts. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_SCRIPT_REQUESTS_H
-#define TESTS_UNIT_STORAGE_APPLY_SCRIPT_REQUESTS_H
+#pragma once
 
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
@@ -72,5 +71,3 @@ inline uint64_t give_scripts(Shard &s, uint64_t account)
 }
 
 } // namespace script_requests
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_SCRIPT_REQUESTS_H */

@@ -1,7 +1,6 @@
 /* A shard without Raft: entries go straight to the state machine with positions made by hand, bodies are stored as the
  * volume would. */
-#ifndef TESTS_UNIT_STORAGE_APPLY_SHARD_H
-#define TESTS_UNIT_STORAGE_APPLY_SHARD_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -856,5 +855,3 @@ class Shard
 };
 
 } // namespace shard_test
-
-#endif /* TESTS_UNIT_STORAGE_APPLY_SHARD_H */

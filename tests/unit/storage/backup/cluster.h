@@ -1,7 +1,6 @@
 /* A directory and three shards without Raft. A test takes their moves, cross copies and handoffs step by step, saves
  * them as `ctl backup` does, and lets a restored cluster finish what was under way. */
-#ifndef TESTS_UNIT_STORAGE_BACKUP_CLUSTER_H
-#define TESTS_UNIT_STORAGE_BACKUP_CLUSTER_H
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -540,5 +539,3 @@ class RestoredCluster : public Cluster
 };
 
 } // namespace backup_test
-
-#endif /* TESTS_UNIT_STORAGE_BACKUP_CLUSTER_H */

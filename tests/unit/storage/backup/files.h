@@ -1,6 +1,5 @@
 /* Backup files in memory and in a temporary directory. */
-#ifndef TESTS_UNIT_STORAGE_BACKUP_FILES_H
-#define TESTS_UNIT_STORAGE_BACKUP_FILES_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -199,5 +198,3 @@ class Dir : public Folder
 };
 
 } // namespace backup_test
-
-#endif /* TESTS_UNIT_STORAGE_BACKUP_FILES_H */

@@ -1,6 +1,5 @@
 /* The fixture of tests that save a cluster of several shards, and restore it. */
-#ifndef TESTS_UNIT_STORAGE_BACKUP_SHARDS_H
-#define TESTS_UNIT_STORAGE_BACKUP_SHARDS_H
+#pragma once
 
 #include "cluster.h"
 
@@ -33,5 +32,3 @@ class Shards : public ::testing::Test, protected SavedCluster
 };
 
 } // namespace backup_test
-
-#endif /* TESTS_UNIT_STORAGE_BACKUP_SHARDS_H */

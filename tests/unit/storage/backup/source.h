@@ -1,6 +1,5 @@
 /* A shard without Raft that keeps its log, and writes the files of a backup. */
-#ifndef TESTS_UNIT_STORAGE_BACKUP_SOURCE_H
-#define TESTS_UNIT_STORAGE_BACKUP_SOURCE_H
+#pragma once
 
 #include "files.h"
 #include "replication/log/saved.h"
@@ -155,5 +154,3 @@ class Source
 };
 
 } // namespace backup_test
-
-#endif /* TESTS_UNIT_STORAGE_BACKUP_SOURCE_H */

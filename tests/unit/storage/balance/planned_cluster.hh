@@ -1,7 +1,6 @@
 /* A cluster of numbers around the planner: nodes report, rows are written, and groups become what their rows say. Each
  * round checks what must always hold of a move. */
-#ifndef TESTS_UNIT_STORAGE_BALANCE_PLANNED_CLUSTER_HH
-#define TESTS_UNIT_STORAGE_BALANCE_PLANNED_CLUSTER_HH
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -276,5 +275,3 @@ inline double spread_of(const std::vector<double> &all)
 {
     return *std::max_element(all.begin(), all.end()) - *std::min_element(all.begin(), all.end());
 }
-
-#endif /* TESTS_UNIT_STORAGE_BALANCE_PLANNED_CLUSTER_HH */

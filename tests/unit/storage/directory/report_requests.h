@@ -1,6 +1,5 @@
 /* Requests about reports, for the tests of this folder and for those that let every step fail. */
-#ifndef TESTS_UNIT_STORAGE_DIRECTORY_REPORT_REQUESTS_H
-#define TESTS_UNIT_STORAGE_DIRECTORY_REPORT_REQUESTS_H
+#pragma once
 
 #include <deque>
 
@@ -50,5 +49,3 @@ inline std::string report_done_request(Pb__Report report)
     op.report = &report;
     return shard_test::packed(&op.base);
 }
-
-#endif /* TESTS_UNIT_STORAGE_DIRECTORY_REPORT_REQUESTS_H */

@@ -1,6 +1,5 @@
 /* A request that writes a setting, with a value of its kind. */
-#ifndef TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH
-#define TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH
+#pragma once
 
 #include <string>
 
@@ -81,5 +80,3 @@ struct SettingOp {
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
 };
-
-#endif /* TESTS_UNIT_STORAGE_DIRECTORY_SETTING_OP_HH */

@@ -1,6 +1,5 @@
 /* Packed requests about tenants, and about the names that count against their limits. */
-#ifndef TESTS_UNIT_STORAGE_DIRECTORY_TENANT_REQUESTS_H
-#define TESTS_UNIT_STORAGE_DIRECTORY_TENANT_REQUESTS_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -275,5 +274,3 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
 }
 
 } // namespace tenant_requests
-
-#endif /* TESTS_UNIT_STORAGE_DIRECTORY_TENANT_REQUESTS_H */

@@ -1,6 +1,5 @@
 /* An OpTlsCount for the tests that let every step fail. */
-#ifndef TESTS_UNIT_STORAGE_DIRECTORY_TLS_COUNT_REQUEST_H
-#define TESTS_UNIT_STORAGE_DIRECTORY_TLS_COUNT_REQUEST_H
+#pragma once
 
 #include "proto/rpc/report.h"
 #include "proto/schema/tls_report.pb-c.h"
@@ -20,5 +19,3 @@ inline std::string tls_count_request()
     op.n_counts = 3;
     return shard_test::packed(&op.base);
 }
-
-#endif /* TESTS_UNIT_STORAGE_DIRECTORY_TLS_COUNT_REQUEST_H */

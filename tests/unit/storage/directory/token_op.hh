@@ -1,6 +1,5 @@
 /* A request that adds a token. */
-#ifndef TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH
-#define TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH
+#pragma once
 
 #include "proto/schema/token.pb-c.h"
 
@@ -23,5 +22,3 @@ struct TokenOp {
     Pb__Token token = PB__TOKEN__INIT;
     Pb__OpTokenSet op = PB__OP_TOKEN_SET__INIT;
 };
-
-#endif /* TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH */

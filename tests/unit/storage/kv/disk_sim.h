@@ -1,7 +1,6 @@
 /* The disk below LMDB: this program's pwrite, writev, fdatasync and fsync stand in front of libc's. They can fail, and
  * they can keep a record from which every state is made that a power cut may leave behind. One thread. */
-#ifndef TESTS_UNIT_STORAGE_KV_DISK_SIM_H
-#define TESTS_UNIT_STORAGE_KV_DISK_SIM_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -61,5 +60,3 @@ class Platter
 };
 
 } // namespace disk
-
-#endif /* TESTS_UNIT_STORAGE_KV_DISK_SIM_H */

@@ -1,6 +1,5 @@
 /* Stores for the tests: one on LMDB in a folder of its own, one in memory, behind one face. */
-#ifndef TESTS_UNIT_STORAGE_KV_KV_FIXTURE_H
-#define TESTS_UNIT_STORAGE_KV_KV_FIXTURE_H
+#pragma once
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -110,5 +109,3 @@ inline std::string get(struct kv_txn *t, const std::string &key)
     enum err e = kv_get(t, str(key), &v);
     return e == OK ? text(v) : err_name(e);
 }
-
-#endif /* TESTS_UNIT_STORAGE_KV_KV_FIXTURE_H */

@@ -1,6 +1,5 @@
 /* The pages of an LMDB file, for tests that damage them. It has its own knowledge of the layout (lmdb_page.h). */
-#ifndef TESTS_UNIT_STORAGE_KV_PAGE_FILE_H
-#define TESTS_UNIT_STORAGE_KV_PAGE_FILE_H
+#pragma once
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -122,5 +121,3 @@ class PageFile
     }
     int fd;
 };
-
-#endif /* TESTS_UNIT_STORAGE_KV_PAGE_FILE_H */

@@ -1,6 +1,5 @@
 /* A log in the store of a shard that has none (tests/unit/storage/apply/shard.h). */
-#ifndef TESTS_UNIT_STORAGE_METHOD_LOG_ROWS_H
-#define TESTS_UNIT_STORAGE_METHOD_LOG_ROWS_H
+#pragma once
 
 #include "replication/log/log.h"
 #include "tests/unit/storage/apply/shard.h"
@@ -39,5 +38,3 @@ inline void put_log(shard_test::Shard *s, uint64_t first, const std::vector<LogR
     ASSERT_EQ(OK, log_meta_put(t, replica, &m));
     ASSERT_EQ(OK, kv_commit(t));
 }
-
-#endif /* TESTS_UNIT_STORAGE_METHOD_LOG_ROWS_H */

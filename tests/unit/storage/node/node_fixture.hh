@@ -1,6 +1,5 @@
 /* A node on a fresh directory, and a client that speaks to it as a frontend does. */
-#ifndef TESTS_UNIT_STORAGE_NODE_NODE_FIXTURE_HH
-#define TESTS_UNIT_STORAGE_NODE_NODE_FIXTURE_HH
+#pragma once
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -393,5 +392,3 @@ class NodeTest : public ::testing::Test
         return call(a.shard, a.id, METHOD_STAGE_CHUNK, &c.base, msg.substr(off, STAGE_CHUNK_BYTES));
     }
 };
-
-#endif /* TESTS_UNIT_STORAGE_NODE_NODE_FIXTURE_HH */

@@ -1,6 +1,5 @@
 /* Requests that store audit lines. */
-#ifndef TESTS_UNIT_STORAGE_OPERATE_AUDIT_REQUESTS_HH
-#define TESTS_UNIT_STORAGE_OPERATE_AUDIT_REQUESTS_HH
+#pragma once
 
 #include <string>
 
@@ -92,5 +91,3 @@ inline std::string refusal_request(std::string recipient)
 }
 
 } // namespace audit_requests
-
-#endif /* TESTS_UNIT_STORAGE_OPERATE_AUDIT_REQUESTS_HH */

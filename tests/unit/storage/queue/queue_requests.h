@@ -1,6 +1,5 @@
 /* The queue's operations as plain values, and their packed requests. */
-#ifndef TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H
-#define TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H
+#pragma once
 
 #include <algorithm>
 #include <memory>
@@ -276,5 +275,3 @@ inline std::string switch_op(uint64_t account, bool stop)
 }
 
 } // namespace queue_requests
-
-#endif /* TESTS_UNIT_STORAGE_QUEUE_QUEUE_REQUESTS_H */

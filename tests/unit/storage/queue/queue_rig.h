@@ -1,6 +1,5 @@
 /* Two shards with their queues. The store's check runs after every entry. */
-#ifndef TESTS_UNIT_STORAGE_QUEUE_QUEUE_RIG_H
-#define TESTS_UNIT_STORAGE_QUEUE_QUEUE_RIG_H
+#pragma once
 
 #include <tuple>
 
@@ -239,5 +238,3 @@ class QueueRig : public testing::Test, public Rig
 };
 
 } // namespace queue_rig
-
-#endif /* TESTS_UNIT_STORAGE_QUEUE_QUEUE_RIG_H */

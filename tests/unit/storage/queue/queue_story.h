@@ -1,6 +1,5 @@
 /* Entries that take a queue through all that can happen to it, for tests that try something on every kind of entry. */
-#ifndef TESTS_UNIT_STORAGE_QUEUE_QUEUE_STORY_H
-#define TESTS_UNIT_STORAGE_QUEUE_QUEUE_STORY_H
+#pragma once
 
 #include "proto/rpc/method.h"
 #include "tests/unit/storage/queue/queue_requests.h"
@@ -44,5 +43,3 @@ inline std::vector<Step> queue_story(uint64_t account, const std::string &raw, c
 }
 
 } // namespace queue_requests
-
-#endif /* TESTS_UNIT_STORAGE_QUEUE_QUEUE_STORY_H */

@@ -1,6 +1,5 @@
 /* Requests that make an account remote, held or local, and a relay's results for its mail. */
-#ifndef TESTS_UNIT_STORAGE_QUEUE_SOURCE_MAIL_REQUESTS_H
-#define TESTS_UNIT_STORAGE_QUEUE_SOURCE_MAIL_REQUESTS_H
+#pragma once
 
 #include "proto/schema/migration.pb-c.h"
 #include "tests/unit/storage/queue/queue_story.h"
@@ -63,5 +62,3 @@ inline std::vector<Step> source_mail_story(uint64_t account, const std::string &
 }
 
 } // namespace queue_requests
-
-#endif /* TESTS_UNIT_STORAGE_QUEUE_SOURCE_MAIL_REQUESTS_H */

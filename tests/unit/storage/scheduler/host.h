@@ -1,6 +1,5 @@
 /* A scheduler over two real shards without Raft, with a clock that the test moves. */
-#ifndef TESTS_UNIT_STORAGE_SCHEDULER_HOST_H
-#define TESTS_UNIT_STORAGE_SCHEDULER_HOST_H
+#pragma once
 
 #include <algorithm>
 #include <set>
@@ -405,5 +404,3 @@ class Host : public ::testing::Test
 };
 
 } // namespace scheduler_test
-
-#endif /* TESTS_UNIT_STORAGE_SCHEDULER_HOST_H */

@@ -1,6 +1,5 @@
 /* A mailbox filled through the state machine, and search programs written as C++ values. */
-#ifndef TESTS_UNIT_STORAGE_SEARCH_SEARCH_FIXTURE_H
-#define TESTS_UNIT_STORAGE_SEARCH_SEARCH_FIXTURE_H
+#pragma once
 
 #include <deque>
 
@@ -377,5 +376,3 @@ class RunBox : public Box
 };
 
 } // namespace search_test
-
-#endif /* TESTS_UNIT_STORAGE_SEARCH_SEARCH_FIXTURE_H */

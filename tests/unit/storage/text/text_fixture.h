@@ -1,6 +1,5 @@
 /* A mailbox with a full-text index beside it. */
-#ifndef TESTS_UNIT_STORAGE_TEXT_TEXT_FIXTURE_H
-#define TESTS_UNIT_STORAGE_TEXT_TEXT_FIXTURE_H
+#pragma once
 
 #include <random>
 
@@ -169,5 +168,3 @@ class Indexed : public Box
 };
 
 } // namespace text_test
-
-#endif /* TESTS_UNIT_STORAGE_TEXT_TEXT_FIXTURE_H */

@@ -1,6 +1,5 @@
 /* A caller of verbs that has no terminal, as an API would be: it keeps all that a verb gives. */
-#ifndef TESTS_UNIT_DEPLOY_PROGRAM_VERBS_TEST_CALLER_HH
-#define TESTS_UNIT_DEPLOY_PROGRAM_VERBS_TEST_CALLER_HH
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -167,5 +166,3 @@ class TestCaller
         return ERR_UNAVAILABLE;
     }
 };
-
-#endif /* TESTS_UNIT_DEPLOY_PROGRAM_VERBS_TEST_CALLER_HH */

@@ -1,6 +1,5 @@
 /* Rows as storage makes them, and tables of such rows. */
-#ifndef TESTS_UNIT_FRONTEND_IMAP_SORT_SORT_FIXTURE_H
-#define TESTS_UNIT_FRONTEND_IMAP_SORT_SORT_FIXTURE_H
+#pragma once
 
 #include <string>
 
@@ -55,5 +54,3 @@ struct Table : sort_table {
         return e;
     }
 };
-
-#endif

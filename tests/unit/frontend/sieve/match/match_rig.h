@@ -1,6 +1,5 @@
 // Runs a matcher over strings.
-#ifndef TESTS_UNIT_FRONTEND_SIEVE_MATCH_MATCH_RIG_H
-#define TESTS_UNIT_FRONTEND_SIEVE_MATCH_MATCH_RIG_H
+#pragma once
 
 #include <gtest/gtest.h>
 
@@ -40,5 +39,3 @@ struct Dice {
     std::string text(const Texts &from, size_t most);
     std::string words(size_t bytes);
 };
-
-#endif // TESTS_UNIT_FRONTEND_SIEVE_MATCH_MATCH_RIG_H

@@ -1,6 +1,5 @@
 /* A user's home in a temporary directory, and all that a reader gives of it as plain values. */
-#ifndef TESTS_UNIT_DEPLOY_PROGRAM_MIGRATION_MAILDIR_HOME_HH
-#define TESTS_UNIT_DEPLOY_PROGRAM_MIGRATION_MAILDIR_HOME_HH
+#pragma once
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -239,5 +238,3 @@ inline std::string describe(const Account &a)
     }
     return out.str();
 }
-
-#endif /* TESTS_UNIT_DEPLOY_PROGRAM_MIGRATION_MAILDIR_HOME_HH */
