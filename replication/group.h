@@ -8,10 +8,6 @@
 #include "proto/base/queue.h"
 #include "replication/log/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPL_RESULT_BYTES_MAX (1024 * 1024) /* limit of the buf that apply writes its result to */
 
 /* Where an entry stands when it is applied. */
@@ -84,7 +80,3 @@ struct repl_received {
     void (*release)(struct repl_received *r);
     uint32_t refs; /* the volume's: entries that wait for the disk refer to the bytes */
 };
-
-#ifdef __cplusplus
-}
-#endif

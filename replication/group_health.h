@@ -9,10 +9,6 @@
 #include "replication/log/kv_checked_run.h"
 #include "replication/raft/raft_configuration.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define GROUP_CHANGES 2048 /* the digest is known of so many of the last entries: twice what can be uncommitted */
 
 /* A proposal that is applied here, and whose answer waits until a majority has applied it alike. Its result follows. */
@@ -98,7 +94,3 @@ struct group_health {
     struct group_rebuild rebuild;
     struct group_abstention abstention;
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "replication/group.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct prefetch_gate;
 
 /* The volume's own work: applying a follower's entries, deleting rows, reading rows for another server. */
@@ -49,7 +45,3 @@ size_t prefetch_pass(struct prefetch_gate *gate, const struct repl_prefetcher *b
                      size_t bytes);
 void prefetch_end(struct repl_prefetch *job);
 void prefetch_gate_fini(struct prefetch_gate *gate);
-
-#ifdef __cplusplus
-}
-#endif

@@ -20,10 +20,6 @@
 #include "replication/log/usage.h"
 #include "replication/raft/raft_driver.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct copy_in; /* replication/copy/copy.h */
 
 /* What a read needs, published as one: the volume's thread writes, any thread reads (group_view.c). All atomic. */
@@ -404,7 +400,3 @@ MUST_CHECK enum err group_cleanup(struct group *g, struct kv_txn *t, uint64_t no
 void group_schedule_purge(struct group *g, bool trimmed, uint64_t wall_ms);
 /* Starts a walk whose time has come. */
 void group_check_purge(struct group *g, uint64_t wall_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 
 #include "replication/volume.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct replica_read {
     struct shard_id shard;
     uint64_t index;
@@ -25,7 +21,3 @@ struct replica_read {
  * is none. Errors of the store. */
 MUST_CHECK enum err replica_read_begin(struct volume *v, const struct replica_read *r, struct kv_txn **out,
                                        uint8_t out_prefix[5]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -34,10 +34,6 @@
 #include "replication/log/body.h"
 #include "replication/raft/raft_configuration.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct volume;
 
 struct volume_config {
@@ -210,7 +206,3 @@ struct volume_stats {
     bool logs_cut;                       /* room is short: logs are shorter than their limits allow */
 };
 void volume_stats(const struct volume *v, struct volume_stats *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,13 +3,5 @@
 
 #include "replication/volume.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Any thread. False while the replica's rows are counted, and when there is none. */
 bool volume_replica_counted(struct volume *v, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "replication/volume.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* From now on no older program opens the store or is a peer. Replicas then compare their states, a leader's answers to
  * proposals with `grows` wait until a majority has applied them alike, and rows get checksums. */
 void volume_checksums_enable(struct volume *v);
@@ -115,7 +111,3 @@ struct volume_scrub {
  * such replica runs here. ERR_CORRUPT: the store's structure lets it go no further. ERR_TIMEOUT: it has made no
  * progress for stall_ms_max, whatever the reason. Errors of kv_begin. */
 MUST_CHECK enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t bytes_max);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct volume_owner {
     struct u128 cluster;
     struct node_id node;
@@ -22,7 +18,3 @@ MUST_CHECK enum err volume_owner_decode(struct slice row, struct volume_owner *o
 
 /* How many shards have a replica on disk. */
 MUST_CHECK enum err volume_replicas_stored(struct kv_txn *t, uint32_t *out);
-
-#ifdef __cplusplus
-}
-#endif

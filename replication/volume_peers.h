@@ -5,10 +5,6 @@
 
 #include "replication/raft/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum health_kind {
     HEALTH_DIGEST_ASK = 1, /* first, index: the sender has applied up to index */
     HEALTH_DIGEST,         /* first, index; change of the entries between them, digest at index */
@@ -54,7 +50,3 @@ MUST_CHECK enum err health_message_put(const struct health_message *m, struct sh
                                        struct buf *out);
 /* ERR_CORRUPT. */
 MUST_CHECK enum err health_message_get(const struct repl_message *outer, struct health_message *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "bench/load/reply.h"
 #include "bench/load/work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct run;
 
 enum conn_state {
@@ -59,7 +55,3 @@ void conn_enter_setup(struct conn *c);
 void conn_enter_busy(struct conn *c, uint64_t now_us);
 void conn_enter_poll(struct conn *c);
 void conn_on_event(struct conn *c, uint32_t events, uint64_t now_us);
-
-#ifdef __cplusplus
-}
-#endif

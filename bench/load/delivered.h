@@ -5,15 +5,7 @@
 
 #include "bench/load/options.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Messages in the INBOX of all users together, or at the sink. */
 uint64_t delivered_count(const struct options *o);
 /* Blocks until there are `want`; ends the program when that takes too long. */
 void delivered_wait(const struct options *o, uint64_t want);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct gap {
     uint64_t last_us;
     uint64_t max_us;
@@ -15,7 +11,3 @@ struct gap {
 void gap_begin(struct gap *g, uint64_t now_us);
 /* Call it when an operation is completed, and at the end of the measurement. */
 void gap_end(struct gap *g, uint64_t now_us);
-
-#ifdef __cplusplus
-}
-#endif

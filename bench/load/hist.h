@@ -3,10 +3,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum { HIST_SUB = 64, HIST_BUCKETS = 64 * HIST_SUB };
 
 struct hist {
@@ -18,7 +14,3 @@ struct hist {
 void hist_add(struct hist *h, uint64_t us);
 /* The value that the share `permille` of all lies at or below, in milliseconds; 0 when empty. */
 double hist_ms(const struct hist *h, uint32_t permille);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum { MAIL_PATCHES_MAX = 16, MAIL_BYTES_MIN = 2048 };
 
 struct mail {
@@ -29,7 +25,3 @@ void mail_init(struct mail *m, size_t size_bytes, uint64_t seed);
 void mail_load(struct mail *m, const char *path);
 void mail_fini(struct mail *m);
 void mail_vary(struct mail *m, uint64_t number);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "bench/load/server_stat.h"
 #include "bench/load/work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct options {
     const struct work *work;
     const char *server;
@@ -48,7 +44,3 @@ struct options {
 
 /* Ends the program on a mistake (status 2) and on --help (0). */
 void options_parse(struct options *o, int argc, char **argv);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Every IMAP command of a load has this tag, which no message holds at the start of a line. */
 #define REPLY_TAG "zq "
 
@@ -39,7 +35,3 @@ struct reply {
 
 void reply_begin(struct reply *r, enum reply_kind kind, unsigned want);
 enum reply_state reply_feed(struct reply *r, const char *p, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

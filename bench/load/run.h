@@ -11,10 +11,6 @@
 #include "bench/load/server_stat.h"
 #include "proto/base/rng.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum run_phase { RUN_WATCHERS, RUN_SETUP, RUN_WARM, RUN_MEASURE, RUN_DONE };
 
 enum { RUN_SETUPS_MAX = 16, RUN_INPUT_BYTES = 256 * 1024 };
@@ -63,7 +59,3 @@ void run_setup_done(struct run *r, struct conn *c, uint64_t now_us);
 void run_op_done(struct run *r, struct conn *c, uint64_t now_us);
 void run_sent(struct run *r, const struct conn *c, uint64_t now_us);
 void run_noticed(struct run *r, const struct conn *c, uint64_t now_us);
-
-#ifdef __cplusplus
-}
-#endif

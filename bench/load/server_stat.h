@@ -9,10 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct server_stat {
     const char *cgroup; /* a folder with cpuacct.usage (version 1) or cpu.stat (version 2), and cgroup.procs; or NULL */
     int pid;            /* root of the tree when cgroup is NULL; 0: nothing is measured */
@@ -42,7 +38,3 @@ struct server_memory {
 
 /* Of a control group with the memory controller, of version 1 or 2. */
 struct server_memory server_stat_memory(const char *cgroup);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 
 #include "bench/load/reply.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum step_message {
     MESSAGE_NO,
     MESSAGE_DOT,     /* the message and ".": SMTP, LMTP */
@@ -62,7 +58,3 @@ extern const struct step steps_imap_idle[];
 extern const struct step steps_imap_noop[];
 /* One message to another domain. */
 extern const struct step steps_mail_out[];
-
-#ifdef __cplusplus
-}
-#endif

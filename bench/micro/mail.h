@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A message of one text/plain part, 4 KiB in all, with the header fields that mail has today. */
 void mail_plain(struct buf *out);
 /* multipart/mixed of an alternative (text and HTML) and a base64 attachment of 60 KiB. */
@@ -24,7 +20,3 @@ struct mail_packed {
 
 void mail_packed_init(struct mail_packed *p, struct slice message);
 void mail_packed_fini(struct mail_packed *p);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct micro_bench {
     const char *name;
     const char *op;      /* what one operation is */
@@ -32,7 +28,3 @@ extern const struct micro_bench *const micro_bench_table[];
 void micro_must_at(bool holds, const char *file, int line);
 #define MICRO_MUST(x) micro_must_at((x), __FILE__, __LINE__)
 #define MICRO_OK(e) MICRO_MUST((e) == OK)
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,14 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void *mime_open(void (*mail)(struct buf *out));
 void mime_run(void *state);
 void mime_close(void *state);
-
-#ifdef __cplusplus
-}
-#endif

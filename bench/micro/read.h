@@ -3,10 +3,6 @@
 
 #include "bench/micro/shard.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define READ_MESSAGES 10000
 
 struct read {
@@ -24,7 +20,3 @@ struct read *read_open(uint32_t columns);
 void read_fetch(void *state);
 void read_select(void *state);
 void read_close(void *state);
-
-#ifdef __cplusplus
-}
-#endif

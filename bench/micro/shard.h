@@ -11,10 +11,6 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SHARD_ACCOUNT 11
 #define SHARD_BATCH 16 /* writes in a turn, as if from so many connections */
 
@@ -39,7 +35,3 @@ uint64_t shard_inbox(struct shard *s);
 
 /* UIDs first to last as a field of a message; the memory is the buf's. */
 ProtobufCBinaryData shard_uids(uint32_t first, uint32_t last, struct buf *memory);
-
-#ifdef __cplusplus
-}
-#endif

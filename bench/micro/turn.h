@@ -3,17 +3,9 @@
 
 #include "bench/micro/shard.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void *turn_open(enum shard_kv kind);
 void turn_deliver(void *state);
 void turn_append(void *state);
 void turn_store(void *state);
 void turn_store_same(void *state);
 void turn_close(void *state);
-
-#ifdef __cplusplus
-}
-#endif

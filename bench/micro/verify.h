@@ -5,10 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct verify_mail {
     bool base64; /* instead of text */
     uint32_t signatures;
@@ -18,7 +14,3 @@ struct verify_mail {
 void *verify_open(struct verify_mail kind);
 void verify_run(void *state);
 void verify_close(void *state);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LDAPD_ADDRESSES_MAX 32 /* of one URL */
 
 /* The family is AF_UNIX for ldapi://, whose path libldap knows, and AF_UNSPEC for no address. */
@@ -30,7 +26,3 @@ struct ldapd_addresses {
 MUST_CHECK enum err ldapd_addresses_resolve(const char *url, struct ldapd_addresses *out, struct buf *why);
 bool ldapd_addresses_have(const struct ldapd_addresses *all, const struct ldapd_address *a);
 bool ldapd_address_same(const struct ldapd_address *a, const struct ldapd_address *b);
-
-#ifdef __cplusplus
-}
-#endif

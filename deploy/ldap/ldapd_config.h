@@ -6,10 +6,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LDAPD_SERVERS_MAX 256
 
 /* The texts lie in the arena, and none is NULL. */
@@ -37,7 +33,3 @@ MUST_CHECK enum err ldapd_config_parse(struct slice yaml, struct arena *arena, s
                                        struct buf *why);
 /* Whether the directory may be asked about this address. */
 bool ldapd_config_has_domain_of(const struct ldapd_config *c, const char *user);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "deploy/ldap/ldapd_config.h"
 #include "proto/base/job.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LDAPD_DIALOGUE_S 3 /* for all that follows the connect */
 
 /* It begins zeroed. */
@@ -39,7 +35,3 @@ static inline void ldapd_text_drop(char **text)
 {
     ldap_memfree(*text);
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "deploy/ldap/ldapd_address.h"
 #include "deploy/ldap/ldapd_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* These two have a connection of their own, and block for some seconds at most; any thread. ERR_UNAVAILABLE: the server
  * has failed. ERR_NOTFOUND: no entry matches the filter. ERR_EXISTS: several do. All have their reason in why. */
 
@@ -19,7 +15,3 @@ MUST_CHECK enum err ldapd_directory_check(const struct ldapd_config *c, const ch
 /* Makes the same search, for an address that nobody has. */
 MUST_CHECK enum err ldapd_directory_probe(const struct ldapd_config *c, const char *url,
                                           const struct ldapd_address *address, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

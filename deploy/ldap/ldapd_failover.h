@@ -4,10 +4,6 @@
 
 #include "deploy/ldap/ldapd_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct ldapd_failover;
 
 struct ldapd_login {
@@ -29,7 +25,3 @@ void ldapd_failover_close(struct ldapd_failover *f);
 MUST_CHECK enum err ldapd_failover_check(struct ldapd_failover *f, const struct ldapd_login *login, struct buf *why);
 /* How many servers have failed and are not back; any thread. */
 size_t ldapd_failover_down(struct ldapd_failover *f);
-
-#ifdef __cplusplus
-}
-#endif

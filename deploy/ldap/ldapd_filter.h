@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It has no other letters behind a "%", and tells the users of a domain apart. */
 bool ldapd_filter_valid(const char *pattern);
 /* Whether a valid pattern can find one entry for the same local part in different domains. */
@@ -15,7 +11,3 @@ bool ldapd_filter_ignores_domain(const char *pattern);
 /* Appends the filter. The user's text is escaped (RFC 4515, 3), so it is only ever a value. ERR_INVAL: the pattern is
  * not valid. ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err ldapd_filter_write(const char *pattern, struct slice user, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

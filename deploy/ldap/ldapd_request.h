@@ -5,10 +5,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LDAPD_REQUEST_BYTES_MAX (16 * 1024)
 
 struct ldapd_request {
@@ -20,7 +16,3 @@ struct ldapd_request {
 
 /* Reads all that has come so far. ERR_PROTOCOL: it is no such request. ERR_LIMIT: it is too long. ERR_NOMEM. */
 MUST_CHECK enum err ldapd_request_parse(struct slice input, struct arena *arena, struct ldapd_request *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "deploy/ldap/ldapd_failover.h"
 #include "proto/base/job.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LDAPD_THREADS 32
 
 struct ldapd_server { /* starts zeroed */
@@ -21,7 +17,3 @@ struct ldapd_server { /* starts zeroed */
 MUST_CHECK enum err ldapd_server_start(struct ldapd_server *s, const struct ldapd_config *c, struct buf *why);
 /* Waits for the requests that have begun. */
 void ldapd_server_stop(struct ldapd_server *s);
-
-#ifdef __cplusplus
-}
-#endif

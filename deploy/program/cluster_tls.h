@@ -6,10 +6,6 @@
 #include "proto/base/buf.h"
 #include "proto/rpc/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum cluster_side {
     CLUSTER_SIDE_RPC,      /* a storage node to whoever calls: nodes, frontends, operators */
     CLUSTER_SIDE_PEER,     /* storage nodes among themselves */
@@ -25,7 +21,3 @@ MUST_CHECK enum err cluster_tls_open(const struct config *c, enum cluster_side s
 /* As rpc_tls_reload. */
 MUST_CHECK enum err cluster_tls_reload(const struct config *c, enum cluster_side side, struct rpc_tls *tls,
                                        struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* X(field, key, kind, default text, min, max, documentation). Kinds: STR, U64, BYTES ("64 MiB"), MS ("30 s", "15 min"),
  * BOOL, ENUM (choices in the documentation's first words are config_keys.c's business). The numbers of BYTES and MS are
  * bytes and milliseconds. */
@@ -303,7 +299,3 @@ MUST_CHECK enum err config_bytes_parse(const char *text, uint64_t *out);
 MUST_CHECK enum err config_ms_parse(const char *text, uint64_t *out);
 /* The effective values with each key's documentation, as a YAML file that config_load reads. */
 MUST_CHECK enum err config_print(const struct config *c, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,14 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Replaces the key's value where it stands, nested or not; a new key becomes the last line. ERR_INVAL: the text is not
  * YAML in UTF-8, or has a form to which no line can be added, such as {...}. After an error the text is unchanged. */
 MUST_CHECK enum err config_edit(struct buf *io_text, const char *key, const char *value);
-
-#ifdef __cplusplus
-}
-#endif

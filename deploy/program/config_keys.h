@@ -6,10 +6,6 @@
 
 #include "deploy/program/config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FRONTEND_STORAGE_DEFAULT "tcp://127.0.0.1:2100"
 
 enum config_kind { CONFIG_STR, CONFIG_U64, CONFIG_BYTES, CONFIG_MS, CONFIG_BOOL, CONFIG_ENUM };
@@ -41,7 +37,3 @@ MUST_CHECK enum err config_value_copy(struct config *to, const struct config *fr
 /* Writes what a key allows, its default, whether a reload applies it, and its variable, as sentences. */
 #define CONFIG_FACTS_BYTES_MAX 512
 void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MAX]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "deploy/program/config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define KUBERNETES_TIMEOUT_MS 3000
 #define KUBERNETES_ZONE_LABEL "topology.kubernetes.io/zone"
 
@@ -55,7 +51,3 @@ bool kubernetes_ordinal(const struct config *c, const char *address, uint32_t *o
 /* The same address of the pod with another ordinal. ERR_INVAL: it names no pod. ERR_LIMIT: out is too small. */
 MUST_CHECK enum err kubernetes_address(const struct config *c, const char *address, uint32_t ordinal, char *out,
                                        size_t out_bytes);
-
-#ifdef __cplusplus
-}
-#endif

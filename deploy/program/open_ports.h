@@ -3,10 +3,6 @@
 
 #include "deploy/program/config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether an address of a listener ("127.0.0.1:2143", "[::1]:2143", "tcp://127.0.0.1:2100") is reached from this
  * machine only. */
 bool open_ports_loopback(const char *address);
@@ -20,7 +16,3 @@ MUST_CHECK enum err open_ports_storage(const struct config *c, bool new_director
 bool open_ports_logins_need_tls(const struct config *c);
 /* Warns of passwords that are taken in the clear beyond loopback, and of LMTP there without lmtp.networks. */
 void open_ports_frontend(const struct config *c);
-
-#ifdef __cplusplus
-}
-#endif

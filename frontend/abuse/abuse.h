@@ -7,10 +7,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/limits/client_limits.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct abuse;
 
 struct abuse_config {
@@ -72,7 +68,3 @@ enum abuse_reputation abuse_reputation(struct abuse *g, const struct network_add
 /* For an allowlisted client, which does not wait for the DNSBLs. They are queried in the background, and the client is
  * removed from the allowlist if they would refuse it. */
 void abuse_recheck(struct abuse *g, const struct network_address *a);
-
-#ifdef __cplusplus
-}
-#endif

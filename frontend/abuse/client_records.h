@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/rpc/abuse.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CLIENT_RECORDS_UNSENT_MAX 1024 /* of one kind */
 
 struct client_records;
@@ -47,7 +43,3 @@ size_t client_records_unsent(struct client_records *n, enum client_record_kind k
                              size_t n_max);
 /* Forgets so many of them. */
 void client_records_sent(struct client_records *n, enum client_record_kind kind, size_t count);
-
-#ifdef __cplusplus
-}
-#endif

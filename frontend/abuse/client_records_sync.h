@@ -6,10 +6,6 @@
 #include "frontend/abuse/client_records.h"
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct client_records_sync;
 
 /* The backend and the records outlive it. */
@@ -17,7 +13,3 @@ MUST_CHECK enum err client_records_sync_open(struct backend *b, struct client_re
                                              struct client_records_sync **out);
 /* Writes what is unsent. NULL is fine. */
 void client_records_sync_close(struct client_records_sync *s);
-
-#ifdef __cplusplus
-}
-#endif

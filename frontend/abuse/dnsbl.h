@@ -5,10 +5,6 @@
 #include "frontend/dns/dns_answer.h"
 #include "frontend/limits/networks.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DNSBL_SET_MAX 16
 
 struct dnsbl {
@@ -34,7 +30,3 @@ enum dnsbl_listing {
 
 /* What the list's answer to a question for A records says. */
 enum dnsbl_listing dnsbl_read(const struct dnsbl *l, const struct dns_answer *answer);
-
-#ifdef __cplusplus
-}
-#endif

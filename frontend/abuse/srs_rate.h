@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/limits/networks.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct srs_rate;
 
 /* The backend outlives it. */
@@ -20,7 +16,3 @@ void srs_rate_close(struct srs_rate *r);
 /* Counts a message that is to be passed back to the `sender` of a forward. False: within an hour too many have gone to
  * that sender, or have come from the client's network. client is NULL for a server of ours. */
 bool srs_rate_take(struct srs_rate *r, const struct network_address *client, const char *sender);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/acme/acme_config.h"
 #include "frontend/http/http_server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct acme;
 
 /* Starts threads, and sends nothing. ERR_INVAL, ERR_TLS, ERR_IO with the reason in why. */
@@ -26,7 +22,3 @@ bool acme_ready(const struct acme *a);
 extern const struct http_server acme_server;
 /* The same for another listener: the challenge, or 404. a may be NULL. */
 MUST_CHECK enum err acme_respond(struct acme *a, struct http_exchange *x);
-
-#ifdef __cplusplus
-}
-#endif

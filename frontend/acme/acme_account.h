@@ -3,15 +3,7 @@
 
 #include "frontend/acme/acme_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends the key, which is made when there is none yet. ERR_THROTTLED: orders pause. */
 MUST_CHECK enum err acme_account_key(struct acme *a, struct buf *out_key);
 /* Begins, lengthens or ends the pause, by how the client's order has ended. */
 MUST_CHECK enum err acme_account_note(const struct acme_client *c, const char *error);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,15 +4,7 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Tells the directory that this frontend's host names need certificates. */
 MUST_CHECK enum err acme_announce_hosts(struct acme *a);
 /* The leader gives each hosted domain a setting. */
 MUST_CHECK enum err acme_adopt_domains(struct acme *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Returns when all frontends answer it. */
 MUST_CHECK enum err acme_challenge_open(struct acme *a, const char *token, const char *answer);
 void acme_challenge_close(struct acme *a, const char *token);
@@ -14,7 +10,3 @@ void acme_challenge_close(struct acme *a, const char *token);
 MUST_CHECK enum err acme_self_check_refresh(struct acme *a);
 /* OK: HTTP to this name reaches one of the cluster's frontends. Otherwise `why` says what it met. */
 MUST_CHECK enum err acme_name_points_here(struct acme *a, const char *name, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

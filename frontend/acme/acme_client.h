@@ -4,10 +4,6 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACME_NONCE_BYTES 512
 #define ACME_CHAIN_BYTES_MAX 9000
 
@@ -47,7 +43,3 @@ MUST_CHECK enum err acme_client_directory(struct acme_client *c);
 MUST_CHECK enum err acme_client_post(struct acme_client *c, const char *url, const char *payload);
 /* Copies a URL of the last reply. ERR_PROTOCOL: it is none. */
 MUST_CHECK enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP_URL_BYTES]);
-
-#ifdef __cplusplus
-}
-#endif

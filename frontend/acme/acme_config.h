@@ -4,10 +4,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/net/conn.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend;
 
 /* What it points to outlives the struct acme. */
@@ -34,7 +30,3 @@ struct acme_config {
 
 /* Checks how directory, contact, hosts and names are written. ERR_INVAL with the reason in why. */
 MUST_CHECK enum err acme_config_check(const struct acme_config *cfg, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACME_KEY_BYTES_MAX 1024
 #define ACME_CERTIFICATE_ID_BYTES 256
 
@@ -29,7 +25,3 @@ MUST_CHECK enum err acme_key_csr(struct slice key, const char *name, struct buf 
 /* The name by which the authority knows the first certificate of a chain in PEM (RFC 9773, 4.1). ERR_TLS: it has none.
  */
 MUST_CHECK enum err acme_certificate_id(struct slice chain, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,14 +3,6 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Competes for the lease and keeps it until ACME stops. */
 void acme_lease_run(struct acme *a);
 bool acme_holds_lease(const struct acme *a);
-
-#ifdef __cplusplus
-}
-#endif

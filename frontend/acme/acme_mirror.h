@@ -4,16 +4,8 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Reads what has changed in the directory, and gives the certificates to the TLS context. */
 MUST_CHECK enum err acme_mirror_update(struct acme *a, struct acme_mirror *m);
 /* NULL: there is none. A row lasts until the fiber blocks. */
 struct acme_row *acme_mirror_find(const struct acme_mirror *m, const char *name);
 void acme_mirror_fini(struct acme_mirror *m);
-
-#ifdef __cplusplus
-}
-#endif

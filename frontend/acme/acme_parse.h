@@ -7,10 +7,6 @@
 #include "frontend/http/http_json.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACME_CHALLENGE_PATH "/.well-known/acme-challenge/"
 #define ACME_TOKEN_BYTES_MAX 128
 #define ACME_RETRY_AFTER_S_MAX (7 * 24 * 3600)
@@ -30,7 +26,3 @@ bool acme_is_base64url(struct slice text);
 
 /* False: it is not the path of a challenge. */
 bool acme_path_token(struct slice path, char out[ACME_TOKEN_BYTES_MAX + 1]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/err.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACME_NAME_BYTES 256
 #define ACME_LABELS_MAX 6 /* so many certificates fit into a setting */
 #define ACME_LABEL_BYTES 64
@@ -71,7 +67,3 @@ struct acme_window {
  * certificate's expiry, and not at once: an authority may ask the same of the next certificate. */
 int64_t acme_renewal_within_s(const struct acme_plan *p, const Pb__AcmeName *name, struct acme_window window,
                               uint64_t spread, int64_t now_s);
-
-#ifdef __cplusplus
-}
-#endif

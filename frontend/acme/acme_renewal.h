@@ -5,13 +5,5 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The leader starts a fiber that asks for renewal information, if some is due. */
 MUST_CHECK enum err acme_renewal_start(struct acme *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "frontend/backend/lease.h"
 #include "frontend/net/fiber_job.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACME_CHALLENGES_CACHE_MS 250
 #define ACME_ARENA_BYTES (8 * 1024 * 1024) /* for one piece of work */
 #define ACME_WORKERS 32
@@ -89,7 +85,3 @@ uint64_t acme_mono_ms(void);
 int64_t acme_wall_s(const struct acme *a);
 /* Logs that the directory has failed, at most once a minute. OK and races with other frontends are not logged. */
 void acme_log_storage_error(struct acme *a, const char *what, enum err e);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A setting that does not exist yet has version 0 and an empty value. */
 MUST_CHECK enum err acme_store_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                                    Pb__Setting **out);
@@ -28,7 +24,3 @@ MUST_CHECK enum err acme_store_changes(struct backend *b, Pb__SettingKind kind, 
 /* A page of the hosted domains behind `after`. */
 MUST_CHECK enum err acme_store_domains(struct backend *b, const char *after, struct arena *arena,
                                        const Pb__ReadDirectoryListResult **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,15 +4,7 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Tries one name of the worker's setting, and stores and logs how that went. The entry is as it was read. An error
  * means that the worker should end: the directory fails, orders pause, or the lease is lost. */
 MUST_CHECK enum err acme_try(const struct acme_worker *w, const Pb__AcmeName *entry);
 void acme_try_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,13 +4,5 @@
 
 #include "frontend/acme/acme_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The leader starts workers for the settings that are due. */
 MUST_CHECK enum err acme_work_start(struct acme *a);
-
-#ifdef __cplusplus
-}
-#endif

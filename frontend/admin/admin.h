@@ -5,10 +5,6 @@
 #include "frontend/http/http_server.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 extern const struct http_server admin_server;
 
 /* Whether a request for /readyz has the query exclude=majority. */
@@ -23,7 +19,3 @@ struct admin_config {
     void (*notes)(void *user, struct buf *out);
     void *user;
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/rng.h"
 #include "proto/rpc/login.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct auth;
 struct conn;
 struct external;
@@ -86,7 +82,3 @@ struct credentials_scheme credentials_scheme_of(const Pb__Credentials *c);
 /* A wrong password costs an Argon2id hash whatever the credentials are, also when there are none: the time does not
  * tell who exists. */
 MUST_CHECK enum err credentials_verify(const Pb__Credentials *c, struct slice password);
-
-#ifdef __cplusplus
-}
-#endif

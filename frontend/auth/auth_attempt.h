@@ -6,10 +6,6 @@
 #include "frontend/auth/auth_share.h"
 #include "frontend/backend/backend_caches.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define AUTH_USER_BYTES_MAX 255
 #define AUTH_PASSWORD_BYTES_MAX 1024
 #define AUTH_SOURCE_TURNS 1021
@@ -110,7 +106,3 @@ MUST_CHECK enum err auth_token_check(struct attempt *t);
  * ERR_AUTHZ: there is an authzid, and no master. */
 MUST_CHECK enum err auth_master_find(struct attempt *t, struct slice authzid, const Pb__Setting **out);
 MUST_CHECK enum err auth_master_login(struct attempt *t, const Pb__Setting *master);
-
-#ifdef __cplusplus
-}
-#endif

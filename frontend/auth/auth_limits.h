@@ -12,10 +12,6 @@
 #include "frontend/limits/counters.h"
 #include "frontend/limits/networks.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct auth_limits;
 
 struct auth_limits_config {
@@ -43,7 +39,3 @@ bool auth_limits_closed(struct auth_limits *l, const struct auth_who *w, uint64_
 /* Once an attempt. */
 void auth_limits_failed(struct auth_limits *l, struct auth_who *w, uint64_t now_ms);
 void auth_limits_passed(struct auth_limits *l, const struct auth_who *w, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

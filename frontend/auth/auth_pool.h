@@ -4,10 +4,6 @@
 
 #include "frontend/auth/auth.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct auth_pool;
 
 struct auth_pool_config {
@@ -34,7 +30,3 @@ MUST_CHECK enum err auth_pool_verify(struct auth_pool *p, const Pb__Credentials 
 /* The same for making verifiers (hash upgrade); out's bytes lie in the arena. */
 MUST_CHECK enum err auth_pool_make(struct auth_pool *p, struct slice password, struct arena *arena,
                                    Pb__Credentials *out);
-
-#ifdef __cplusplus
-}
-#endif

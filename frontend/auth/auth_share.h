@@ -28,10 +28,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/base/verified.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Reads the key. *out_shared is false, and the key drawn for this process, when path is empty or names no file. ERR_IO,
  * ERR_INVAL (too short to be a secret), ERR_LIMIT: with the reason in why. */
 MUST_CHECK enum err auth_key_load(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES], bool *out_shared,
@@ -60,7 +56,3 @@ Pb__Login auth_share_login(const struct verified *v, uint64_t now_ms);
 struct auth_resend;
 MUST_CHECK enum err auth_resend_open(struct backend *b, struct verified_table *own, struct auth_resend **out);
 void auth_resend_close(struct auth_resend *t);
-
-#ifdef __cplusplus
-}
-#endif

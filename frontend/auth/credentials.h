@@ -5,10 +5,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CREDENTIALS_KEY_BYTES 32
 
 void credentials_fingerprint(const uint8_t key[CREDENTIALS_KEY_BYTES], struct account_id account, struct slice password,
@@ -18,7 +14,3 @@ void credentials_fingerprint(const uint8_t key[CREDENTIALS_KEY_BYTES], struct ac
 MUST_CHECK enum err credentials_stretch(struct slice text, struct slice salt, uint8_t out[CREDENTIALS_KEY_BYTES]);
 /* A key from the text of a secret. */
 void credentials_key(struct slice secret, uint8_t out[CREDENTIALS_KEY_BYTES]);
-
-#ifdef __cplusplus
-}
-#endif

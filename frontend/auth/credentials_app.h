@@ -6,10 +6,6 @@
 #include "proto/base/rng.h"
 #include "proto/rpc/login.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define APP_PASSWORD_BYTES 30
 
 /* With a NUL. */
@@ -20,7 +16,3 @@ bool app_password_parse(struct slice typed, char out[APP_PASSWORD_BYTES + 1]);
 void app_password_digest(struct slice password, uint8_t out[APP_PASSWORD_DIGEST_BYTES]);
 /* NULL: it is none of these. */
 const Pb__AppPassword *app_password_find(Pb__AppPassword *const *list, size_t n, struct slice password);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "proto/base/rng.h"
 #include "proto/schema/login.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All zero: no key. */
 struct digest_key {
     uint64_t id;
@@ -37,7 +33,3 @@ enum digest_match {
 /* d may be NULL. One that was made without a secret is compared whatever `key` is. */
 enum digest_match credentials_digest_compare(const Pb__ImportDigest *d, const struct digest_key *key,
                                              struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HASH_TEXT_BYTES_MAX 512 /* of a hash as it is stored, with its prefix and a NUL */
 #define HASH_CLEAR_BYTES_MAX 1024
 #define HASH_SALT_BYTES_MAX 128
@@ -55,7 +51,3 @@ MUST_CHECK enum err hash_format(const struct password_hash *h, struct buf *out);
 MUST_CHECK enum err hash_crypt_check(struct password_hash *h);
 /* Whether the text begins with the "$id$" of such a method. */
 bool hash_crypt_known(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

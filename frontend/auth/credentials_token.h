@@ -4,10 +4,6 @@
 #include "proto/base/rng.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TOKEN_ID_DIGITS 16
 #define TOKEN_TEXT_BYTES (3 + TOKEN_ID_DIGITS + 64) /* "pb_", then the id and 256 random bits in hexadecimal */
 #define TOKEN_DIGEST_BYTES 32
@@ -35,7 +31,3 @@ void totp_secret_text(const uint8_t secret[TOTP_SECRET_BYTES], char out[TOTP_SEC
 /* The step behind `after` that has this code, among the step of now_s and its two neighbours; 0 if there is none. The
  * code may have spaces. */
 uint64_t totp_step_find(struct slice secret, struct slice code, int64_t now_s, uint64_t after);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/auth/auth.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SASL_MECHANISMS "PLAIN LOGIN"
 #define SASL_TOKEN_MECHANISMS "OAUTHBEARER XOAUTH2" /* offered while auth_takes_tokens */
 #define SASL_RESPONSE_BYTES_MAX 4096                /* decoded */
@@ -65,7 +61,3 @@ MUST_CHECK enum err sasl_respond(struct sasl *s, struct slice response, struct s
 bool sasl_refuse(struct sasl *s, enum err why);
 /* Whether that answer is awaited. It does not go to sasl_respond. */
 bool sasl_is_refused(const struct sasl *s);
-
-#ifdef __cplusplus
-}
-#endif

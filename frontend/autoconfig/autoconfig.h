@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/http/http_server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The names in each domain at which it is looked for, the most important first. */
 #define AUTOCONFIG_LABELS "mta-sts, autoconfig, autodiscover"
 
@@ -24,7 +20,3 @@ struct autoconfig {
 };
 
 extern const struct http_server autoconfig_server;
-
-#ifdef __cplusplus
-}
-#endif

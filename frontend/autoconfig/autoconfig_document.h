@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define AUTOCONFIG_SERVICES_MAX 7
 #define AUTOCONFIG_DOCUMENT_BYTES_MAX (64 * 1024)
 #define AUTOCONFIG_APPLE_TYPE "application/x-apple-aspen-config"
@@ -41,7 +37,3 @@ MUST_CHECK enum err autoconfig_outlook(const struct autoconfig_settings *s, cons
 MUST_CHECK enum err autoconfig_outlook_error(unsigned code, const char *message, struct buf *out);
 /* A configuration profile, unsigned and without a password. With "@domain" the device asks for the address. */
 MUST_CHECK enum err autoconfig_apple(const struct autoconfig_settings *s, const char *address, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/backend/nodes.h"
 #include "frontend/net/loop.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct attempt {
     /* Set by the caller. */
     struct rpc_call call;
@@ -40,7 +36,3 @@ MUST_CHECK enum err attempt_send(struct attempt *a);
 /* Returns the transport's error, or the method's status, and gives the route's node back. The reply is the caller's to
  * release. ERR_UNAVAILABLE also if the node has stopped answering or leading meanwhile. */
 MUST_CHECK enum err attempt_wait(struct attempt *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -24,10 +24,6 @@
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend;
 
 struct backend_config {
@@ -162,7 +158,3 @@ MUST_CHECK enum err backend_session_begin(struct backend *b, const struct accoun
 /* A session may take seconds to end. This asks at once, before a change that would pass the account's mail on after its
  * end, such as a script. ERR_AUTH: the login is not good any more. A reference that no login has made passes. */
 MUST_CHECK enum err backend_session_confirm(struct backend *b, const struct account_ref *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/backend/reply_cache.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* An answer of backend_resolve has every change that was acknowledged this long before the call, or earlier. */
 #define BACKEND_RESOLVED_MS 5000
 
@@ -27,7 +23,3 @@ MUST_CHECK enum err backend_resolve_login_name(struct backend *b, struct slice n
 
 /* For the programs of Sieve scripts (frontend/sieve_host). */
 struct reply_cache *backend_programs(const struct backend *b);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/backend/nodes.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct detail_delimiters;
 struct reply_cache;
 struct session_registry;
@@ -71,7 +67,3 @@ MUST_CHECK enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind
 
 /* upload.c */
 void upload_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/backend/nodes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The map of the cluster. NULL for a backend that calls through a gateway. */
 const struct nodes *backend_nodes(const struct backend *b);
 /* How many account shards the cluster began with; 0: that is not known yet. */
@@ -38,7 +34,3 @@ MUST_CHECK enum err backend_node_wait(struct attempt *a, struct arena *arena, st
 
 /* Copies a field of a reply into another arena, so that it can outlive the rest. */
 MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out);
-
-#ifdef __cplusplus
-}
-#endif

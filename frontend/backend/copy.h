@@ -4,10 +4,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct copy_request {
     struct account_ref *from;
     struct mailbox_id mailbox;
@@ -29,7 +25,3 @@ MUST_CHECK enum err copy_call(struct backend *b, const struct copy_request *req,
  * if one of them was expunged or marked \Deleted since it was copied. */
 MUST_CHECK enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
                                    const Pb__OpCopyResult **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The last read that the leader has answered. */
 struct directory_read_index {
     pthread_mutex_t lock;
@@ -34,7 +30,3 @@ MUST_CHECK enum err directory_try(struct backend *b, const struct backend_reques
 bool directory_is_down(struct backend *b);
 /* This process has written to the directory: reads that begin from now on see it. */
 void directory_written(struct backend *b);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,13 +5,5 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The name has "/" as its separator. */
 bool dot_level_is_in(const char *name);
-
-#ifdef __cplusplus
-}
-#endif

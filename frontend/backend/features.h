@@ -8,10 +8,6 @@
 #include "proto/rpc/level.h"
 #include "proto/rpc/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* proto/rpc/level.h says what each one is. */
 enum feature {
     FEATURE_NONE = 0,
@@ -75,7 +71,3 @@ enum feature {
 
 /* What every request of the method needs. A request that needs more says so itself (struct backend_request). */
 enum feature feature_of_method(enum method method);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct folder {
     char *name;
     uint32_t use;    /* SPECIAL_USE_* */
@@ -46,7 +42,3 @@ MUST_CHECK enum err folders_find_message(struct backend *b, const struct account
 const char *folders_use_name(uint32_t use);
 /* name: without its backslash, in any case. SPECIAL_USE_NONE if it is unknown. */
 uint32_t folders_use_of(struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct gateways;
 
 /* They run on the calling thread, and may make calls themselves. */
@@ -47,7 +43,3 @@ void backend_gateway_learn(struct backend *b, const Pb__ReadMapResult *map);
  * leader at its own address. One that cannot be reached there is called through the gateway, or through any node if the
  * gateway is gone. Waits up to 2 s for the connections. tls outlives the backend. No call may be under way. */
 MUST_CHECK enum err backend_gateway_bypass(struct backend *b, const struct rpc_tls *tls);
-
-#ifdef __cplusplus
-}
-#endif

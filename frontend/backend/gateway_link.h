@@ -3,10 +3,6 @@
 
 #include "frontend/backend/attempt.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct gateways;
 
 struct gateway_link {
@@ -25,7 +21,3 @@ void gateway_link_close(struct gateway_link *g);
 MUST_CHECK enum err gateway_link_bypass(struct gateway_link *g, uint64_t node, const struct rpc_tls *tls);
 /* Sets the attempt's route and map. ERR_UNAVAILABLE: no connection has come up within wait_ms. Blocks. */
 MUST_CHECK enum err gateway_link_take(struct gateway_link *g, struct attempt *a, uint64_t wait_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/rpc/client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define GATEWAYS_MAX 16
 
 struct gateways;
@@ -33,7 +29,3 @@ int64_t gateways_clock_ahead_ms(const struct gateways *g);
 size_t gateways_connected(const struct gateways *g, struct rpc_client *out[GATEWAYS_MAX]);
 /* The connection for a call. Blocks. ERR_UNAVAILABLE: none has come up by that monotonic time. */
 MUST_CHECK enum err gateways_take(struct gateways *g, uint64_t until_ms, struct rpc_client **out);
-
-#ifdef __cplusplus
-}
-#endif

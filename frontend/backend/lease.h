@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct lease {
     struct backend *backend;
     Pb__SettingKind kind; /* one whose value is a Lease */
@@ -27,7 +23,3 @@ uint64_t lease_renew_ms(const struct lease *l);
 bool lease_held(const struct lease *l);
 /* Lets another frontend take it at once. Blocks as lease_renew does. */
 void lease_give_up(struct lease *l);
-
-#ifdef __cplusplus
-}
-#endif

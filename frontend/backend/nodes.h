@@ -18,10 +18,6 @@
 #include "proto/base/id.h"
 #include "proto/rpc/client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Slots, numbered from 0: one for each seed and each of 1,024 nodes, and one for each node's IP address. */
 #define NODES_MAX 2304
 #define NODES_TRIED_MAX 24
@@ -115,7 +111,3 @@ bool nodes_alone(const struct nodes *m);
 /* True when it is no use to wait for the taken node: it has stopped answering or left, or another one leads the shard.
  */
 bool nodes_lost(const struct nodes *m, const struct node_route *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/rpc/tables.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define NODES_REPLICAS_MAX 16
 #define NODES_CACHED_IDS 4096
 #define NODES_REQUEST_BYTES 128 /* a ReadMap with `since`, at most */
@@ -184,7 +180,3 @@ void nodes_ip_rotate(struct node *n);
 
 /* --- nodes_refresh.c --- */
 MUST_CHECK enum err nodes_refresh_start(struct nodes *m);
-
-#ifdef __cplusplus
-}
-#endif

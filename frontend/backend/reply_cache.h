@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct reply_cache;
 
 MUST_CHECK enum err reply_cache_open(size_t bytes_max, struct reply_cache **out);
@@ -24,7 +20,3 @@ void reply_cache_put(struct reply_cache *c, struct slice key, struct slice reply
 /* What reply_cache_get would copy at most; 0 if there is no such reply. */
 size_t reply_cache_bytes(struct reply_cache *c, struct slice key);
 void reply_cache_forget(struct reply_cache *c, struct slice key);
-
-#ifdef __cplusplus
-}
-#endif

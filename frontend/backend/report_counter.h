@@ -7,10 +7,6 @@
 #include "proto/base/metrics.h"
 #include "proto/rpc/report.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPORT_COUNTER_COUNT_BYTES_MAX (REPORT_COUNT_BYTES_MAX - 16) /* packed; the rest is for its number */
 
 struct report_counter;
@@ -35,7 +31,3 @@ void report_counter_close(struct report_counter *t);
 uint32_t report_counter_day(const struct report_counter *t);
 /* Any thread; never waits for storage. */
 void report_counter_add(struct report_counter *t, const ProtobufCMessage *count);
-
-#ifdef __cplusplus
-}
-#endif

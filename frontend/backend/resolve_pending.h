@@ -4,10 +4,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whoever sends mail by an answer of backend_resolve passes it through this first. An address in another customer's
  * pending domain becomes NOT_LOCAL. sender: the address of ours that answers for the mail, or "@domain"; any other text
  * is no customer's. It makes no call for a domain that is proven. */
@@ -21,7 +17,3 @@ MUST_CHECK enum err backend_same_customer(struct backend *b, const char *sender,
  * former owner's name, which was renamed aside. */
 MUST_CHECK enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t accepted_ms,
                                            struct arena *arena, const Pb__ReadResolveResult **out);
-
-#ifdef __cplusplus
-}
-#endif

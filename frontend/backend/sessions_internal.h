@@ -9,10 +9,6 @@
 #include "proto/base/job.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SESSIONS_ARENA_BYTES (4 * 1024 * 1024)
 
 struct session {
@@ -83,7 +79,3 @@ MUST_CHECK enum err sessions_check_suspensions(struct session_registry *r);
 void sessions_send_changes(struct session_registry *r);
 /* Tells the shard's leader of all sessions, and ends those that it names. */
 void sessions_send_all(struct session_registry *r, struct shard_sessions *shard);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SETTINGS_KEEP_MS 2000 /* so long after a change, no cache has what was before */
 
 /* *out is NULL when there is none. */
@@ -19,7 +15,3 @@ MUST_CHECK enum err settings_get_of_user(struct backend *b, Pb__SettingKind kind
                                          struct account_id account, struct arena *arena, const Pb__Setting **out);
 /* Writes one, and forgets what the cache has of it, also when that fails. */
 MUST_CHECK enum err settings_set(struct backend *b, const Pb__OpSettingSet *op);
-
-#ifdef __cplusplus
-}
-#endif

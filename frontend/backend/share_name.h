@@ -4,10 +4,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* ERR_INVAL, with a sentence for the operator. */
 MUST_CHECK enum err share_prefix_check(const char *prefix, struct buf *why);
 /* Whether the name is the prefix, or lies below it. */
@@ -36,7 +32,3 @@ MUST_CHECK enum err share_name_locate_new(struct backend *b, struct account_ref 
 MUST_CHECK enum err share_name_locate_alias(struct backend *b, const struct account_ref *user, const char *prefix,
                                             const char *name, struct arena *arena, struct account_ref **out_account,
                                             const char **out_folder);
-
-#ifdef __cplusplus
-}
-#endif

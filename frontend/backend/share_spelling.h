@@ -14,10 +14,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All take any name or pattern, and leave those alone that are not below a share's owner. A NULL prefix has none. */
 
 /* Whether it names a share, and is not escaped. */
@@ -26,7 +22,3 @@ bool share_spelling_is_plain(const char *prefix, const char *name);
 void share_spelling_unescape(const char *prefix, char *name);
 /* *out is `name` itself, or lies in `room`, which is empty before. Fails as buf_append does. */
 MUST_CHECK enum err share_spelling_escape(const char *prefix, const char *name, struct buf *room, const char **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/rpc/rights.h"
 #include "proto/schema/rights.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- owners. Their references have the guest as the actor, which must outlive them. --- */
 
 /* The other accounts that may share something with the guest, by today's addresses and in their order.
@@ -69,7 +65,3 @@ struct share_right {
  * are left out. folder NULL: of all folders, without an actor only. */
 MUST_CHECK enum err shares_get(struct backend *b, struct account_ref *owner, const char *folder, struct arena *arena,
                                struct share_right **out, size_t *out_n);
-
-#ifdef __cplusplus
-}
-#endif

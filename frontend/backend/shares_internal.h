@@ -3,10 +3,6 @@
 
 #include "frontend/backend/shares.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pointer_list {
     Pb__AccountPointer **list;
     size_t n;
@@ -44,7 +40,3 @@ MUST_CHECK enum err shares_pointer_put(struct backend *b, const struct share_gra
 /* Drops the pointer if it is of a lower generation. */
 MUST_CHECK enum err shares_pointer_drop(struct backend *b, const struct share_grantee *g,
                                         const struct account_ref *owner, uint64_t generation);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct upload;
 
 struct upload_commit_shard {
@@ -63,7 +59,3 @@ MUST_CHECK enum err upload_commit(struct upload *u, uint32_t commit_shard, const
 void upload_free(struct upload *u);
 /* Drops messages that were committed with OpAppend.stage. It stops at the first error: the others expire. */
 void upload_abort_staged(struct backend *b, const struct upload_commit_shard *at, const uint64_t *staged, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/job.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define WATCH_STRIPES 64
 #define SHARD_BITS (SHARDS_MAX + 64) /* shards beyond share the last */
 
@@ -89,7 +85,3 @@ void watch_account_answered(struct watch_registry *r, struct account_id a, struc
 void watch_account_moved(struct watch_registry *r, struct account_id a, struct shard_id to);
 /* With the lock held. */
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

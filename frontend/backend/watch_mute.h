@@ -3,16 +3,8 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend_watch;
 
 /* A muted watch keeps track of its account, but does not wake its connection, also not later for what happened
  * meanwhile. So the session unmutes it first, and then reads. A new watch is not muted. w may be NULL. */
 void backend_watch_mute(struct backend_watch *w, bool muted);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dns;
 
 enum dns_trust { DNS_TRUST_LOOPBACK, DNS_TRUST_ALWAYS, DNS_TRUST_NEVER };
@@ -43,7 +39,3 @@ MUST_CHECK enum err dns_lookup_for(struct dns *d, uint64_t client, const char *n
 /* Sends the question and does not wait, so that several look-ups take the time of one. Does nothing while many
  * questions wait for their turn. */
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type);
-
-#ifdef __cplusplus
-}
-#endif

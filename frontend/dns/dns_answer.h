@@ -5,10 +5,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DNS_NAME_BYTES_MAX 253
 #define DNS_RECORDS_MAX 512
 #define DNS_ANSWER_BYTES_MAX (192 * 1024)
@@ -46,7 +42,3 @@ struct dns_answer {
 /* Gives the record a copy of the data. ERR_NOMEM. */
 MUST_CHECK enum err dns_record_set(struct dns_record *r, struct slice data, struct arena *arena);
 MUST_CHECK enum err dns_answer_copy(const struct dns_answer *a, struct arena *arena, struct dns_answer *out);
-
-#ifdef __cplusplus
-}
-#endif

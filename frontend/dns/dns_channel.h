@@ -5,10 +5,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/dns/lookup_cache.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dns_channel;
 
 struct dns_question {
@@ -30,7 +26,3 @@ void dns_channel_query(struct dns_channel *c, struct dns_question *q);
 /* Waits for an answer, a timeout or dns_channel_wake, and handles it. */
 void dns_channel_turn(struct dns_channel *c);
 void dns_channel_wake(struct dns_channel *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DNS_SERVERS_MAX 16
 
 /* Its owner sets all but the last field, and initialises the list. */
@@ -33,7 +29,3 @@ bool dns_direct_ready(struct dns_direct *d, int fd);
 void dns_direct_tick(struct dns_direct *d);
 /* Open questions fail with ERR_SHUTDOWN. */
 void dns_direct_fini(struct dns_direct *d);
-
-#ifdef __cplusplus
-}
-#endif

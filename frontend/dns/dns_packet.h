@@ -3,10 +3,6 @@
 
 #include "frontend/dns/dns_answer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DNS_QUERY_BYTES_MAX 288
 #define DNS_UDP_BYTES 1232 /* fits the smallest IPv6 packet; larger answers come by TCP */
 
@@ -29,7 +25,3 @@ enum dns_reply dns_packet_reply(struct slice query, struct slice packet);
  * or aliases. ERR_NOMEM. */
 MUST_CHECK enum err dns_packet_parse(struct slice packet, enum dns_type type, struct arena *arena,
                                      struct dns_answer *out);
-
-#ifdef __cplusplus
-}
-#endif

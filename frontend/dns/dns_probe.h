@@ -6,10 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Begins as zeros. */
 struct dns_probe {
     unsigned n_open; /* questions that have not ended, also past the deadline */
@@ -29,7 +25,3 @@ void dns_probe_ended(struct dns_probe *p, bool validated, bool answered);
 void dns_probe_note_records(void);
 /* Once the verdict is known, it logs a new failure and tells proto/base/outage.h. */
 void dns_probe_tick(struct dns_probe *p, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct endpoint {
     struct slice host; /* a name without its final dot, or an address without brackets */
     uint16_t port;
@@ -33,7 +29,3 @@ bool ip_is_loopback(const struct ip *ip);
 bool ip_is_public(const struct ip *ip);
 /* A number that stands for the client: its IPv4 address, or its /64. */
 uint64_t ip_client(const struct ip *ip);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/list.h"
 #include "proto/base/scope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct lookup_cache {
     struct clock *clock;
     size_t bytes_max;
@@ -66,7 +62,3 @@ MUST_CHECK enum err lookup_cache_wait(struct lookup_cache_item *item);
 
 /* Until a filled item expires. */
 uint64_t lookup_cache_left_ms(const struct lookup_cache_item *item);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/dns/endpoint.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The address in reverse before the zone (RFC 5782, 2). Returns out. */
 const char *dns_reverse_name(const struct ip *ip, struct slice zone, char out[DNS_NAME_BYTES_MAX + 1]);
 
@@ -16,7 +12,3 @@ const char *dns_reverse_name(const struct ip *ip, struct slice zone, char out[DN
 MUST_CHECK enum err dns_fcrdns_name(struct dns *d, const struct ip *ip, char out[DNS_NAME_BYTES_MAX + 1]);
 /* Sends its first question. */
 void dns_fcrdns_name_prefetch(struct dns *d, const struct ip *ip);
-
-#ifdef __cplusplus
-}
-#endif

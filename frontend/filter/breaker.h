@@ -5,10 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define BREAKER_FAILURES 5
 #define BREAKER_PAUSE_MS 3000
 
@@ -22,7 +18,3 @@ enum breaker_change { BREAKER_SAME, BREAKER_OPENED, BREAKER_CLOSED };
 bool breaker_admits(struct breaker *b, uint64_t now_ms);
 /* How an admitted call has ended. */
 enum breaker_change breaker_record(struct breaker *b, bool succeeded, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/mail/spooled_message.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct filters;
 
 struct filter_config {
@@ -64,7 +60,3 @@ struct filter_outcome {
 /* Blocks the fiber. The hardest action counts, and no filter is asked after one from DEFER on. A filter that fails
  * gives DEFER, unless it fails open. */
 void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);
-
-#ifdef __cplusplus
-}
-#endif

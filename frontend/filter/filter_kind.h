@@ -5,10 +5,6 @@
 #include "frontend/filter/filter.h"
 #include "frontend/net/dial.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct filter_call {
     const struct filter_mail *mail;
     struct dial *dial;       /* connected */
@@ -29,7 +25,3 @@ void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text);
  * as it was. */
 MUST_CHECK enum err milter_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
 MUST_CHECK enum err rspamd_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

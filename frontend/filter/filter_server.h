@@ -4,10 +4,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/net/dial.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FILTER_CONNECT_MS 3000
 
 /* The texts lie in the arena of the parse. */
@@ -30,7 +26,3 @@ MUST_CHECK enum err filter_server_dns_open(struct dns **out, struct buf *why);
  * any case. until_ms: on the system's monotonic clock. An error has its reason in why. */
 MUST_CHECK enum err filter_server_connect(const struct filter_server *server, struct dns *dns, uint64_t until_ms,
                                           struct dial **io_dial, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/list.h"
 #include "proto/base/uidset.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LEARN_QUEUE_PER_ACCOUNT_MAX 200
 #define LEARN_QUEUE_ACCOUNTS_MAX 1000
 
@@ -32,7 +28,3 @@ uint32_t learn_queue_add(struct learn_queue *l, const struct account_ref *accoun
                          const struct uidset *uids, bool spam);
 /* False: there is none. */
 bool learn_queue_take(struct learn_queue *l, struct account_ref *out_account, struct learn_job *out);
-
-#ifdef __cplusplus
-}
-#endif

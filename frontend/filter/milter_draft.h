@@ -4,10 +4,6 @@
 
 #include "frontend/filter/milter_packet.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MILTER_FIELD_CHANGES_MAX 1000 /* each costs a pass over the header */
 #define MILTER_BODY_GROWTH_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 
@@ -28,7 +24,3 @@ void milter_draft_fini(struct milter_draft *d);
 void milter_draft_change(struct milter_draft *d, const struct milter_packet *p);
 /* Makes all changes, or none and fails with the reason in why. */
 MUST_CHECK enum err milter_draft_commit(struct milter_draft *d, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

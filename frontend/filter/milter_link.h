@@ -3,10 +3,6 @@
 
 #include "frontend/filter/milter_packet.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum milter_step {
     MILTER_STEP_CONNECT,
     MILTER_STEP_HELO,
@@ -41,7 +37,3 @@ MUST_CHECK enum err milter_link_request(struct milter_link *l, enum milter_step 
 /* The next packet that is not PROGRESS. It is valid until the next call. */
 MUST_CHECK enum err milter_link_read(struct milter_link *l, struct milter_packet *out);
 void milter_link_quit(struct milter_link *l);
-
-#ifdef __cplusplus
-}
-#endif

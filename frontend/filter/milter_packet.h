@@ -5,10 +5,6 @@
 
 #include "frontend/filter/filter_kind.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MILTER_DATA_BYTES_MAX 65535          /* of a packet to a milter, without its letter */
 #define MILTER_PACKET_BYTES_MAX (120 * 1024) /* of one from a milter, which may put a long value behind a name */
 
@@ -46,7 +42,3 @@ MUST_CHECK enum err milter_packet_take(struct slice *io_input, struct milter_pac
 void milter_packet_refusal(const struct milter_packet *p, struct filter_outcome *out);
 /* Appends as much as fits, as filter_text_set writes it. */
 void milter_text_append(char text[FILTER_TEXT_BYTES], struct slice more);
-
-#ifdef __cplusplus
-}
-#endif

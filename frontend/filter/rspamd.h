@@ -3,10 +3,6 @@
 
 #include "frontend/filter/filter_kind.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Rspamd closes the connection when the header of a request passes 80 KiB. */
 #define RSPAMD_FIELDS_BYTES_MAX (72 * 1024)
 /* An answer lists the hosts of up to 10,240 links. */
@@ -25,7 +21,3 @@ MUST_CHECK enum err rspamd_answer_apply(const struct filter_call *call, uint64_t
 MUST_CHECK enum err rspamd_answer_learned(uint64_t status, struct slice body, struct buf *why);
 /* Removes the fields that only we may write. */
 void rspamd_fields_remove(struct spooled_message *message);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/base/uidset.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rspamd_learn;
 
 struct rspamd_learn_config {
@@ -29,7 +25,3 @@ void rspamd_learn_close(struct rspamd_learn *t);
 /* Queues the messages. Any thread; it does not wait. `rspamd_learn` is the struct rspamd_learn. */
 void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, struct mailbox_id mailbox,
                       const struct uidset *uids, bool spam);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum http_body_stage {
     HTTP_BODY_COMPLETE,
     HTTP_BODY_BY_LENGTH,
@@ -29,7 +25,3 @@ void http_body_in_chunks(struct http_body *b, size_t line_bytes_max);
 /* Takes what it can off the input, and appends the content to `content`. A part of a line stays, and must come again
  * with what follows. ERR_PROTOCOL; ERR_LIMIT: the content or the lines are too long; ERR_NOMEM. */
 MUST_CHECK enum err http_body_feed(struct http_body *b, struct slice *input, struct buf *content);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/http/http_response.h"
 #include "frontend/net/dial.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HTTP_ADDRESSES_A_FAMILY 2
 
 /* Content that is not in memory as a whole. */
@@ -53,7 +49,3 @@ MUST_CHECK enum err http_fetch(const struct http_client_request *r, struct http_
  * tls, stopped and addresses. */
 MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r,
                                   struct http_response *response, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether it can be a method or the name of a field. */
 bool http_token_valid(struct slice text);
 /* Whether it has no control character but the tab. */
@@ -20,7 +16,3 @@ bool http_field_next(struct slice *io_lines, const char *name, struct slice *out
 struct slice http_field_find(struct slice lines, const char *name);
 /* Whether a field of this name has the word in its list, in any case: "close" in "Connection: TE, close". */
 bool http_field_lists(struct slice lines, const char *name, const char *word);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "frontend/http/http_body.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HTTP_HEAD_BYTES_MAX (16 * 1024)
 
 enum http_request_stage { HTTP_REQUEST_HEAD, HTTP_REQUEST_BODY, HTTP_REQUEST_COMPLETE };
@@ -63,7 +59,3 @@ MUST_CHECK enum err http_percent_decode(struct slice text, struct buf *out);
 MUST_CHECK enum err http_query_next(struct slice *io_query, struct buf *name, struct buf *value);
 /* The value of the first parameter of this name, in any case; not decoded. Empty when there is none. */
 struct slice http_query_find(struct slice query, const char *name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/http/http_body.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum http_stage {
     HTTP_STATUS_LINE,
     HTTP_FIELDS,
@@ -33,7 +29,3 @@ struct http_response {
 MUST_CHECK enum err http_response_feed(struct http_response *h, struct slice *input);
 /* The value of the first field of this name; empty when there is none. It lies in `fields`. */
 struct slice http_response_field(const struct http_response *h, const char *name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/net/conn.h"
 #include "frontend/net/loop.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HTTP_TEXT_TYPE "text/plain; charset=utf-8"
 /* For listener_config.refusal. */
 #define HTTP_SERVER_REFUSAL                                                                                            \
@@ -80,7 +76,3 @@ MUST_CHECK enum err http_respond_text(struct http_exchange *x, unsigned status, 
 const char *http_status_text(unsigned status);
 /* GET or HEAD. */
 bool http_is_get(const struct http_exchange *x);
-
-#ifdef __cplusplus
-}
-#endif

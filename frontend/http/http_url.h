@@ -4,10 +4,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HTTP_URL_BYTES 1024 /* with a NUL */
 
 /* The slices lie in the text that was parsed. */
@@ -23,7 +19,3 @@ MUST_CHECK enum err http_url_parse(struct slice text, struct http_url *out);
 /* The same for another scheme than "https://". */
 MUST_CHECK enum err http_url_parse_as(struct slice text, const char *scheme, uint16_t default_port,
                                       struct http_url *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "frontend/net/conn.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct account_ref;
 struct auth;
 struct client_limits;
@@ -67,7 +63,3 @@ void imap_server_config_defaults(struct imap_server_config *cfg);
 
 /* Listeners with this protocol have a struct imap_server_config as user; defaults must have been filled in. */
 extern const struct conn_proto imap_proto;
-
-#ifdef __cplusplus
-}
-#endif

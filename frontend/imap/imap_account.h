@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/rpc/rights.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_session;
 struct imap_view;
 
@@ -60,7 +56,3 @@ struct account_ref *imap_view_account(struct imap_session *s, const struct imap_
 /* Whether the session is a guest in the account. */
 bool imap_is_shared(const struct imap_session *s, const struct account_ref *account);
 bool imap_is_selected(struct imap_session *s, const struct account_ref *account, uint64_t mailbox);
-
-#ifdef __cplusplus
-}
-#endif

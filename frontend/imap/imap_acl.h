@@ -4,10 +4,6 @@
 #include "frontend/backend/shares.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Without a change of its own it takes all rights away, as DELETEACL does. */
 struct imap_acl_args {
     char *mailbox;
@@ -34,7 +30,3 @@ void imap_out_myrights(struct imap_out *o, const char *client_name, uint32_t rig
 /* "* OK [MYRIGHTS lrs] ..." CRLF, about the selected share. No RFC has this code. Thunderbird reads it, and otherwise
  * asks for the rights only once after its start. */
 void imap_out_rights_code(struct imap_out *o, uint32_t rights);
-
-#ifdef __cplusplus
-}
-#endif

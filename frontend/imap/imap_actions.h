@@ -6,10 +6,6 @@
 #include "frontend/imap/imap_mail.h"
 #include "frontend/sieve_host/script_host.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_outcome {
     bool acted;          /* something was stored, sent or changed */
     const char *problem; /* one line for the script's author; NULL: none */
@@ -26,7 +22,3 @@ struct imap_actions {
 /* Stops at the first action that fails, and the message is then kept. The outcome says what was done, also after an
  * error, and names the action. */
 MUST_CHECK enum err imap_actions_do(const struct imap_actions *a);
-
-#ifdef __cplusplus
-}
-#endif

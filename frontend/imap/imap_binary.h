@@ -7,15 +7,7 @@
 
 #include "frontend/imap/imap_fetch_item.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* False, with run->unknown_cte, when the section has a transfer encoding that we do not know. */
 bool imap_binary_answers(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
 void imap_binary_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
 void imap_binary_format_size(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/message/section_decoder.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_BINARY_SECTIONS_MAX 1024
 #define IMAP_BINARY_MARKS_MAX 2048
 
@@ -26,7 +22,3 @@ struct imap_binary_key {
 struct msg_section_place imap_binary_marks_find(const struct imap_binary_key *key, uint32_t decoded);
 /* Keeps the mark if it lies behind all that the section has. */
 void imap_binary_marks_add(const struct imap_binary_key *key, struct msg_section_place mark);
-
-#ifdef __cplusplus
-}
-#endif

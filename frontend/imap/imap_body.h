@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_full_record.h"
 #include "frontend/imap/imap_section.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend_reply;
 
 typedef enum err (*imap_chunk_fn)(void *user, struct slice bytes);
@@ -30,7 +26,3 @@ void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *a
 /* Reading ended with e after the literal's length was written. Unless that is OK, the connection is closed: the client
  * would take what follows for the message. */
 void imap_body_end_early(struct imap_fetch_run *run, const struct imap_row *row, enum err e);
-
-#ifdef __cplusplus
-}
-#endif

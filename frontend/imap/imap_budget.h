@@ -7,10 +7,6 @@
 
 #include "frontend/imap/imap.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_BUDGET_SMALL_BYTES ((size_t)128 * 1024)
 
 /* Begins zeroed, which holds nothing. */
@@ -35,7 +31,3 @@ size_t imap_budget_grant_bytes_max(const struct imap_server_config *cfg);
 size_t imap_budget_cache_bytes(const struct imap_server_config *cfg);
 
 void imap_budget_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

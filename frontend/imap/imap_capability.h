@@ -8,10 +8,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_session;
 
 /* "CAPABILITY IMAP4rev1 ..." for the session as it is now: a response's or a response code's text, in the arena; NULL
@@ -28,7 +24,3 @@ MUST_CHECK enum err imap_hidden_check(const char *hidden, struct buf *why);
 
 /* The session has scripts, and the cluster's level allows them. */
 bool imap_sieve_capable(const struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "frontend/imap/imap_error.h"
 #include "frontend/imap/imap_parse.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_session;
 struct imap_command;
 
@@ -106,7 +102,3 @@ bool imap_parse_mailbox_arg(struct imap_cursor *c, struct imap_command *cmd);
 
 /* SP sequence-set, and what follows is the caller's. */
 bool imap_parse_sp_set(struct imap_cursor *c, struct imap_set *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/backend/copy.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_copy_args {
     struct imap_set set;
     char *to;
@@ -38,7 +34,3 @@ void imap_copy_keep_alive(struct imap_session *s, const struct copy_request *req
 /* "COPYUID 38505 304,319 3956:3957" in the arena; NULL when nothing was copied, the user may not read the destination,
  * or there are too many runs of UIDs. */
 MUST_CHECK enum err imap_copied_code(const struct imap_copied *c, struct arena *arena, const char **out);
-
-#ifdef __cplusplus
-}
-#endif

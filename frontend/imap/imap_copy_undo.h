@@ -5,10 +5,6 @@
 
 #include "frontend/imap/imap_copy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_failed_copy {
     struct copy_request req;
     const struct imap_copied *copied; /* by the steps that have succeeded */
@@ -19,7 +15,3 @@ struct imap_failed_copy {
 /* OK: the destination has none of the copies, and gets none later. ERR_STALE: it has some, because of an original.
  * After other errors it may have some. */
 MUST_CHECK enum err imap_copy_undo(struct imap_session *s, const struct imap_failed_copy *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* date = date-text / DQUOTE date-text DQUOTE, "1-Feb-1994": midnight UTC of that day. */
 bool imap_parse_date(struct imap_cursor *c, int64_t *out_s);
 /* date-time = DQUOTE date-day-fixed "-" date-month "-" date-year SP time SP zone DQUOTE */
@@ -18,7 +14,3 @@ bool imap_parse_date_time(struct imap_cursor *c, int64_t *out_s);
  * clamped. */
 void imap_date_time_put(uint8_t out[IMAP_DATE_TIME_BYTES], int64_t s);
 void imap_out_date_time(struct imap_out *o, int64_t s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,14 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends one piece; its time grows with `plain`, which should be no longer than a block of output. ERR_NOMEM, and the
  * errors of the buf. */
 MUST_CHECK enum err imap_deflate(struct slice plain, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What the command was about: decides between codes for the same error. */
 enum imap_error_about {
     IMAP_ABOUT_MAILBOX, /* a mailbox by name, or the selected one */
@@ -33,7 +29,3 @@ struct imap_error {
 
 /* e is not OK. Static strings. */
 struct imap_error imap_error_of(enum err e, enum imap_error_about about);
-
-#ifdef __cplusplus
-}
-#endif

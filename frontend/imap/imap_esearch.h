@@ -4,10 +4,6 @@
 
 #include "frontend/imap/imap_search.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What a search found in one mailbox. */
 struct imap_matches {
     const struct uidset *uids; /* in the order of the mailbox; NULL for SORT */
@@ -35,7 +31,3 @@ MUST_CHECK enum err imap_esearch_found(struct imap_session *s, const struct imap
 MUST_CHECK enum err imap_esearch_sorted(struct imap_session *s, const struct imap_command *cmd,
                                         const struct imap_search *search, const uint32_t *uids, size_t n,
                                         uint64_t modseq);
-
-#ifdef __cplusplus
-}
-#endif

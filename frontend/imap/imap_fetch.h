@@ -6,10 +6,6 @@
 #include "frontend/imap/imap_partial.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_FETCH_ARGS_MAX 64
 
 struct imap_fetch {
@@ -59,7 +55,3 @@ void imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, c
  * has. */
 MUST_CHECK enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch *f,
                                         const struct uidset *uids, uint32_t *out_missing);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/imap/imap_view.h"
 #include "proto/rpc/fetch_columns.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_section;
 struct imap_session;
 
@@ -81,7 +77,3 @@ extern const struct imap_fetch_item *const imap_fetch_table[];
 
 /* NULL when there is no such item. */
 const struct imap_fetch_item *imap_fetch_item_find(struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

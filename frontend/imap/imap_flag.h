@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_view.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* "(\Seen $Forwarded)"; keywords by the view's table. overflow: IMAP_OVERFLOW_BYTES, or NULL. */
 void imap_out_flags(struct imap_out *o, const struct imap_view *v, uint64_t flags, const uint8_t *overflow,
                     bool recent);
@@ -30,7 +26,3 @@ MUST_CHECK enum err imap_flags_of(uint64_t bits, const uint8_t *overflow, struct
                                   struct imap_flags *out);
 /* "\Seen $Forwarded" in the arena. */
 MUST_CHECK enum err imap_flags_text(const struct imap_flags *flags, struct arena *arena, const char **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum imap_frame_status {
     IMAP_FRAME_MORE,    /* all input was taken; the command is not complete */
     IMAP_FRAME_LITERAL, /* frame->text ends in a literal's header: call accept, refuse or detach */
@@ -61,7 +57,3 @@ bool imap_frame_idle(const struct imap_frame *f);
 
 /* "{123}", "{123+}" or "~{123}" at the end of a line (without its line end). */
 bool imap_literal_header(struct slice line, uint64_t *out_bytes, bool *out_sync);
-
-#ifdef __cplusplus
-}
-#endif

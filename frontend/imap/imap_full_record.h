@@ -10,10 +10,6 @@
 #include "frontend/imap/imap_fetch_item.h"
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What is needed of the record: for its ENVELOPE only the message's header is read. In this order: a record that was
  * made for a later one serves for an earlier one. */
 enum imap_full_record_part { IMAP_FULL_RECORD_ENVELOPE, IMAP_FULL_RECORD_ALL };
@@ -32,7 +28,3 @@ void imap_full_record_format(struct imap_fetch_run *run, uint32_t uid, size_t fi
 
 /* A row came without texts that were asked for: makes sure that they can be had, before the response begins. */
 MUST_CHECK enum err imap_full_record_prepare(struct imap_fetch_run *run, const struct imap_row *row, uint32_t columns);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/imap/imap_full_record.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Of all kept records; a larger one is kept alone. */
 #define IMAP_FULL_RECORD_BYTES_MAX ((size_t)32 * 1024 * 1024)
 #define IMAP_FULL_RECORD_RECORDS_MAX 64
@@ -34,7 +30,3 @@ MUST_CHECK enum err imap_full_record_keep(const struct imap_full_record_key *key
 /* False when all places are taken, or the account has its share. */
 bool imap_full_record_place_take(uint64_t account);
 void imap_full_record_place_give(uint64_t account);
-
-#ifdef __cplusplus
-}
-#endif

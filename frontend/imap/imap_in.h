@@ -6,10 +6,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Unread bytes; none when the client has sent no more, or the session is over. Valid until the next call here. */
 struct slice imap_in_peek(struct imap_session *s);
 /* For a command that reads a literal itself: waits for bytes, each time for cfg->literal_ms. False: none came, and the
@@ -21,7 +17,3 @@ void imap_in_consume(struct imap_session *s, size_t n);
 struct imap_compress *imap_compress_new(void);
 /* Takes NULL. */
 void imap_compress_free(struct imap_compress *c);
-
-#ifdef __cplusplus
-}
-#endif

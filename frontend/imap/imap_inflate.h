@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One call takes and gives at most so much, which bounds its time. */
 #define IMAP_INFLATE_IN_BYTES ((size_t)2 * 1024)
 #define IMAP_INFLATE_OUT_BYTES ((size_t)16 * 1024)
@@ -44,7 +40,3 @@ MUST_CHECK enum err imap_inflate(struct imap_inflater *z, struct slice in, struc
 /* Frees zlib's state. False: it has to stay, as the input has stopped in the middle of a block or memory is out. */
 bool imap_inflater_suspend(struct imap_inflater *z);
 void imap_inflater_fini(struct imap_inflater *z);
-
-#ifdef __cplusplus
-}
-#endif

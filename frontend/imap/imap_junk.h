@@ -4,16 +4,8 @@
 
 #include "frontend/imap/imap_copy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* `to` has got the messages. Both ask storage about it, unless it is the same one as the last time. What a guest puts
  * into a share is not reported: it must not train the owner's filter. */
 void imap_junk_copied(struct imap_session *s, const struct imap_location *to, const struct imap_copied *copied);
 void imap_junk_appended(struct imap_session *s, const struct imap_location *to, const Pb__OpAppendResult *appended,
                         uint32_t first_uid);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_LIST_PATTERNS_MAX 64
 /* Memory for a list that is needed as a whole: 12,000 names of 1,000 bytes fit. */
 #define IMAP_LIST_BYTES_MAX ((size_t)16 * 1024 * 1024)
@@ -61,7 +57,3 @@ bool imap_list_may_match(const struct imap_list *l, const char *name, enum imap_
 
 /* A LIST response that no LIST asked for. m->name: as the client knows it. oldname (RFC 9051, 6.3.9.7) may be NULL. */
 void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const char *oldname);
-
-#ifdef __cplusplus
-}
-#endif

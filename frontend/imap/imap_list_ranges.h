@@ -4,10 +4,6 @@
 
 #include "frontend/imap/imap_list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* These narrow a request for the whole list. What they add to it lies in the arena. ERR_LIMIT. */
 
 /* shared_prefix: of other users' mailboxes. */
@@ -16,7 +12,3 @@ MUST_CHECK enum err imap_list_ranges_own(const struct imap_list_answer *answer, 
 /* root: what the client has before the names of the owner's folders, with the final "/". */
 MUST_CHECK enum err imap_list_ranges_shared(const struct imap_list_answer *answer, const char *root,
                                             struct arena *arena, Pb__ReadMailboxes *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,13 +3,5 @@
 
 #include "frontend/imap/imap_list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Writes the responses. It fails if an owner's shard does not answer: a short list would look like deleted folders. */
 MUST_CHECK enum err imap_list_run(struct imap_session *s, const struct imap_list *l);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "frontend/imap/imap_list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_list_shared {
     struct imap_list_answer *answer;
     const char *prefix;
@@ -37,7 +33,3 @@ MUST_CHECK enum err imap_list_shared_page(struct imap_list_shared *ls, const cha
                                           size_t n, struct arena *arena);
 /* Last: answers what is still held. ERR_LIMIT. */
 MUST_CHECK enum err imap_list_shared_end(struct imap_list_shared *ls);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Tries the password and makes the tagged reply: OK [CAPABILITY ...], or NO with the reason's code. On success the
  * session is authenticated. mechanism is for the log. Says BYE after too many failures. Returns the reason. */
 enum err imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
@@ -15,7 +11,3 @@ struct imap_reply imap_login_refusal(enum err why);
 
 /* Password commands may run on this connection. */
 bool imap_login_allowed(const struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/mail/spooled_message.h"
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_mail {
     /* The caller sets these, and initialises `spooled`. */
     struct imap_session *s;
@@ -31,7 +27,3 @@ MUST_CHECK enum err imap_mail_read_all(struct imap_mail *m);
 /* Stores a new message of this one's body and date, and of other fields and flags. */
 MUST_CHECK enum err imap_mail_append(struct imap_mail *m, const struct imap_location *to, struct slice header,
                                      const struct imap_flags *flags);
-
-#ifdef __cplusplus
-}
-#endif

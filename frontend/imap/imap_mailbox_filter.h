@@ -3,10 +3,6 @@
 
 #include "frontend/imap/imap_parse.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_FILTER_NAMES_MAX 1000 /* of one filter */
 
 enum imap_filter_kind {
@@ -36,7 +32,3 @@ bool imap_parse_mailbox_filter(struct imap_cursor *c, struct imap_mailbox_filter
 bool imap_mailbox_filter_has(const struct imap_mailbox_filter *f, const char *name, bool own, bool subscribed);
 /* Whether the filter is a subtree that may have mailboxes below this name. */
 bool imap_mailbox_filter_meets(const struct imap_mailbox_filter *f, const char *path);
-
-#ifdef __cplusplus
-}
-#endif

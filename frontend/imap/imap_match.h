@@ -6,10 +6,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_PATTERN_BYTES_MAX 1024
 
 /* Whether the whole name matches. A first component INBOX is compared without case. A pattern longer than
@@ -18,7 +14,3 @@ extern "C" {
  * It takes steps from *io_left, about name + pattern of them, but many more for patterns that are made to be slow; with
  * none left it gives up and says false. It yields (fiber.h). */
 bool imap_match(struct slice pattern, struct slice name, uint64_t *io_left);
-
-#ifdef __cplusplus
-}
-#endif

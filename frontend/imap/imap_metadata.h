@@ -5,10 +5,6 @@
 #include "proto/rpc/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* This entry is not stored: it is a mailbox's special use (RFC 6154, 4). */
 #define IMAP_SPECIAL_USE_ENTRY "/private/specialuse"
 
@@ -19,7 +15,3 @@ bool imap_metadata_capable(const struct imap_session *s);
 bool imap_parse_metadata_mailbox(struct imap_cursor *c, char **out);
 /* An entry's name that `is_fit`. */
 bool imap_parse_entry(struct imap_cursor *c, bool (*is_fit)(struct slice name), char **out);
-
-#ifdef __cplusplus
-}
-#endif

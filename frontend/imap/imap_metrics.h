@@ -3,17 +3,9 @@
 
 #include "frontend/imap/imap_cmd.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Once before the first session; thread-safe, later calls do nothing. */
 void imap_metrics_init(void);
 void imap_metrics_command(const struct imap_cmd *cmd, uint64_t us);
 void imap_metrics_session(int delta);
 void imap_metrics_login(bool success);
 void imap_metrics_sort_keys(size_t messages);
-
-#ifdef __cplusplus
-}
-#endif

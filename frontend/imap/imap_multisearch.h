@@ -5,10 +5,6 @@
 #include "frontend/imap/imap_mailbox_filter.h"
 #include "frontend/imap/imap_search.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_MULTISEARCH_FILTERS_MAX 100
 
 struct imap_multisearch {
@@ -23,7 +19,3 @@ struct imap_multisearch {
  * first. ERR_LIMIT: more than search_mailboxes_max (imap.h) of the mailboxes have messages. */
 MUST_CHECK enum err imap_multisearch_run(struct imap_session *s, const struct imap_command *cmd,
                                          const struct imap_multisearch *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Pure: the name under which CREATE or RENAME makes the mailbox `given`. If the session's encoding forbids a character
  * of it, or it has a level "." or "..", that is IMAP_NO_NAME. */
 bool imap_new_name(struct imap_cursor *c, char *given, char **out);
@@ -19,7 +15,3 @@ void imap_oldname_announce(struct imap_session *s, const char *oldname, const ch
 
 /* The LIST response of SELECT and EXAMINE, for the mailbox that `given` has selected. */
 void imap_oldname_selected(struct imap_session *s, const Pb__MailboxInfo *info, const char *given);
-
-#ifdef __cplusplus
-}
-#endif

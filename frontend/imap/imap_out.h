@@ -7,10 +7,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_OUT_BYTES ((size_t)16 * 1024)
 
 struct imap_out {
@@ -98,7 +94,3 @@ void imap_out_mailbox(struct imap_out *o, const char *name);
 void imap_out_separator(struct imap_out *o);
 /* What follows the attributes of a LIST response: ")" SP separator SP mailbox. */
 void imap_out_listed(struct imap_out *o, const char *name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_cursor {
     const uint8_t *p;
     const uint8_t *end;
@@ -117,7 +113,3 @@ static inline bool imap_is_digit(uint8_t b)
 {
     return b >= '0' && b <= '9';
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/uidset.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* As the client wrote it, so `first` may be the greater one. All zeros: the command has no PARTIAL. */
 struct imap_partial {
     uint32_t first;
@@ -32,7 +28,3 @@ MUST_CHECK enum err imap_span_add(const struct uidset *set, struct imap_span spa
 /* For UID FETCH: leaves in *io only the UIDs that the range asks for, where those in `gone` do not count. Without a
  * range it changes nothing. */
 MUST_CHECK enum err imap_partial_keep(const struct imap_partial *p, const struct uidset *gone, struct uidset *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The answer lies in the arena. */
 MUST_CHECK enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out);
 /* "* QUOTA "" (STORAGE 10 512)" CRLF */
@@ -21,7 +17,3 @@ MUST_CHECK enum err imap_quota_check_room(struct imap_session *s, const struct i
 MUST_CHECK enum err imap_quota_measure_deleted(struct imap_session *s, struct account_ref *account,
                                                const struct imap_status_items *items, Pb__MailboxInfo *const *mailboxes,
                                                size_t n);
-
-#ifdef __cplusplus
-}
-#endif

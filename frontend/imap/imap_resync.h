@@ -3,10 +3,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After imap_select: answers its QRESYNC parameter, if it has one. After an error no mailbox is selected. */
 MUST_CHECK enum err imap_resync_selected(struct imap_session *s, struct imap_command *cmd);
 /* VANISHED (EARLIER) for the UIDs of the set that were expunged after `since`. "*" is UIDNEXT - 1. */
@@ -18,7 +14,3 @@ MUST_CHECK enum err imap_resync_flags(struct imap_session *s);
  * VANISHED, or a higher one from a FETCH that came while changes were held back. The code goes into cmd's reply if
  * that has room for it, else into an untagged OK. cmd may be NULL. */
 void imap_resync_tell_modseq(struct imap_session *s, struct imap_command *cmd);
-
-#ifdef __cplusplus
-}
-#endif

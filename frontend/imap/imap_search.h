@@ -6,10 +6,6 @@
 #include "frontend/imap/imap_partial.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_SEARCH_KEYS_MAX 1000
 
 enum imap_search_kind {
@@ -80,7 +76,3 @@ MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key,
 /* The same UIDs and modseq in any mailbox. */
 MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
                                         Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/imap/imap_fetch_item.h"
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Parts nest up to 100 levels deep, and in each a message may be a level more. */
 #define IMAP_SECTION_DEPTH_MAX 202
 
@@ -54,7 +50,3 @@ struct imap_byte_range imap_section_clip(const struct imap_section *sec, struct 
 
 /* Writes "label {n}" CRLF and the bytes, or "label NIL" when there is nothing such. */
 void imap_section_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_select_args {
     char *name;
     bool condstore;
@@ -37,7 +33,3 @@ MUST_CHECK enum err imap_read_uids(struct imap_session *s, struct account_ref *a
 /* For new UIDs of the view (imap_view_mark_recent): those that no session has seen yet are \Recent in this one and,
  * unless it only reads, in no other (RFC 3501, 2.3.2). */
 MUST_CHECK enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb__MailboxInfo *info);
-
-#ifdef __cplusplus
-}
-#endif

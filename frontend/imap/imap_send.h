@@ -4,10 +4,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The sink of s->out. Responses must not contain NUL (CHAR8 of RFC 3501, 9), but messages can. NUL is sent as 0x80,
  * which keeps every length. */
 MUST_CHECK enum err imap_send_text(void *session, struct slice bytes);
@@ -16,7 +12,3 @@ MUST_CHECK enum err imap_send_text(void *session, struct slice bytes);
 void imap_send_binary(struct imap_session *s, struct slice bytes);
 /* "~{n}" CRLF and the bytes. */
 void imap_send_literal8(struct imap_session *s, struct slice bytes);
-
-#ifdef __cplusplus
-}
-#endif

@@ -18,10 +18,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/auth/sasl.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_ARENA_BYTES_MAX ((size_t)8 * 1024 * 1024)
 
 struct imap_notify;
@@ -134,7 +130,3 @@ static inline bool imap_enabled(const struct imap_session *s, unsigned bits)
 {
     return (s->enabled & bits) != 0;
 }
-
-#ifdef __cplusplus
-}
-#endif

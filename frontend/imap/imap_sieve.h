@@ -5,10 +5,6 @@
 
 #include "frontend/imap/imap_actions.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_sieve {
     struct imap_session *s;
     const struct sieve_script *scripts;
@@ -29,7 +25,3 @@ const char *imap_sieve_problem(const struct sieve_problem *problem, struct arena
 /* What goes wrong with one message is in its outcome. An error means that storage does not answer or the mailbox is
  * gone: the remaining messages stay as they are. FILTER also ends when its client is gone. */
 MUST_CHECK enum err imap_sieve_run(const struct imap_sieve *run, const struct uidset *uids);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/imap/imap_parse.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_status_item {
     const char *name;
     const char *capability; /* words for CAPABILITY, or NULL */
@@ -36,7 +32,3 @@ struct imap_status_items {
 bool imap_parse_status_items(struct imap_cursor *c, struct imap_status_items *out, bool *out_condstore);
 /* "* STATUS <name> (...)" CRLF */
 void imap_out_status(struct imap_out *o, const struct imap_status_items *items, const Pb__MailboxInfo *info);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What a STORE did: a row for each message that was there and passed, in UID order. Owns its arrays. Zeroed = nothing.
  */
 struct imap_stored {
@@ -32,7 +28,3 @@ MUST_CHECK enum err imap_store_seen(struct imap_session *s, const struct uidset 
 const uint8_t *imap_stored_overflow(const struct imap_stored *st, size_t i);
 /* Puts the new flags and modseq of a message that the STORE changed into its row. */
 void imap_stored_patch(const struct imap_stored *st, struct imap_row *row);
-
-#ifdef __cplusplus
-}
-#endif

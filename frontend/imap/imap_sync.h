@@ -7,10 +7,6 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Asks storage for the changes since the view's modseq and reports them: EXPUNGE (only when expunge is set; otherwise
  * they wait in the view), EXISTS, RECENT, FETCH FLAGS. When the mailbox is gone it says BYE and the session ends (still
  * OK), unless the session's own command did it. */
@@ -34,7 +30,3 @@ MUST_CHECK enum err imap_announce_keywords(struct imap_session *s, char *const *
 void imap_announce_rights(struct imap_session *s, uint32_t rights);
 /* EXISTS and RECENT if they differ from what was told. */
 void imap_announce_exists(struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

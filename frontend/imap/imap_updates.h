@@ -4,17 +4,9 @@
 
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Between a command's work and its tagged reply, which it may change. */
 void imap_updates_after(struct imap_session *s, struct imap_command *cmd);
 /* Before IDLE begins: asks storage for all that is new. */
 MUST_CHECK enum err imap_updates_idle(struct imap_session *s);
 /* A hint or a timer has woken the session while no command runs. */
 void imap_updates_wake(struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,15 +4,7 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* ERR_INVAL: not canonical modified UTF-7, unpaired surrogates, or a NUL. ERR_LIMIT, ERR_NOMEM: of the buffer. */
 MUST_CHECK enum err imap_utf7_decode(struct slice in, struct buf *out_utf8);
 /* ERR_INVAL: not UTF-8. */
 MUST_CHECK enum err imap_utf7_encode(struct slice utf8, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/rpc/flags.h"
 #include "proto/rpc/rights.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_UID_RUNS_MAX ((size_t)1 << 22) /* of a mailbox that can be selected */
 #define IMAP_OWN_MAX 1024                   /* changes of its own that a session remembers */
 
@@ -145,7 +141,3 @@ struct imap_chunks {
 };
 /* Replaces *out by the next at most `max` members; *out_more = false when there are none. */
 MUST_CHECK enum err imap_chunk_next(struct imap_chunks *it, uint32_t max, struct uidset *out, bool *out_more);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/limits/networks.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CLIENT_EXEMPT_LISTS 4
 #define CLIENT_ALLOWLISTED_FACTOR 10
 
@@ -63,7 +59,3 @@ void client_count(struct client_limits *l, const struct client *c, enum client_m
 bool client_refused(struct client_limits *l, const struct client *c, enum client_measure m);
 /* Whether half of a limit is reached. */
 bool client_near_limit(struct client_limits *l, const struct client *c, enum client_measure m);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define COUNT_MINUTE_MS 60000
 #define COUNT_HOUR_MS 3600000
 
@@ -51,7 +47,3 @@ struct count_update {
 size_t counters_take_due(struct counters *c, uint64_t now_ms, struct count_update *out, size_t n_max);
 /* The sum of the other frontends. It is believed for some seconds. */
 void counters_heard(struct counters *c, uint64_t key, uint32_t others, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,17 +5,9 @@
 #include "frontend/backend/backend.h"
 #include "frontend/limits/counters.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct counters_share;
 
 /* The backend and the counts outlive it. */
 MUST_CHECK enum err counters_share_open(struct backend *b, struct counters *counters, struct counters_share **out);
 /* Tells what is due once more. NULL is fine. */
 void counters_share_close(struct counters_share *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define NETWORKS_MAX 256
 
 /* 16 bytes, IPv4 as ::ffff:a.b.c.d. */
@@ -46,7 +42,3 @@ const char *network_address_text(const struct network_address *a, char out[INET6
 struct slice network_address_client(const struct network_address *a);
 /* What counts as one network: an IPv4 /24, or an IPv6 /48. Points into a. */
 struct slice network_address_network(const struct network_address *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 
 #include "frontend/mail/spool.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct downgrade_config {
     enum err (*write)(void *user, struct slice bytes);
     void *user;
@@ -36,7 +32,3 @@ MUST_CHECK enum err downgrade_finish(struct downgrade *d);
 MUST_CHECK enum err downgrade_whole(const struct downgrade_config *cfg, struct slice message);
 /* What it takes of memory now. */
 size_t downgrade_memory(const struct downgrade *d);
-
-#ifdef __cplusplus
-}
-#endif

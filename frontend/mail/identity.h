@@ -3,10 +3,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum identity {
     IDENTITY_NONE,
     IDENTITY_SHARED, /* an alias that leads to the account, and to other users too */
@@ -43,7 +39,3 @@ MUST_CHECK enum err identity_check_authors(struct backend *b, const struct accou
  * SPF of spf_domain would vouch. */
 MUST_CHECK enum err identity_is_other_customer(struct backend *b, const struct account_ref *a, struct slice from,
                                                const char *spf_domain, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

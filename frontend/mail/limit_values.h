@@ -6,10 +6,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum limit_kind {
     LIMIT_MESSAGES_HOUR,
     LIMIT_MESSAGES_DAY,
@@ -28,7 +24,3 @@ Pb__LimitValue **limit_value(Pb__LimitValues *values, enum limit_kind kind);
 void limit_override(Pb__QueueLimits *io_limits, Pb__LimitValues *values);
 /* Whether any number is a limit. */
 bool limit_any(Pb__QueueLimits *limits);
-
-#ifdef __cplusplus
-}
-#endif

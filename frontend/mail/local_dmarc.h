@@ -6,10 +6,6 @@
 #include "frontend/mail/spooled_message.h"
 #include "frontend/verify/dmarc_disposition.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dns;
 
 struct local_dmarc_config {
@@ -38,7 +34,3 @@ struct local_dmarc_outcome {
  * With QUEUE_FLAG_STORED those are removed in any case. */
 MUST_CHECK enum err local_dmarc_check(struct backend *b, const struct local_dmarc_config *cfg,
                                       const struct local_dmarc_mail *mail, struct local_dmarc_outcome *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Of a user for whom no setting says otherwise: the keys limits.user_*. 0: no limit. */
 struct send_limits_config {
     uint32_t messages_hour;
@@ -43,7 +39,3 @@ void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list,
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients);
 /* Logs and counts that this message has had its account held (QueueReceipt.held). */
 void send_limits_log_held(const Pb__QueueMessage *message, const char *reason);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,14 +6,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* queue_site_of(domain) when no other is known. */
 uint64_t site_hint_get(const char *originator, const char *domain);
 void site_hint_set(const char *originator, const char *domain, uint64_t site);
-
-#ifdef __cplusplus
-}
-#endif

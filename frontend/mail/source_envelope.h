@@ -6,10 +6,6 @@
 #include "proto/message/detail.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It points into itself, and into the queued message. */
 struct source_envelope {
     Pb__QueueMessage info;
@@ -25,7 +21,3 @@ bool source_envelope_takes_name(const char *login_name, const struct detail_deli
  * needs quotes or SMTPUTF8. ERR_NOMEM, ERR_LIMIT. */
 MUST_CHECK enum err source_envelope_init(struct source_envelope *e, const Pb__QueueMessage *queued, const char *user,
                                          const char *detail, struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

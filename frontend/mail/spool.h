@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SPOOL_MEMORY_BYTES (128 * 1024)
 
 /* Where the spools of a process have their files. Thread-safe. */
@@ -38,7 +34,3 @@ uint64_t spool_bytes(const struct spool *s);
 /* Some bytes from the offset on, and none at the end. They lie in the spool, or in `scratch`, whose limit says how many
  * are read. ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err spool_read(const struct spool *s, uint64_t offset, struct buf *scratch, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/mail/spool.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SPOOLED_HEADER_BYTES_MAX (1024 * 1024)
 #define SPOOLED_PIECE_BYTES (32 * 1024)
 
@@ -56,7 +52,3 @@ void spooled_results_drop(struct spooled_message *h, const char *authserv_id);
 /* The last change. A message that was cut gets an empty line behind its fields, so that no reader takes for a field
  * what nobody has looked at. */
 MUST_CHECK enum err spooled_end_cut_header(struct spooled_message *h);
-
-#ifdef __cplusplus
-}
-#endif

@@ -13,10 +13,6 @@
 #include "frontend/mail/submit_content.h"
 #include "frontend/mail/submit_rcpt.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum submit_kind {
     SUBMIT_USER,     /* a user has logged in and sends it */
     SUBMIT_FORWARD,  /* it came from another server, for an alias, a user's forward or a relayed domain */
@@ -99,7 +95,3 @@ MUST_CHECK enum err submit_count(struct submit *s, struct arena *lasting, struct
 
 /* The reason for which mail to other servers begins as held; empty: it does not. It fits into a reply. */
 struct slice submit_hold_reason(const struct submit_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/mail/send_limits.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dkim_signer;
 
 /* One for a process. It is only read. */
@@ -18,7 +14,3 @@ struct submit_config {
     uint64_t warn_ms;
     struct send_limits_config limits;
 };
-
-#ifdef __cplusplus
-}
-#endif

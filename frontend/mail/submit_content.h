@@ -7,10 +7,6 @@
 
 #include "frontend/mail/submit_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dkim_message;
 struct spooled_message;
 struct verdicts;
@@ -83,7 +79,3 @@ bool submit_headers_sign_alike(struct slice a, struct slice b);
  * bytes the sets may still take. */
 void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix);
-
-#ifdef __cplusplus
-}
-#endif

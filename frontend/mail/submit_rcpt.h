@@ -3,10 +3,6 @@
 
 #include "frontend/mail/submit_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SUBMIT_RCPTS_MAX 100 /* of a list */
 
 struct submit_rcpt {
@@ -47,7 +43,3 @@ struct submit_address {
  * recipients. Also fails as backend_call does. Nothing is added then. */
 MUST_CHECK enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                                      struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

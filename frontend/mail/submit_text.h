@@ -4,10 +4,6 @@
 
 #include "frontend/mail/submit.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct spool_place;
 
 struct submit_text {
@@ -35,7 +31,3 @@ struct submit_text {
  * author's domain has no key that signs. ERR_UNSUPPORTED: the cluster is too old to deliver it to our own users.
  * ERR_STALE (settles), and as backend_call fails. */
 MUST_CHECK enum err submit_text(const struct submit_config *cfg, const struct submit_text *t, struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

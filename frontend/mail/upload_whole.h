@@ -4,10 +4,6 @@
 #include "frontend/backend/upload.h"
 #include "frontend/mail/spooled_message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All steps of upload.h for a mail that is in memory, and one commit shard. The request's reply is dropped. */
 MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_commit_shard *commit_shard, struct slice text,
                                  const struct upload_request *req, struct arena *arena);
@@ -15,7 +11,3 @@ MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_commit_s
 MUST_CHECK enum err upload_spooled(struct backend *b, const struct upload_commit_shard *commit_shard,
                                    const struct spooled_message *mail, const struct upload_request *req,
                                    struct arena *arena, struct backend_reply *out);
-
-#ifdef __cplusplus
-}
-#endif

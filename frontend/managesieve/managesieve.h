@@ -7,10 +7,6 @@
 #include "frontend/limits/client_limits.h"
 #include "frontend/net/conn.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct proxies;
 
 extern const struct conn_proto managesieve_proto;
@@ -34,7 +30,3 @@ struct managesieve_config {
 
 /* The defaults; backend and auth are the caller's to set. */
 void managesieve_config_init(struct managesieve_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MANAGESIEVE_LINE_BYTES_MAX 8192 /* of a command without its literals */
 
 enum managesieve_frame_status {
@@ -52,7 +48,3 @@ void managesieve_frame_refuse(struct managesieve_frame *f);
 /* Takes some bytes from the front of `in`, which is not empty. ERR_NOMEM. */
 MUST_CHECK enum err managesieve_frame_feed(struct managesieve_frame *f, struct slice in, size_t *out_consumed,
                                            enum managesieve_frame_status *out_status);
-
-#ifdef __cplusplus
-}
-#endif

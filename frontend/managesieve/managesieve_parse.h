@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MANAGESIEVE_WORDS_MAX 3 /* a command's name and two arguments */
 
 struct managesieve_word {
@@ -22,7 +18,3 @@ struct managesieve_words {
 /* Returns what is wrong, in words for the client, or NULL. The words lie in the command's text, in which quoted strings
  * lose their backslashes. */
 const char *managesieve_parse(struct buf *command, struct managesieve_words *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct managesieve_session;
 
 struct managesieve_status {
@@ -32,7 +28,3 @@ MUST_CHECK enum err managesieve_reply_result(struct managesieve_session *s, enum
 MUST_CHECK enum err managesieve_reply_bad(struct managesieve_session *s, const char *text);
 /* Always an error. */
 MUST_CHECK enum err managesieve_reply_bye(struct managesieve_session *s, const char *code, const char *text);
-
-#ifdef __cplusplus
-}
-#endif

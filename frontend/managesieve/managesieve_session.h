@@ -9,10 +9,6 @@
 #include "frontend/managesieve/managesieve_reply.h"
 #include "frontend/sieve_host/script_store.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Bits, so that a command lists those in which it may run. */
 enum managesieve_state { MANAGESIEVE_ANONYMOUS = 1, MANAGESIEVE_LOGGED_IN = 2 };
 #define MANAGESIEVE_ALWAYS (MANAGESIEVE_ANONYMOUS | MANAGESIEVE_LOGGED_IN)
@@ -91,7 +87,3 @@ MUST_CHECK enum err managesieve_script_changed(struct managesieve_session *s, co
                                                enum err result);
 /* From now on the session holds so many bytes of scripts; 0 gives all back. False: the process has no room for them. */
 bool managesieve_script_reserve(struct managesieve_session *s, uint64_t bytes);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct conn;
 struct loop;
 struct tls_context;
@@ -148,7 +144,3 @@ bool conn_draining(const struct conn *c);
 bool conn_ended(const struct conn *c);
 /* Nothing can be said or heard any more: a long command need not go on. */
 bool conn_gone(const struct conn *c);
-
-#ifdef __cplusplus
-}
-#endif

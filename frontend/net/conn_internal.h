@@ -12,10 +12,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Memory for the transfers of one server. */
 struct conn_budget {
     uint64_t max_bytes;
@@ -193,7 +189,3 @@ void conn_out_sent(struct conn *c, int n);
 /* Frees the buffers that are empty. */
 void conn_out_shrink(struct conn *c);
 void conn_out_stalled(struct loop *l, struct loop_timer *t);
-
-#ifdef __cplusplus
-}
-#endif

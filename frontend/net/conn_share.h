@@ -9,10 +9,6 @@
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct conn;
 
 enum conn_share_kind { CONN_SHARE_USER, CONN_SHARE_TENANT, CONN_SHARE_KINDS };
@@ -49,7 +45,3 @@ bool conn_share_is_exceeded(const struct conn_share *s);
 void conn_share_await(struct conn_shares *all, struct conn_share *s, struct list *reservation);
 /* Takes it out of `exhausted` if it has no reason to be there, which may free it. */
 void conn_share_settle(struct conn_shares *all, struct conn_share *s);
-
-#ifdef __cplusplus
-}
-#endif

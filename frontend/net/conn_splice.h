@@ -8,10 +8,6 @@
 #include "frontend/net/conn.h"
 #include "frontend/net/dial.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CONN_SPLICE_DRAIN_MS 1000 /* for the server to close, after a drain or `ending` */
 
 /* What the owner allows. It calls conn_notify when it allows less than before. */
@@ -40,7 +36,3 @@ struct conn_splice {
 /* From a callback of the protocol. The splice begins when that has returned, with the input that it has not consumed.
  */
 void conn_splice(struct conn *c, struct conn_splice *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -15,10 +15,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIAL_IN_BYTES_MAX (128 * 1024)
 
 struct dial;
@@ -70,7 +66,3 @@ void dial_abandon(struct dial *d);
 void dial_cancel(struct dial *d);
 /* Why the last call failed: "Connection refused". */
 const char *dial_failure(const struct dial *d);
-
-#ifdef __cplusplus
-}
-#endif

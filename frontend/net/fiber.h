@@ -11,10 +11,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct loop;
 struct fiber;
 
@@ -43,7 +39,3 @@ void fiber_sleep(uint64_t ms);
  * milliseconds, else returns at once. Costs a look at the clock, so call it for each microsecond of work, not for each
  * byte. Does nothing on the loop's own stack. */
 void fiber_yield(void);
-
-#ifdef __cplusplus
-}
-#endif

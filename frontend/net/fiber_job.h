@@ -5,10 +5,6 @@
 #include "frontend/net/loop.h"
 #include "proto/base/job.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct fiber_job {
     struct loop *loop; /* for more fibers */
     /* May be set before the start. Runs in the loop when the job is cancelled, to end what its fibers wait for. */
@@ -41,7 +37,3 @@ bool fiber_job_stopping(const struct fiber_job *j);
 MUST_CHECK enum err fiber_job_sleep(struct fiber_job *j, uint64_t ms);
 /* Sleeps until the job is woken. */
 MUST_CHECK enum err fiber_job_await(struct fiber_job *j);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include <ucontext.h>
 #endif
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct fiber_switch {
 #ifdef FIBER_SWITCH_UCONTEXT
     ucontext_t ctx;
@@ -27,7 +23,3 @@ struct fiber_switch {
 void fiber_switch_init(struct fiber_switch *s, void *stack, size_t stack_bytes, void (*entry)(void));
 /* Saves the running context in from and continues to. */
 void fiber_switch_to(struct fiber_switch *from, struct fiber_switch *to);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 #include "frontend/net/loop.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct io;
 
 struct io_sock {
@@ -65,7 +61,3 @@ void io_wait(struct io *io, uint64_t timeout_ms);
 void io_dispatch(struct io *io);
 /* Makes the current or the next io_wait return soon. Any thread. */
 void io_wake(struct io *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/net/io.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IO_SLOT_NONE UINT32_MAX
 #define IO_GENERATION_MASK 0xffffffU /* fits user_data beside a slot and an operation */
 
@@ -73,7 +69,3 @@ void io_settle_all(struct io *io);
 void io_slot_release(struct io *io, uint32_t slot);
 /* The slot of this generation, NULL when it has gone. */
 struct io_slot *io_slot_get(struct io *io, uint32_t slot, uint32_t generation);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct ip_limit;
 
 /* per_ip_max 0 = no limit. */
@@ -24,7 +20,3 @@ void ip_limit_leave(struct ip_limit *l, const struct sockaddr_storage *a);
 bool ip_limit_same(const struct sockaddr_storage *a, const struct sockaddr_storage *b);
 /* Addresses held now, for tests. */
 size_t ip_limit_count(struct ip_limit *l);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum line_result {
     LINE_MORE,    /* no line end yet */
     LINE_OK,      /* ended by CRLF */
@@ -29,7 +25,3 @@ struct line_reader { /* zeroed = ready */
  * end) lies in `in` and is set for OK, BARE_LF and BARE_CR. */
 enum line_result line_next(struct line_reader *r, struct slice in, size_t bytes_max, struct slice *out_line,
                            size_t *out_consumed);
-
-#ifdef __cplusplus
-}
-#endif

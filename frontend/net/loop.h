@@ -15,10 +15,6 @@
 #include "proto/base/list.h"
 #include "proto/base/queue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum io_backend { IO_BACKEND_AUTO, IO_BACKEND_IO_URING, IO_BACKEND_EPOLL };
 
 /* Resolves AUTO by probing. ERR_UNSUPPORTED with an operator's explanation in why for a strict request that cannot be
@@ -64,7 +60,3 @@ struct loop_timer {
 void loop_timer_init(struct loop_timer *t, void (*fn)(struct loop *l, struct loop_timer *t));
 void loop_timer_arm(struct loop *l, struct loop_timer *t, uint64_t delay_ms);
 void loop_timer_cancel(struct loop *l, struct loop_timer *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/net/loop.h"
 #include "frontend/net/wheel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Work of the loop itself, done on its stack before it waits for the kernel again. In a list at most once: loop_defer
  * does nothing when it is queued already. The user's memory; loop_defer_cancel before it goes away. */
 struct loop_defer {
@@ -87,7 +83,3 @@ struct loop {
 
 /* The loop that this thread runs, NULL elsewhere. */
 struct loop *loop_current(void);
-
-#ifdef __cplusplus
-}
-#endif

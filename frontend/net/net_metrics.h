@@ -5,10 +5,6 @@
 
 #include "proto/base/metrics.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 extern struct metric net_metric_connections;
 extern struct metric net_metric_accepted;
 extern struct metric net_metric_refused;
@@ -32,7 +28,3 @@ void net_metrics_register(void);
 
 /* Lets one caller a minute log what may happen at every connection. *io_last_ms starts as 0; any thread. */
 bool net_log_due(uint64_t *io_last_ms, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* From the 4 bytes of AF_INET or the 16 of AF_INET6, with port 0. IPv4 that is mapped into IPv6 becomes IPv4, so that a
  * client has one address in logs, whichever socket of a balancer it came to. */
 struct sockaddr_storage peer_make(sa_family_t family, const uint8_t *address);
@@ -23,7 +19,3 @@ uint16_t peer_port(const struct sockaddr_storage *a);
 void peer_set_port(struct sockaddr_storage *a, uint16_t port);
 /* A decimal number up to 65535. ERR_INVAL. */
 MUST_CHECK enum err peer_port_parse(struct slice text, uint16_t *out_port);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* With all extensions. The protocol wants a header to fit into one TCP segment. */
 #define PROXY_HEADER_BYTES_MAX 4096
 
@@ -29,7 +25,3 @@ struct proxy_header {
 
 /* Writes *out for PROXY_OK only. Extensions other than the checksum are skipped. */
 enum proxy_result proxy_header_parse(struct slice in, struct proxy_header *out);
-
-#ifdef __cplusplus
-}
-#endif

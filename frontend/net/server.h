@@ -9,10 +9,6 @@
 #include "frontend/net/loop.h"
 #include "frontend/net/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct server;
 
 struct listener_config {
@@ -67,7 +63,3 @@ void server_stop(struct server *s);
 uint16_t server_port(const struct server *s, unsigned listener);
 /* Current connections, for metrics and readiness. */
 unsigned server_connections(const struct server *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/net/ip_limit.h"
 #include "frontend/net/server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One address a listener is bound to; "*:port" gives two. */
 struct server_address {
     struct sockaddr_storage addr;
@@ -87,7 +83,3 @@ void server_accept_retry(struct loop *l, struct loop_timer *t);
 MUST_CHECK enum err server_accept_moved(void *owner, const struct sockaddr_storage *from,
                                         const struct sockaddr_storage *to);
 void server_accept_released(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
-
-#ifdef __cplusplus
-}
-#endif

@@ -13,10 +13,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct tls_context;
 struct tls_facts;
 struct tls_identity;
@@ -56,7 +52,3 @@ MUST_CHECK enum err tls_context_put(struct tls_context *ctx, const char *source,
  * visit must not call the context, and keeps no pointers. */
 typedef void (*tls_context_visit)(void *user, const char *name, const struct tls_facts *facts);
 void tls_context_each(struct tls_context *ctx, tls_context_visit visit, void *user);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/net/tls_identity.h"
 #include "proto/base/hmap.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A zeroed one is empty. */
 struct tls_cert_store {
     struct hmap by_name, by_source;
@@ -54,7 +50,3 @@ void tls_cert_store_each_shared(const struct tls_cert_store *s, int64_t now_s,
 bool tls_identity_valid(const struct tls_identity *id, int64_t now_s);
 /* Whether it is valid and from an authority. id may be NULL. */
 bool tls_identity_trusted(const struct tls_identity *id, int64_t now_s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct tls_client;
 
 /* authorities_pem: path of the certificates that TLS_CHECK_PKIX trusts; NULL: none. ERR_TLS with the reason in why. */
@@ -56,7 +52,3 @@ enum tls_verdict {
 
 /* "the certificate has expired" */
 const char *tls_verdict_text(enum tls_verdict verdict);
-
-#ifdef __cplusplus
-}
-#endif

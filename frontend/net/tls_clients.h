@@ -4,10 +4,6 @@
 
 #include "frontend/net/tls_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TLS_CLIENTS_MAX 4096
 
 struct tls_clients;
@@ -20,7 +16,3 @@ void tls_clients_close(struct tls_clients *t);
 /* The client that trusts the certificates in `pem`, or the system's if that is empty. It lasts until the close.
  * ERR_TLS and ERR_LIMIT with the reason in why; ERR_NOMEM. */
 MUST_CHECK enum err tls_clients_get(struct tls_clients *t, struct slice pem, struct tls_client **out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

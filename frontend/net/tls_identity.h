@@ -5,10 +5,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct tls_identity;
 
 struct tls_facts {
@@ -30,7 +26,3 @@ struct tls_identity *tls_identity_ref(struct tls_identity *id);
 void tls_identity_unref(struct tls_identity *id);
 
 const struct tls_facts *tls_identity_facts(const struct tls_identity *id);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "frontend/net/tls_client.h"
 #include "frontend/net/tls_ticket.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TLS_NAME_BYTES 256
 
 /* tls_identity.c: makes it the certificate of this handshake. */
@@ -60,7 +56,3 @@ const struct tls_identity *tls_legacy_rsa(struct tls_context *ctx);
 
 /* tls_session.c: the callbacks of a context's SSL_CTX. */
 void tls_session_configure(SSL_CTX *ssl_ctx);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct tls_session;
 
 enum tls_progress { TLS_PROGRESS_MORE, TLS_PROGRESS_DONE, TLS_PROGRESS_FAILED };
@@ -41,7 +37,3 @@ MUST_CHECK enum err tls_session_write(struct tls_session *tls, struct slice s);
 void tls_session_shutdown(struct tls_session *tls);
 /* "TLSv1.3 TLS_AES_128_GCM_SHA256", valid as long as the session. */
 const char *tls_session_description(const struct tls_session *tls);
-
-#ifdef __cplusplus
-}
-#endif

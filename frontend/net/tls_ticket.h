@@ -7,10 +7,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TLS_TICKET_KEY_MS (12ULL * 3600 * 1000)
 
 struct tls_tickets;
@@ -22,7 +18,3 @@ void tls_tickets_free(struct tls_tickets *t);
  * -1; opening 0 = unknown key, 1 = fine, 2 = fine but give the client a new one. */
 int tls_tickets_key(struct tls_tickets *t, uint8_t *name, uint8_t *iv, EVP_CIPHER_CTX *cipher, HMAC_CTX *hmac,
                     int encrypt);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define WHEEL_LEVELS 4
 #define WHEEL_SLOT_BITS 6
 #define WHEEL_SLOTS (1U << WHEEL_SLOT_BITS)
@@ -32,7 +28,3 @@ void wheel_insert(struct wheel *w, struct loop_timer *t);
 void wheel_advance(struct wheel *w, struct loop *l, uint64_t now_ms);
 /* Milliseconds from now_ms until wheel_advance has something to do; UINT64_MAX when no timer is armed. */
 uint64_t wheel_wait_ms(const struct wheel *w, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -13,10 +13,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/base/clock.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct proxies;
 
 extern const struct conn_proto pop3_proto;
@@ -40,7 +36,3 @@ struct pop3_server_config {
 
 /* The defaults; backend, auth and hostname are the caller's to set. */
 void pop3_server_config_init(struct pop3_server_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

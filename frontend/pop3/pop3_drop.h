@@ -9,10 +9,6 @@
 #include "frontend/pop3/pop3_lock.h"
 #include "proto/base/clock.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define POP3_OWN_UIDL_BYTES 16
 
 struct pop3_origin;
@@ -55,7 +51,3 @@ MUST_CHECK enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, str
 void pop3_uidl_own(uint32_t uidvalidity, uint32_t uid, char out[POP3_OWN_UIDL_BYTES + 1]);
 /* The unique-id that the message was imported with, which lies in the drop. Otherwise our own, in `space`. */
 struct slice pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char space[POP3_OWN_UIDL_BYTES + 1]);
-
-#ifdef __cplusplus
-}
-#endif

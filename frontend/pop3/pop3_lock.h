@@ -8,10 +8,6 @@
 
 #include "frontend/backend/backend.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pop3_lock {
     struct u128 token;
     /* The shard and the term of the leader that granted the lease. QUIT's deletion names them: another leader, or the
@@ -34,7 +30,3 @@ void pop3_lock_release(struct pop3_lock *l, struct backend *b, struct account_re
 /* The same for a session that is being torn down, from its loop's own stack: a fiber of its own does it. */
 struct loop;
 void pop3_lock_release_later(struct pop3_lock *l, struct backend *b, struct account_ref *a, struct loop *loop);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pop3_session;
 struct pop3_page;
 
@@ -30,7 +26,3 @@ MUST_CHECK enum err pop3_readahead_get(struct pop3_session *s, uint32_t index, b
 void pop3_readahead_pause(struct pop3_session *s);
 /* At the end of the session; also from the loop's own stack. */
 void pop3_readahead_drop(struct pop3_session *s);
-
-#ifdef __cplusplus
-}
-#endif

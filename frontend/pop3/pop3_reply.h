@@ -6,10 +6,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct buf;
 struct pop3_drop;
 struct pop3_session;
@@ -32,7 +28,3 @@ MUST_CHECK enum err pop3_reply_listing(struct pop3_session *s, pop3_column_fn co
 MUST_CHECK enum err pop3_reply_bad(struct pop3_session *s, const char *text);
 /* -ERR and the end: always an error. */
 MUST_CHECK enum err pop3_reply_close(struct pop3_session *s, enum err e);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "frontend/pop3/pop3_readahead.h"
 #include "frontend/pop3/pop3_reply.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Bits, so that a command lists those in which it may run. RFC 1939, 3. */
 enum pop3_state {
     POP3_STATE_NONE = 0,
@@ -90,7 +86,3 @@ MUST_CHECK enum err pop3_session_message(struct pop3_session *s, struct slice nu
 
 /* Sends a message as a multi-line response (pop3_body.c), with all of the body or only its first lines. */
 MUST_CHECK enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_lines);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define POP3_LINES_ALL UINT64_MAX
 
 struct pop3_stuff {
@@ -31,7 +27,3 @@ void pop3_stuff_init(struct pop3_stuff *s, uint64_t body_lines);
 MUST_CHECK enum err pop3_stuff_feed(struct pop3_stuff *s, struct slice in, struct buf *out);
 /* Completes an unfinished last line and writes the terminator. */
 MUST_CHECK enum err pop3_stuff_finish(struct pop3_stuff *s, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

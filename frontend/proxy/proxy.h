@@ -10,10 +10,6 @@
 
 #include "frontend/auth/auth.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PROXY_HOLD_WAIT_MS 30000
 
 struct proxies;
@@ -37,7 +33,3 @@ struct slice proxy_answer(const struct proxy *proxy);
 void proxy_start(struct proxy **io_proxy);
 /* Closes a proxy that was not started. *io_proxy may be NULL. */
 void proxy_drop(struct proxy **io_proxy);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/net/conn_splice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct proxy_leases;
 struct proxy_lease;
 
@@ -23,7 +19,3 @@ MUST_CHECK enum err proxy_lease_take(struct proxy_leases *all, const struct acco
 struct splice_permit proxy_lease_permit(const struct proxy_lease *lease);
 /* After the connection to the source was closed. It does not block. NULL is fine. */
 void proxy_lease_release(struct proxy_lease *lease);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/relay/relay_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct relays;
 
 /* ERR_NOMEM; ERR_LIMIT or ERR_IO when the system gives no thread or event loop. */
@@ -17,7 +13,3 @@ MUST_CHECK enum err relays_start(const struct relay_config *config, struct relay
 void relays_drain(struct relays *all);
 /* Drains, waits for that, and frees. */
 void relays_stop(struct relays *all);
-
-#ifdef __cplusplus
-}
-#endif

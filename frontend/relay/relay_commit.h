@@ -5,10 +5,6 @@
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err relay_shard_get(struct relay *r, uint32_t id, struct relay_shard **out);
 void relay_shards_free(struct relay *r);
 /* Whether the last call to the shard had no answer. */
@@ -22,7 +18,3 @@ void relay_commit_tick(struct relay_parcel *p);
 bool relay_commit_await_dot(struct relay_parcel *p, struct relay_session *session);
 /* The job of the counting pool: counts a parcel's failed recipients against the sending limits, and frees it. */
 void relay_commit_count_failed(struct list *job);
-
-#ifdef __cplusplus
-}
-#endif

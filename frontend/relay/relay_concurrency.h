@@ -6,10 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_CONCURRENCY_FIRST 5
 #define RELAY_CONCURRENCY_DEAD_FAILURES 5
 
@@ -35,7 +31,3 @@ void relay_concurrency_failed(struct relay_concurrency *c, uint32_t open, uint64
 /* A server has asked us to slow down: the limit is halved, and does not rise for a second. */
 void relay_concurrency_halve(struct relay_concurrency *c, uint64_t now_ms);
 bool relay_concurrency_is_dead(const struct relay_concurrency *c, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/slice.h"
 #include "proto/rpc/queue_lease.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_WARNING_BYTES_MAX (16 * 1024) /* of the text of a warning */
 
 struct backend;
@@ -48,7 +44,3 @@ struct relay_config {
     uint64_t connect_timeout_ms, timeout_ms;
     uint64_t drain_ms;
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_STALLED_MS 2000 /* a wait for a server that lasts this long counts as a stall */
 
 struct relay_connection {
@@ -38,7 +34,3 @@ bool relay_connection_is_reusable(const struct relay_connection *c);
 void relay_connection_tick(struct relay_connection *c);
 /* When all connections are taken and senders wait: ends the idle ones, or else one that stalls. */
 void relay_connections_reclaim(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

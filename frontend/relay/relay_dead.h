@@ -6,13 +6,5 @@
 
 #include "frontend/relay/relay_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Starts the fiber that does so until the drain, unless it runs or this relay has no lock_dir. */
 void relay_dead_start(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "frontend/route/route.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Removes the unwanted signatures from a QueueMessage.prefix, in place, and returns its new length. The signatures that
  * a message came with are in its body. */
 size_t relay_dkim_filter(uint8_t *prefix, size_t n, enum route_dkim wanted);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct relay_domain {
     struct relay *relay;
     struct hmap_node by_name;
@@ -29,7 +25,3 @@ struct relay_parcel *relay_domain_next(struct relay_domain *d, uint64_t *out_wai
 /* Frees the domains that have nothing to remember. */
 void relay_domains_expire(struct relay *r);
 void relay_domains_free(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

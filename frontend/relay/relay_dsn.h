@@ -7,10 +7,6 @@
 #include "proto/base/id.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The most that a DSN returns of the message. Of a larger message it returns the header. */
 #define RELAY_DSN_RETURN_BYTES_MAX (96 * 1024)
 
@@ -32,7 +28,3 @@ struct relay_dsn {
 /* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */
 MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
 MUST_CHECK enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/net/loop.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Parks the fiber in the list until relay_wake_all or fiber_wake, for `ms` at most. Callers check their condition in a
  * loop. */
 void relay_wait(struct list *waiters, uint64_t ms);
@@ -31,7 +27,3 @@ void relay_pool_init(struct relay_pool *pool, struct loop *loop, unsigned fibers
 void relay_pool_add(struct relay_pool *pool, struct list *job);
 /* Starts the fibers that are missing. Call it now and then, since the system may have had no stack for one. */
 void relay_pool_start(struct relay_pool *pool);
-
-#ifdef __cplusplus
-}
-#endif

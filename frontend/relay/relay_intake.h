@@ -4,10 +4,6 @@
 
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Copies the work, whose call was sent at asked_ms under the id `holder`. `owners` outlives the parcel. After an error
  * the lease runs out. */
 MUST_CHECK enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work,
@@ -16,7 +12,3 @@ MUST_CHECK enum err relay_intake_accept(struct relay *r, const struct buf *owner
 void relay_intake_keep_orphans(struct relay *r, Pb__QueueLeases *io_leases);
 /* The job of the routing pool. */
 void relay_intake_route(struct list *job);
-
-#ifdef __cplusplus
-}
-#endif

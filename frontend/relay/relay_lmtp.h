@@ -5,15 +5,7 @@
 #include "frontend/relay/relay_parcel.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sets the parcel's status, and `in_doubt` and `passable` of its result. user: what source_user gives. The
  * session comes closed, and the caller closes it. Blocks the fiber. An error means that nothing was sent. */
 MUST_CHECK enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, const char *user,
                                        struct relay_session *session);
-
-#ifdef __cplusplus
-}
-#endif

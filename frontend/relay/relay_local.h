@@ -5,13 +5,5 @@
 
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The job of the storing pool. */
 void relay_local_deliver(struct list *job);
-
-#ifdef __cplusplus
-}
-#endif

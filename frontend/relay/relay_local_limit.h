@@ -5,14 +5,6 @@
 
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* False: the parcel was taken over. It comes to the storing pool again, or is released. */
 bool relay_local_limit_begin(struct relay_parcel *p);
 void relay_local_limit_end(struct relay_parcel *done);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 #include "proto/rpc/queue.h"
 #include "proto/rpc/queue_lease.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_BOOT_ID_BYTES 40
 #define RELAY_DEAD_KEPT_MS (UINT64_C(24) * 3600 * 1000) /* and until its deliveries are committed */
 #define RELAY_LOCK_SLOTS 16384                          /* for deliveries; slot 0 has the file's header */
@@ -87,7 +83,3 @@ void relay_lock_doubt_end(struct relay_lock *lock, uint64_t account);
 /* From before a delivery's result is sent, until storage has it. Slot 0 is none: the note then takes a free one. */
 void relay_lock_delivered_note(struct relay_lock *lock, struct relay_delivered what, uint32_t *io_slot);
 void relay_lock_delivered_clear(struct relay_lock *lock, uint32_t slot);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/relay/client/relay_status.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void relay_metrics_register(void);
 void relay_metrics_count_nodes(int change);
 void relay_metrics_count_parcels(int change);
@@ -15,7 +11,3 @@ void relay_metrics_count_pause(void);
 void relay_metrics_count_opening(bool succeeded);
 void relay_metrics_count_recipient(Pb__QueueOutcome__Result result);
 void relay_metrics_observe_delay(uint64_t delay_ms);
-
-#ifdef __cplusplus
-}
-#endif

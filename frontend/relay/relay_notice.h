@@ -7,10 +7,6 @@
 #include "frontend/relay/relay_config.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_NOTICES_MAX 20 /* of one DSN */
 
 /* notices: leased, and all of one message and one reader. Blocks the fiber.
@@ -20,7 +16,3 @@ extern "C" {
  */
 MUST_CHECK enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices,
                                          size_t n);
-
-#ifdef __cplusplus
-}
-#endif

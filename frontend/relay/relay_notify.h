@@ -3,13 +3,5 @@
 
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The job of the notifying pool. */
 void relay_notify(struct list *job);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,15 +5,7 @@
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After an attempt whose reach is known. */
 void relay_outage_note_attempt(const struct relay_parcel *p, enum relay_reach reach);
 /* The parcel's route has no hops. */
 void relay_outage_note_unrouted(const struct relay_parcel *p);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/relay/relay_site.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether the site belongs to another relay. */
 bool relay_ownership_is_foreign(const struct relay *r, const struct buf *owners, uint64_t site);
 /* Whether the relay takes no work from this node for now. */
@@ -16,7 +12,3 @@ bool relay_ownership_is_withdrawn(const struct relay *r, const struct buf *owner
 /* An attempt has reached a server, or has reached none. */
 void relay_ownership_note_reached(struct relay *r);
 void relay_ownership_note_unreached(struct relay_site *s, const char *why);
-
-#ifdef __cplusplus
-}
-#endif

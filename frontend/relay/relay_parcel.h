@@ -5,10 +5,6 @@
 #include "frontend/relay/relay_site.h"
 #include "proto/rpc/queue_lease.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct relay_parcel {
     struct relay *relay;
     struct arena arena; /* for all that it points to */
@@ -101,7 +97,3 @@ struct relay_message relay_parcel_message(const struct relay_parcel *p);
  * ERR_CORRUPT: the body has another size than the parcel says. Other errors are those of backend_call and `write`. */
 MUST_CHECK enum err relay_parcel_read_body(const struct relay_parcel *p, uint32_t *io_offset, relay_write_fn write,
                                            void *to);
-
-#ifdef __cplusplus
-}
-#endif

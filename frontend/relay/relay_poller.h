@@ -4,17 +4,9 @@
 
 #include "frontend/relay/relay_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Starts a poller for each node that has none. */
 void relay_pollers_start(struct relay *r);
 /* Ends their open calls, so that they notice a drain or a dead relay. */
 void relay_pollers_wake(struct relay *r);
 /* Their fibers have ended, and the relay has no parcels. */
 void relay_pollers_free(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- throughput: how many parcels have lately left a backlog. Begins zeroed. --- */
 
 #define RELAY_THROUGHPUT_MS 250
@@ -31,7 +27,3 @@ struct relay_rate {
 uint64_t relay_rate_wait_ms(const struct relay_rate *r, uint64_t now_ms);
 /* messages_minute 0: no limit. */
 void relay_rate_spend(struct relay_rate *r, uint32_t messages_minute, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Takes over a parcel whose route has hops. */
 void relay_scheduler_add(struct relay_parcel *p);
 
@@ -24,7 +20,3 @@ void relay_scheduler_settled(struct relay_parcel *p);
 bool relay_scheduler_must_release(const struct relay_parcel *p);
 /* Renews leases, ends waits that last too long, and starts what can start. */
 void relay_scheduler_tick(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

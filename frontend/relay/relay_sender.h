@@ -6,10 +6,6 @@
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_LOOKUPS_MAX 1024 /* parcels in the router at a time */
 
 /* The site to which a sender wants a connection. Sites that are not known to work get a smaller share. */
@@ -75,7 +71,3 @@ bool relay_sender_has_more(const struct relay_sender *a, const struct relay_send
 struct relay_sender *relay_senders_next(struct relay_senders *all);
 /* That sender's first parcel that may have a connection; NULL: none. The caller removes it from its list. */
 struct list *relay_senders_next_delivery(struct relay_senders *all);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/relay/relay_rate.h"
 #include "frontend/relay/relay_state.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct relay_site {
     struct relay *relay;
     uint64_t id;
@@ -57,7 +53,3 @@ void relay_site_check_idle(struct relay_site *s);
 /* Frees the sites that have been idle for long, and the oldest ones when there are too many. */
 void relay_sites_expire(struct relay *r);
 void relay_sites_free(struct relay *r);
-
-#ifdef __cplusplus
-}
-#endif

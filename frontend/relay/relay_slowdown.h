@@ -5,10 +5,6 @@
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void relay_slowdown_init(struct relay *r);
 /* Whether a session that could not be opened was refused because of our rate. */
 bool relay_slowdown_is_requested(const struct relay_session *session);
@@ -18,7 +14,3 @@ void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, 
 /* Whether a pause keeps the parcel from this hop, or from all of its hops. The recipients' statuses then say so. */
 bool relay_slowdown_skips(struct relay_parcel *p, const struct route_hop *hop);
 bool relay_slowdown_defers(struct relay_parcel *p);
-
-#ifdef __cplusplus
-}
-#endif

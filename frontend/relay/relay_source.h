@@ -5,13 +5,5 @@
 
 #include "frontend/relay/relay_parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The work of the pool relay.passing. job: a parcel's node. */
 void relay_source_deliver(struct list *job);
-
-#ifdef __cplusplus
-}
-#endif

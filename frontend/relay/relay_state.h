@@ -15,10 +15,6 @@
 #include "proto/base/rng.h"
 #include "proto/rpc/queue_orphans.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_TICK_MS_MAX 250
 #define RELAY_TICKS_PER_LEASE 20
 #define RELAY_TROUBLE_RETRY_MS 1000 /* for a parcel that meets a lack of memory, or a router that stops */
@@ -114,7 +110,3 @@ static inline uint64_t relay_tick_ms(const struct relay *r)
 {
     return u64_min(r->config.lease_ms / RELAY_TICKS_PER_LEASE, RELAY_TICK_MS_MAX);
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_THROTTLE_RUN 5 /* deferrals without a delivery between them that count as a 421 */
 #define RELAY_THROTTLE_ENTRIES_MAX 16384
 #define RELAY_THROTTLE_FORGET_MS 600000 /* after the last reply and the last pause */
@@ -45,7 +41,3 @@ void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_ke
 struct relay_pause *relay_throttle_find(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms);
 /* Frees what is forgotten. */
 void relay_throttle_tick(struct relay_throttle *t, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,17 +4,9 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_TOP_RESULTS 3
 
 /* recipients: by QueueOutcome.Result. */
 void relay_top_count(uint64_t site, const char *name, const uint32_t recipients[RELAY_TOP_RESULTS]);
 /* Ages the counts and sets the metrics, at most once a second. */
 void relay_top_tick(uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,14 +5,6 @@
 #include "frontend/relay/relay_config.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The entry that stores the message removes the notice. Only on a fiber. Fails as backend_call does; ERR_STALE: the
  * notice is no longer ours. */
 MUST_CHECK enum err relay_warning_deliver(const struct relay_config *config, const Pb__QueueWork *notice);
-
-#ifdef __cplusplus
-}
-#endif

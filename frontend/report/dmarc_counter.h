@@ -4,10 +4,6 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend;
 struct dmarc_counter;
 
@@ -30,7 +26,3 @@ MUST_CHECK enum err dmarc_counter_open(struct backend *b, const char *sender, ui
 void dmarc_counter_close(struct dmarc_counter *t);
 /* Any thread; never waits for storage. t may be NULL. Other receivers' reports and answers to ours are not counted. */
 void dmarc_counter_add(struct dmarc_counter *t, const struct dmarc_event *event);
-
-#ifdef __cplusplus
-}
-#endif

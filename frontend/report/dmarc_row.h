@@ -4,10 +4,6 @@
 #include "frontend/report/dmarc_counter.h"
 #include "proto/schema/report.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* `count` points into this structure, and to the event's texts. */
 struct dmarc_row {
     Pb__DmarcCount count;
@@ -21,7 +17,3 @@ struct dmarc_row {
 bool dmarc_row_wanted(const struct dmarc_event *event, const char *sender);
 /* The number of messages is left 0. Signatures are left out where the count would be too large for a report_counter. */
 void dmarc_row_make(const struct dmarc_event *event, uint32_t day, struct dmarc_row *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/schema/report.pb-c.h"
 #include "proto/schema/tls_report.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPORT_ARENA_BYTES (64u * 1024 * 1024)    /* for one report as it is read */
 #define REPORT_DOCUMENT_BYTES (64u * 1024 * 1024) /* above what the largest one needs */
 #define REPORT_DAY_BYTES 16
@@ -58,7 +54,3 @@ MUST_CHECK static inline enum err report_write(const struct report *r, const str
 
 /* Appends the text as UTF-8 that XML and JSON can hold: controls and bad bytes become question marks. */
 MUST_CHECK enum err report_clean_text(struct slice text, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

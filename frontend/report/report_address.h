@@ -4,10 +4,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPORT_ADDRESSES_MAX 5
 
 struct report_addresses {
@@ -23,7 +19,3 @@ MUST_CHECK enum err report_address_parse(struct slice text, struct arena *arena,
 void report_addresses_add(struct report_addresses *to, const char *address);
 /* Adds the addresses of a list of URIs. Other schemes and malformed URIs are passed over. ERR_NOMEM. */
 MUST_CHECK enum err report_addresses_parse(struct slice uris, struct arena *arena, struct report_addresses *to);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends header and body, in ASCII. ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err report_mail_write(const struct report *r, const struct report_author *by,
                                       const struct report_addresses *to, uint64_t now_ms, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

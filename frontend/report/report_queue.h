@@ -5,10 +5,6 @@
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* So long storage knows that a report's mail was queued. An older report is not sent. */
 #define REPORT_REMEMBERED_S (14u * 24 * 3600)
 #define REPORT_MAIL_ID_BYTES 17
@@ -27,7 +23,3 @@ void report_mail_id(const Pb__Report *head, char out[REPORT_MAIL_ID_BYTES]);
  * and nobody has them. Also fails as backend_call does. */
 MUST_CHECK enum err report_queue_put(const struct report_queue *q, const Pb__Report *head,
                                      const struct report_addresses *to, struct slice mail, struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

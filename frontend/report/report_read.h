@@ -4,10 +4,6 @@
 #include "frontend/report/report.h"
 #include "proto/rpc/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct report_source {
     /* Calls the directory. The reply lies in the arena. */
     enum err (*call)(void *user, enum method method, const ProtobufCMessage *request, struct arena *arena,
@@ -21,7 +17,3 @@ MUST_CHECK enum err report_read_list(const struct report_source *from, report_vi
 /* The report of that day, kind and domain. ERR_NOTFOUND, also when it is sent meanwhile. */
 MUST_CHECK enum err report_read(const struct report_source *from, const Pb__Report *which, struct arena *arena,
                                 struct report *out);
-
-#ifdef __cplusplus
-}
-#endif

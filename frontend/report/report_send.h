@@ -5,17 +5,9 @@
 #include "frontend/report/report_queue.h"
 #include "frontend/report/report_read.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Reads the directory by that backend. */
 struct report_source report_source_of(struct backend *b);
 
 /* Blocks the fiber, and logs how it went. After an error the report still waits. ERR_AUTH: no report can be signed. */
 MUST_CHECK enum err report_send(const struct report_queue *q, struct dns *dns, const Pb__Report *which);
 void report_send_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

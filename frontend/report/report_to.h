@@ -5,10 +5,6 @@
 #include "frontend/verify/resolver.h"
 #include "proto/schema/report.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct report_to {
     struct report_addresses addresses;
     size_t refused; /* addresses in other domains that have not agreed to get DMARC reports */
@@ -18,7 +14,3 @@ struct report_to {
 /* Blocks the fiber. Fails as dns_lookup does when the domain's own record cannot be had. */
 MUST_CHECK enum err report_to_find(struct resolver *dns, const Pb__Report *head, struct arena *arena,
                                    struct report_to *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/dns/dns.h"
 #include "frontend/report/report_queue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct reporter;
 
 /* What it points to outlives the reporter. */
@@ -23,7 +19,3 @@ struct reporter_config {
 MUST_CHECK enum err reporter_open(const struct reporter_config *cfg, struct reporter **out, struct buf *why);
 /* Finishes the reports that storage is taking, and gives up the lease. NULL is fine. */
 void reporter_close(struct reporter *r);
-
-#ifdef __cplusplus
-}
-#endif

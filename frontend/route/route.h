@@ -10,10 +10,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct router;
 
 enum route_tls {
@@ -92,7 +88,3 @@ void router_count_tls(struct router *r, const struct route_query *q, const struc
 struct tls_client *router_tls(struct router *r);
 /* Ends the waits of router_find for DNS and policies, now and later. Any thread. */
 void router_stop(struct router *r);
-
-#ifdef __cplusplus
-}
-#endif

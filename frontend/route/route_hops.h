@@ -5,10 +5,6 @@
 #include "frontend/route/route_tls.h"
 #include "proto/base/rng.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ROUTE_MX_HOPS_MAX 5
 #define ROUTE_FAMILY_ADDRESSES_MAX 8 /* that are kept of one server */
 
@@ -57,7 +53,3 @@ const char *route_policy_text(const struct route_servers *servers, const struct 
 /* Sets the route's hops, in the arena, or its status and text. ERR_NOMEM. */
 MUST_CHECK enum err route_hops_make(const struct route_servers *servers, const struct route_attempt *attempt,
                                     struct arena *arena, struct route *route);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router_internal.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct route_lookup {
     struct router *router;
     struct arena scratch; /* answers and names */
@@ -31,7 +27,3 @@ void route_lookup_smarthost(struct route_lookup *l, struct route_server *server)
 void route_lookup_literal(const struct route_lookup *l, struct route_server *server);
 /* Returns the answer that gave the first address. */
 struct dns_answer route_lookup_host(struct route_lookup *l, struct route_server *server);
-
-#ifdef __cplusplus
-}
-#endif

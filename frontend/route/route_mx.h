@@ -3,10 +3,6 @@
 
 #include "frontend/dns/dns_answer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ROUTE_MX_HOSTS_MAX 10
 
 /* Why mail cannot go somewhere. Without a status it can. Both texts are static. */
@@ -38,7 +34,3 @@ bool route_mx_is_address(struct slice host);
 
 /* A pattern is a name, or "*.name" for all names below it. Both are in lower case. */
 bool route_name_fits(const char *pattern, const char *name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router_internal.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A struct route_mx. Fails as dns_lookup does. */
 MUST_CHECK enum err route_resolve_mx(struct router *r, const char *domain, struct lookup_cache_item **held);
 /* The same, and this server counts as any other host. */
@@ -18,7 +14,3 @@ MUST_CHECK enum err route_resolve_servers(struct router *r, const char *domain, 
 /* A struct route_servers. ERR_NOMEM. */
 MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct route_rule *transport,
                                              struct lookup_cache_item **held);
-
-#ifdef __cplusplus
-}
-#endif

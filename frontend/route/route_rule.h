@@ -6,10 +6,6 @@
 #include "frontend/route/route_mx.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Each is decided by the first rule that fits the mail and has something to say on it. */
 enum route_topic {
     ROUTE_TOPIC_TRANSPORT, /* smarthosts with their limits, or direct */
@@ -43,7 +39,3 @@ bool route_fits_sender(const Pb__Route *route, const struct route_mail *mail);
 bool route_fits_mail(const Pb__Route *route, const struct route_mail *mail);
 /* One of the most preferred hosts fits one of the route's site patterns. */
 bool route_fits_site(const Pb__Route *route, const struct route_mx *mx);
-
-#ifdef __cplusplus
-}
-#endif

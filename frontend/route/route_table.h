@@ -3,10 +3,6 @@
 
 #include "frontend/route/router_internal.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct route_table_entry {
     struct list node;
     struct route_rule rule;
@@ -20,7 +16,3 @@ struct route_table {
  * wrong way.
  */
 MUST_CHECK enum err route_table_get(struct router *r, struct lookup_cache_item **held);
-
-#ifdef __cplusplus
-}
-#endif

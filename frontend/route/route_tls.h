@@ -7,10 +7,6 @@
 #include "frontend/route/sts_policy.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum route_dane {
     ROUTE_DANE_NONE,     /* no secure TLSA records */
     ROUTE_DANE_FAILED,   /* the look-up failed, which an attacker could have caused */
@@ -38,7 +34,3 @@ struct route_tls_plan {
 /* flags: QueueMessage.flags. */
 struct route_tls_plan route_tls_of_mx(const struct route_tls_facts *facts, uint32_t flags);
 struct route_tls_plan route_tls_of_smarthost(const Pb__Smarthost *smarthost, uint16_t port, uint32_t flags);
-
-#ifdef __cplusplus
-}
-#endif

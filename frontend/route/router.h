@@ -5,10 +5,6 @@
 #include "frontend/route/route.h"
 #include "frontend/route/smarthost.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend;
 
 /* What it points to outlives the router. */
@@ -29,7 +25,3 @@ struct router_config {
 MUST_CHECK enum err router_new(const struct router_config *cfg, struct router **out, struct buf *why);
 /* Nobody may be in router_find. Stores the last TLS counts, so the backend is still open. NULL is fine. */
 void router_free(struct router *r);
-
-#ifdef __cplusplus
-}
-#endif

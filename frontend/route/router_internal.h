@@ -5,10 +5,6 @@
 #include "frontend/route/route_rule.h"
 #include "frontend/route/router.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How long it is remembered that DNS or the directory has failed. */
 #define ROUTER_FAILURE_TTL_MS 1000
 
@@ -30,7 +26,3 @@ struct router {
     uint64_t shuffle_seed; /* atomic */
     bool stopped;          /* atomic */
 };
-
-#ifdef __cplusplus
-}
-#endif

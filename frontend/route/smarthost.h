@@ -5,10 +5,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMARTHOSTS_MAX 8
 #define SMARTHOST_IMPLICIT_TLS_PORT 465
 
@@ -33,7 +29,3 @@ MUST_CHECK enum err smarthosts_check(const struct smarthost_options *options, st
 #define PASSWORD_FILE_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
 /* Of the bytes of a file with the password for another server, leaves only the password in `text`. ERR_INVAL. */
 MUST_CHECK enum err password_file_trim(const char *path, struct buf *text, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

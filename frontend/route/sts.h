@@ -4,10 +4,6 @@
 
 #include "frontend/route/route_lookup.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define STS_TXT_PREFIX "_mta-sts."
 
 struct sts_result {
@@ -18,7 +14,3 @@ struct sts_result {
 
 /* Blocks the fiber. The policy lies in the look-up's scratch arena. Fails when the directory cannot be read. */
 MUST_CHECK enum err sts_find(struct route_lookup *l, const char *domain, struct sts_result *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define STS_POLICY_BYTES_MAX 65536
 #define STS_AGE_S_MAX 31557600
 #define STS_ID_BYTES_MAX 32
@@ -33,7 +29,3 @@ bool sts_policy_covers(const struct sts_policy *policy, const char *mx_host);
 struct slice sts_announced_id(const struct dns_answer *txt);
 /* The list of URIs in the TXT records of _smtp._tls; empty when they ask for no reports. */
 struct slice sts_report_addresses(const struct dns_answer *txt);
-
-#ifdef __cplusplus
-}
-#endif

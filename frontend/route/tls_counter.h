@@ -5,10 +5,6 @@
 #include "frontend/backend/report_counter.h"
 #include "frontend/route/route.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct tls_event {
     const char *domain;
     const char *host; /* "" when the domain's policy failed */
@@ -24,7 +20,3 @@ MUST_CHECK enum err tls_counter_open(struct backend *backend, struct report_coun
 /* Any thread; never waits for storage. */
 void tls_counter_add(struct report_counter *t, const struct tls_event *event);
 const char *tls_counter_failure(enum tls_verdict verdict);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- compiling --- */
 
 #define SIEVE_SCRIPT_BYTES_MAX (1024 * 1024)
@@ -245,7 +241,3 @@ MUST_CHECK enum err sieve_run(const struct sieve_job *job, struct arena *arena, 
 
 /* A redirect is left out if the message has this field with the owner's name. The caller adds it. */
 #define SIEVE_REDIRECTED_FIELD "X-Sieve-Redirected-From"
-
-#ifdef __cplusplus
-}
-#endif

@@ -18,10 +18,6 @@
 #include "frontend/sieve/sieve.h"
 #include "frontend/sieve/sieve_extension.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- the descriptor --- */
 
 enum sieve_type {
@@ -251,7 +247,3 @@ MUST_CHECK enum err sieve_action_add(struct sieve_call *call, const struct sieve
 const struct sieve_action *sieve_actions(const struct sieve_call *call, uint32_t *out_n);
 /* Copies the key. Of duplicate records with the same key the result has one, with the later call's time. */
 MUST_CHECK enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_dup_record dup_record);
-
-#ifdef __cplusplus
-}
-#endif

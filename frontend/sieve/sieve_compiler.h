@@ -4,10 +4,6 @@
 #include "frontend/sieve/sieve_dialect.h"
 #include "frontend/sieve/syntax/syntax.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct sieve_compiler {
     const struct sieve_dialect *dialect;
     struct sieve_problem *problem;
@@ -36,7 +32,3 @@ MUST_CHECK enum err sieve_bind_constants(const struct sieve_call *call, const st
 MUST_CHECK enum err sieve_bind_variable_names(const struct sieve_call *call, const struct sieve_argument *argument);
 /* Checks the tags of sieve_tags_match, and the constant keys. */
 MUST_CHECK enum err sieve_compare_check(struct sieve_call *call);
-
-#ifdef __cplusplus
-}
-#endif

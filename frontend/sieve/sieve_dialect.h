@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/sieve_command.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct sieve_dialect {
     const char *extension;                       /* the name of SIEVE_EXT_DIALECT for `require` */
     const struct sieve_command *const *commands; /* ends with NULL */
@@ -29,7 +25,3 @@ MUST_CHECK enum err sieve_dialect_result(struct sieve_call *call, struct sieve_r
 /* Forgets actions, duplicate records, edits of the header and all of sieve_state, and looks at the job's message anew,
  * which the caller may have changed. Variables and flags stay. The job's facts may be changed at any time. */
 void sieve_dialect_restart(struct sieve_call *call);
-
-#ifdef __cplusplus
-}
-#endif

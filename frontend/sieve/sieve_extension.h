@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* X(NAME, "name"). The position is a bit in programs: append, or raise SIEVE_PROGRAM_VERSION. At most 62. */
 #define SIEVE_EXTENSION_LIST(X)                                                                                        \
     X(BODY, "body")                                                                                                    \
@@ -64,7 +60,3 @@ enum sieve_extension sieve_extension_find(struct slice name);
 const char *sieve_extension_name(enum sieve_extension extension);
 /* The bits of the extension and of those that it brings with it. */
 uint64_t sieve_extension_bits(enum sieve_extension extension);
-
-#ifdef __cplusplus
-}
-#endif

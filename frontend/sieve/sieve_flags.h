@@ -4,10 +4,6 @@
 
 #include "frontend/sieve/sieve_machine.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The next word of a list. False at its end. */
 bool sieve_flags_next(struct slice *io_rest, struct slice *out);
 /* Whether the text is an atom of IMAP (RFC 9051, 9). */
@@ -27,7 +23,3 @@ MUST_CHECK enum err sieve_flags_change(struct sieve_call *call, enum sieve_flags
 MUST_CHECK enum err sieve_flags_begin(struct sieve_machine *machine);
 /* The internal variable in the run's arena. NULL if no script has changed it. */
 MUST_CHECK enum err sieve_flags_now(struct sieve_machine *machine, const char **out);
-
-#ifdef __cplusplus
-}
-#endif

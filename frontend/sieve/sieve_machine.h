@@ -4,10 +4,6 @@
 #include "frontend/sieve/sieve_dialect.h"
 #include "frontend/sieve/sieve_variables.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SIEVE_KNOWN_COMMANDS 16
 
 /* The extensions that an IMAP event forbids (RFC 6785, 3.11). */
@@ -122,7 +118,3 @@ void sieve_implicit_keep_cancel(struct sieve_call *call);
 MUST_CHECK enum err sieve_copy_store(struct sieve_call *call, struct sieve_copy copy);
 /* Adds a REJECT with the call's first argument as its reason. */
 MUST_CHECK enum err sieve_refusal_add(struct sieve_call *call, struct sieve_action action);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/sieve_command.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* These look at the constant strings of an argument, and so at all of them in a run. */
 MUST_CHECK enum err sieve_mailbox_names_check(struct sieve_call *call, const struct sieve_argument *names);
 MUST_CHECK enum err sieve_special_uses_check(struct sieve_call *call, const struct sieve_argument *uses);
@@ -23,7 +19,3 @@ MUST_CHECK enum err sieve_metadata_match(struct sieve_call *call, const struct s
                                          struct slice entry, const struct sieve_argument *keys, bool *out_result);
 MUST_CHECK enum err sieve_metadata_exist(struct sieve_call *call, const struct sieve_argument *mailbox,
                                          const struct sieve_argument *entries, bool *out_result);
-
-#ifdef __cplusplus
-}
-#endif

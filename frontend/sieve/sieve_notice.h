@@ -4,10 +4,6 @@
 
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Tells the sender of a REJECT action (RFC 5429, 2.2.1). ERR_NOTFOUND: the sender is null, or no address. */
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
@@ -17,7 +13,3 @@ MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const 
 MUST_CHECK enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_script *script, const struct sieve_problem *problem,
                                          struct arena *arena, struct sieve_generated *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Makes one line of UTF-8 in place: control characters become spaces, and invalid bytes question marks. */
 void sieve_line_clean(uint8_t *text, size_t bytes);
 /* Both return ERR_INVAL. */
@@ -17,7 +13,3 @@ sieve_problem_set(struct sieve_problem *problem, uint32_t line, uint32_t column,
 MUST_CHECK __attribute__((format(printf, 4, 0))) enum err sieve_problem_vset(struct sieve_problem *problem,
                                                                              uint32_t line, uint32_t column,
                                                                              const char *format, va_list arguments);
-
-#ifdef __cplusplus
-}
-#endif

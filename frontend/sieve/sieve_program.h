@@ -15,10 +15,6 @@
 #include "frontend/sieve/sieve_command.h"
 #include "proto/base/bytes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Raise it when the bytes or the meaning of a program change, as when a command gets other positional arguments. */
 #define SIEVE_PROGRAM_VERSION 1
 #define SIEVE_PROGRAM_HEAD_BYTES 12
@@ -62,7 +58,3 @@ struct sieve_skipped_call {
     bool has_variables;
 };
 struct sieve_skipped_call sieve_program_skip_call(struct reader *code, const char *tag);
-
-#ifdef __cplusplus
-}
-#endif

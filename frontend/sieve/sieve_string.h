@@ -3,10 +3,6 @@
 
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The result is the text itself or lies in the arena. ERR_INVAL: a number is no Unicode character. ERR_NOMEM. */
 MUST_CHECK enum err sieve_string_decode(struct slice text, struct arena *arena, struct slice *out);
 
@@ -20,7 +16,3 @@ struct sieve_variable_name {
 bool sieve_variable_name_parse(struct slice text, struct sieve_variable_name *out);
 /* Takes the text before the next variable, and that variable, from *io_rest. False: there is no further one. */
 bool sieve_string_next_variable(struct slice *io_rest, struct slice *out_before, struct sieve_variable_name *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/sieve_command.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SIEVE_VARIABLE_NAME_BYTES_MAX 128
 #define SIEVE_VARIABLES_MAX 1024 /* of a script, and as many global ones */
 /* For the variables of a script and of all that it is including, and as much again for the global ones. */
@@ -33,7 +29,3 @@ MUST_CHECK enum err sieve_variable_make_global(struct sieve_call *call, struct s
 MUST_CHECK enum err sieve_variables_capture(struct sieve_call *call, const struct sieve_captures *captures);
 /* As much of the value as a variable holds. */
 struct slice sieve_variable_cut(struct slice value);
-
-#ifdef __cplusplus
-}
-#endif

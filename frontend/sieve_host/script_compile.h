@@ -3,13 +3,5 @@
 
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* As sieve_compile. ERR_OVERLOAD: the script is large, and the process is busy with other large ones. */
 MUST_CHECK enum err script_compile(struct slice text, struct buf *out_program, struct sieve_problem *out_problem);
-
-#ifdef __cplusplus
-}
-#endif

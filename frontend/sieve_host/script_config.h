@@ -6,10 +6,6 @@
 #include "frontend/mail/submit_config.h"
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One for a process. It is only read. */
 struct script_config {
     struct backend *backend;
@@ -31,7 +27,3 @@ struct sieve_message script_message_of(const struct spooled_message *mail);
 
 /* Exports zeros before the first use. */
 void script_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/backend/upload.h"
 #include "frontend/sieve_host/script_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct verdicts;
 
 /* A message and where it comes from. Texts that are not known are "". */
@@ -79,7 +75,3 @@ static inline void script_decision_fill(const struct script_decision *d, Pb__Rec
     row->pending_ids = (uint64_t *)(uintptr_t)d->pending_ids;
     row->n_pending_ids = d->n_pending_ids;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/sieve_host/script_config.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct script_delivery {
     const char *id;           /* in the mail log */
     const char *reverse_path; /* "": null */
@@ -43,7 +39,3 @@ MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct
  * no redirect. *out_keep: a redirect was refused, so the message must stay. */
 MUST_CHECK enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
                                 const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/backend/delimiters.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* So many addresses are looked up in one run. Further ones have their detail at the first delimiter. */
 #define SCRIPT_DETAILS_ASKED_MAX 50
 
@@ -24,7 +20,3 @@ struct script_details {
  * aliases such as anna+lists expect. Fails as backend_call does. */
 MUST_CHECK enum err script_details_find(struct script_details *d, struct backend *b, const char *owner,
                                         struct slice local, struct slice domain, struct arena *arena, size_t *out_at);
-
-#ifdef __cplusplus
-}
-#endif

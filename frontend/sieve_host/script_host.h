@@ -5,10 +5,6 @@
 #include "frontend/sieve/sieve.h"
 #include "frontend/sieve_host/script_details.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct script_host {
     struct sieve_host host; /* for the job; the caller may set its trace */
     struct backend *backend;
@@ -37,7 +33,3 @@ MUST_CHECK enum err script_host_create_shared(struct script_host *h, const char 
                                               struct account_ref **out_account, struct folder *out);
 /* Facts of a delivery to the account now, with "" for all texts but the owner. */
 struct sieve_facts script_host_facts(const struct script_host *h);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/sieve_host/script_plan.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The actions of a run, and the plan's problem. */
 void script_log_run(const struct script_plan *p, const struct sieve_result *result);
 /* In its place, for an account that only sends its vacation reply. */
@@ -14,7 +10,3 @@ void script_log_answer(const struct script_plan *p, const struct sieve_generated
 /* A generated message is left out. why: as of script_queue_add, ERR_THROTTLED, or an error of storage. */
 void script_log_unsent(const struct script_plan *p, const char *to, enum err why);
 void script_log_waiting(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/sieve_host/script_plan.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The pending deliveries of one run. */
 struct script_pending {
     struct script_plan *plan;
@@ -31,7 +27,3 @@ MUST_CHECK enum err script_pending_commit_generated(const struct script_pending 
 /* The generated messages among the actions, and the notice of the plan's problem unless the owner has had it. */
 MUST_CHECK enum err script_pending_commit_all_generated(const struct script_pending *pending_ids,
                                                         const struct sieve_result *result);
-
-#ifdef __cplusplus
-}
-#endif

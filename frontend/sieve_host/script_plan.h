@@ -8,10 +8,6 @@
 #include "frontend/sieve_host/script_host.h"
 #include "proto/schema/outcome.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCRIPT_HEADERS_MAX 4
 #define SCRIPT_VERSIONS_MAX (2 * SCRIPT_HEADERS_MAX)
 
@@ -77,7 +73,3 @@ bool script_plan_has_copies(const struct script_plan *p);
  */
 MUST_CHECK enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add, uint32_t max,
                                       Pb__Outcome *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/mail/submit.h"
 #include "frontend/sieve_host/script_plan.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* kind: SUBMIT_REDIRECT or SUBMIT_REPLY. Fails as submit_rcpts_add does. */
 MUST_CHECK enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
                                      struct submit_rcpts *io);
@@ -18,7 +14,3 @@ MUST_CHECK enum err script_queue_redirects(struct script_plan *p, struct script_
 MUST_CHECK enum err script_queue_generated(struct script_plan *p, const struct sieve_generated *generated,
                                            const struct submit_rcpts *to, const struct spooled_message *content,
                                            Pb__Outcome *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/sieve_host/script_plan.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action,
                                          struct script_version *v);
 /* For each version with redirects, after all actions: counts them, and makes their mails. It may move
@@ -15,7 +11,3 @@ MUST_CHECK enum err script_redirect_end(struct script_plan *p, const struct siev
                                         struct script_version *v);
 /* Lets the account remember that it has redirected the message. It comes after script_plan_unless. */
 MUST_CHECK enum err script_redirect_dup_record(struct script_plan *p);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/id.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* An IMAP client decides how long its command lasts, so it takes nothing from deliveries. */
 enum script_pool { SCRIPT_POOL_DELIVERY, SCRIPT_POOL_IMAP, SCRIPT_POOLS };
 
@@ -38,7 +34,3 @@ MUST_CHECK enum err script_slot_expect(size_t bytes);
 MUST_CHECK enum err script_slot_run(const struct sieve_job *job, struct arena *arena, struct sieve_result *out);
 /* Yields, and waits for a large slot if the run has outgrown its own. */
 void script_slot_pause(void);
-
-#ifdef __cplusplus
-}
-#endif

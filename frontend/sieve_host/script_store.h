@@ -5,10 +5,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* An account's quotas. */
 #define SCRIPT_STORE_SCRIPTS_MAX 100
 #define SCRIPT_STORE_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX) /* of all its scripts' texts */
@@ -67,7 +63,3 @@ MUST_CHECK enum err script_store_load_chain(struct backend *b, struct account_re
 MUST_CHECK enum err script_store_load_chain_around(struct backend *b, struct account_ref *a,
                                                    const struct sieve_script *own, struct arena *arena,
                                                    struct sieve_script out[SCRIPT_CHAIN_MAX], uint32_t *out_n);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,17 +5,9 @@
 #include "frontend/sieve_host/script_store.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether it answers at this time. */
 bool script_vacation_is_active(const Pb__Vacation *vacation, int64_t now_s);
 /* Puts the script into a chain (script_store_load_chain), behind the scripts named "before", if the account has a
  * vacation that is active now. Fails as settings_get does. */
 MUST_CHECK enum err script_vacation_insert(struct backend *b, const struct account_ref *a, struct arena *arena,
                                            struct sieve_script chain[SCRIPT_CHAIN_MAX], uint32_t *io_n);
-
-#ifdef __cplusplus
-}
-#endif

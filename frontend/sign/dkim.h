@@ -5,10 +5,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct arc_result;
 struct backend;
 struct dkim_signer;
@@ -44,7 +40,3 @@ MUST_CHECK enum err dkim_message_sign(struct dkim_message *m, struct buf *out);
  * dkim_message_set_domain and dkim_message_sign do. */
 MUST_CHECK enum err dkim_message_seal(struct dkim_message *m, const char *domain, const struct arc_result *arc,
                                       struct slice results, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/verify/dkim_body.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DKIM_FIELDS_BYTES_MAX (1024 * 1024)
 #define DKIM_NAME_BYTES_MAX 32
 
@@ -49,7 +45,3 @@ struct dkim_digest {
 
 /* Ends the message. Appends the value of the h= tag to out_names. */
 MUST_CHECK enum err dkim_canon_finish(struct dkim_canon *c, struct dkim_digest *out, struct buf *out_names);
-
-#ifdef __cplusplus
-}
-#endif

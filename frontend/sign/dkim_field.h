@@ -5,10 +5,6 @@
 #include "frontend/sign/dkim_key.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DKIM_FIELD_BYTES_MAX 4096
 
 /* What the signatures of one message have in common. */
@@ -24,7 +20,3 @@ struct dkim_field {
 /* Appends the field or the set, folded and with its last CRLF. ERR_CORRUPT: the key cannot be used. */
 MUST_CHECK enum err dkim_field_write(const struct dkim_field *f, const Pb__DkimKey *key, EVP_PKEY *parsed,
                                      struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DKIM_RSA_BITS 2048
 
 /* "rsa" or "ed25519", as the k= tag has it. */
@@ -31,7 +27,3 @@ MUST_CHECK enum err dkim_key_record(const Pb__DkimKey *key, struct buf *out);
 MUST_CHECK enum err dkim_key_parse(const Pb__DkimKey *key, EVP_PKEY **out);
 /* Appends the signature of a SHA-256 hash, in base64. */
 MUST_CHECK enum err dkim_key_sign(EVP_PKEY *key, struct slice hash, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

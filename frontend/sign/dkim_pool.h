@@ -4,10 +4,6 @@
 
 #include "frontend/sign/dkim_field.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dkim_pool;
 
 /* queue_max: how many messages may wait for a thread. */
@@ -18,7 +14,3 @@ void dkim_pool_close(struct dkim_pool *p);
  * ERR_CORRUPT. */
 MUST_CHECK enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, const Pb__DkimKeys *ring,
                                    struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DKIM_RING_KEYS_MAX 16
 
 enum dkim_state {
@@ -31,7 +27,3 @@ MUST_CHECK enum err dkim_ring_add(Pb__DkimKeys *ring, Pb__DkimKey *key, int64_t 
 /* Lets a key of the ring sign. The one of its algorithm that signed until now is retired for overlap_s. */
 void dkim_ring_activate(Pb__DkimKeys *ring, Pb__DkimKey *key, int64_t now_s, int64_t overlap_s);
 void dkim_ring_remove(Pb__DkimKeys *ring, const Pb__DkimKey *key);
-
-#ifdef __cplusplus
-}
-#endif

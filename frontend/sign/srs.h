@@ -7,10 +7,6 @@
 
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backend;
 
 /* The reverse path for mail of `sender` that our `domain` forwards. It is ASCII, and its local part has 64 octets at
@@ -23,7 +19,3 @@ MUST_CHECK enum err srs_forward(struct backend *b, const char *sender, const cha
 /* Where a bounce to `recipient`, an address in one of our domains, goes. ERR_NOTFOUND, at once: it is no SRS address.
  * ERR_AUTH: we did not make it. ERR_EXPIRED: it is older than 21 days. */
 MUST_CHECK enum err srs_reverse(struct backend *b, const char *recipient, struct arena *arena, const char **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SRS_DAYS_MAX 21
 #define SRS_ADDRESS_BYTES_MAX 254 /* RFC 5321, 4.5.3.1.3 */
 #define SRS_TOKEN_BYTES 21        /* 100 bits, and a NUL */
@@ -40,7 +36,3 @@ MUST_CHECK enum err srs_address_of_token(const struct srs *srs, const char *toke
 /* What an address has in it: a sender or, without an "@", a token. Fails as srs_reverse does. */
 MUST_CHECK enum err srs_address_reverse(const struct srs *srs, const char *recipient, struct arena *arena,
                                         const char **out);
-
-#ifdef __cplusplus
-}
-#endif

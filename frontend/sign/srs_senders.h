@@ -4,10 +4,6 @@
 
 #include "frontend/sign/srs_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What one process may write in a day for the forwards of one domain. Outsiders choose the senders, and without this
  * share one of them could use up the directory's room for all domains. */
 #define SRS_SENDERS_DOMAIN_DAY_MAX 5000
@@ -23,7 +19,3 @@ MUST_CHECK enum err srs_senders_get(struct backend *b, const struct srs *srs, co
 
 /* Counts a write for the domain. False: it has had its share of that day. Any thread. */
 bool srs_senders_share_take(struct slice domain, uint32_t day);
-
-#ifdef __cplusplus
-}
-#endif

@@ -20,10 +20,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dmarc_counter;
 struct dns;
 struct filters;
@@ -99,7 +95,3 @@ struct smtp_server_config {
 
 /* The defaults; backend, auth and hostname are the caller's to set. */
 void smtp_server_config_init(struct smtp_server_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

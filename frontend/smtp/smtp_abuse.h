@@ -5,10 +5,6 @@
 #include "frontend/limits/client_limits.h"
 #include "frontend/smtp/smtp_reply.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct verdicts;
 
 struct smtp_abuse { /* zeroed at first */
@@ -45,7 +41,3 @@ struct smtp_status smtp_abuse_greylist(struct smtp_session *s);
 enum smtp_mail_class { SMTP_MAIL_CLASS_GOOD, SMTP_MAIL_CLASS_JUNK, SMTP_MAIL_CLASS_REFUSED };
 /* What the checks and filters have made of a message. verdicts: NULL when it was not verified. */
 void smtp_abuse_record(struct smtp_session *s, enum smtp_mail_class mail_class, const struct verdicts *verdicts);
-
-#ifdef __cplusplus
-}
-#endif

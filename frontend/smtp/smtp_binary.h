@@ -7,10 +7,6 @@
 #include "frontend/smtp/smtp_reply.h"
 #include "proto/message/binary.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One call writes no more than this for 64 KiB: those, and a header that has waited, with each line end doubled. */
 #define SMTP_BINARY_OUT_BYTES_MAX (1024 * 1024)
 
@@ -24,7 +20,3 @@ void smtp_binary_fini(struct smtp_binary *b);
 /* These two append to out. Any code but 250 refuses the message, and only fini may follow. */
 struct smtp_status smtp_binary_feed(struct smtp_binary *b, struct slice in, struct buf *out);
 struct smtp_status smtp_binary_finish(struct smtp_binary *b, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

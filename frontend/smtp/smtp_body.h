@@ -10,10 +10,6 @@
 #include "frontend/smtp/smtp_send.h"
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_body {
     struct smtp_session *session;
     struct msg_parser *parser; /* from the first byte on */
@@ -44,7 +40,3 @@ bool smtp_body_memory_low(const struct smtp_body *b);
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing);
 /* Always, and earlier when the message is refused: gives back what it holds; aborts uploads that were not delivered. */
 void smtp_body_fini(struct smtp_body *b);
-
-#ifdef __cplusplus
-}
-#endif

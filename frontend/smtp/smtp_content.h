@@ -10,10 +10,6 @@
 #include "frontend/smtp/smtp_head.h"
 #include "frontend/smtp/smtp_inspect.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_content {
     struct smtp_session *session;
     struct smtp_status verdict; /* of the whole message; 250 unless it is refused */
@@ -41,7 +37,3 @@ static inline bool smtp_content_refused(const struct smtp_content *c)
 {
     return c->verdict.code != 250;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_chunk {
     uint64_t bytes;
     bool last;
@@ -35,7 +31,3 @@ MUST_CHECK enum err smtp_data_refuse_unaddressed(struct smtp_session *s);
 MUST_CHECK enum err smtp_data_tick(struct smtp_session *s);
 /* The client is gone, or was cut off, before the end of its message. */
 void smtp_data_gone(struct smtp_session *s);
-
-#ifdef __cplusplus
-}
-#endif

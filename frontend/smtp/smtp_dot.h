@@ -11,10 +11,6 @@
 #include "frontend/smtp/smtp.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum smtp_dot_state {
     SMTP_DOT_LINE_START, /* after CRLF */
     SMTP_DOT_DOT,        /* CRLF . */
@@ -54,7 +50,3 @@ static inline bool smtp_dot_ended(const struct smtp_dot *d)
 {
     return d->state == SMTP_DOT_END;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -20,10 +20,6 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMTP_ID_BYTES 17 /* 16 hex digits and a NUL */
 #define SMTP_COMMIT_SHARDS_MAX 128
 /* Recipient rows travel in one log entry beside an inline body and the record (<= 256 KiB in all). */
@@ -188,7 +184,3 @@ enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct s
 enum err smtp_envelope_status(const struct smtp_envelope *e);
 /* Whether one of the recipient's accounts has the message. r NULL: any account. */
 bool smtp_envelope_reached(const struct smtp_envelope *e, const struct smtp_rcpt *r);
-
-#ifdef __cplusplus
-}
-#endif

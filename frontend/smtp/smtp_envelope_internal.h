@@ -3,10 +3,6 @@
 
 #include "frontend/smtp/smtp_envelope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Arrays of the arena grow by doubling; the old ones stay until the transaction ends. */
 MUST_CHECK enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *io_cap, uint32_t need,
                                        size_t item);
@@ -21,7 +17,3 @@ MUST_CHECK enum err smtp_envelope_add_user_mail(struct smtp_envelope *e);
 /* *out: its index. ERR_INVAL: no mail can be sent to such an address. */
 MUST_CHECK enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r,
                                              const Pb__ResolvedTarget *t, uint32_t *out);
-
-#ifdef __cplusplus
-}
-#endif

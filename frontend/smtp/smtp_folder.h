@@ -4,10 +4,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/smtp/smtp_envelope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The folder of exactly this name, else the only one that differs only in case; "" (INBOX) when there is none, or there
  * are several. While storage cannot say, the name as it is: then the delivery looks for it. In the arena; NULL without
  * memory. Blocks. */
@@ -15,7 +11,3 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
 
 /* Directs a copy to the folder that is marked \Junk. Storage makes one if there is none. Blocks. */
 MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The 220 with which a session begins. */
 MUST_CHECK enum err smtp_greet_banner(struct smtp_session *s);
 /* Begins the session. Any name is taken, as no mail may be refused for it (RFC 5321, 4.1.4): computers are called
@@ -15,7 +11,3 @@ MUST_CHECK enum err smtp_greet_banner(struct smtp_session *s);
 void smtp_greet_name(struct smtp_session *s, struct slice name, bool extended);
 /* The same, and the reply to EHLO and LHLO. */
 MUST_CHECK enum err smtp_greet_extended(struct smtp_session *s, struct slice args);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "proto/message/authres.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* This much of a field is buffered until its name, or the owner of an Authentication-Results field, is known. A name is
  * never longer; an Authentication-Results field that begins with longer comments is dropped. */
 #define SMTP_HEAD_FIELD_BYTES_MAX 16384
@@ -100,7 +96,3 @@ struct slice smtp_head_id(const struct smtp_head *h);
 struct slice smtp_head_bcc(const struct smtp_head *h);
 /* End of the message: a header without a body gets its fields too. */
 MUST_CHECK enum err smtp_head_finish(struct smtp_head *h, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

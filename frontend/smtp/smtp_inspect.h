@@ -6,10 +6,6 @@
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/signatures.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_inspect {
     struct smtp_session *session;
     struct spooled_message mail;
@@ -35,7 +31,3 @@ size_t smtp_inspect_memory(const struct smtp_inspect *in);
 MUST_CHECK enum err smtp_inspect_finish(struct smtp_inspect *in);
 /* After that. NULL: it is not verified. */
 const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *in);
-
-#ifdef __cplusplus
-}
-#endif

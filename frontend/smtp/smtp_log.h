@@ -4,10 +4,6 @@
 
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMTP_NO_RELAY_TEXT "relaying denied"
 
 struct smtp_log_message {
@@ -24,7 +20,3 @@ void smtp_log_reply(struct smtp_session *s, const struct smtp_log_message *m, co
                     const struct smtp_status *st);
 /* A RCPT was refused. to: the address as far as it could be read. */
 void smtp_log_refused(const struct smtp_session *s, struct slice to, const struct smtp_status *st);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours);
 
 /* The targets of a RCPT, in the arena. An address elsewhere is its own target on submission, and has none on the other
@@ -31,7 +27,3 @@ bool smtp_lookup_is_unknown(struct smtp_session *s, const struct smtp_rcpt *r);
 size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r);
 /* Whether the address leads to the server of a relayed domain, and nowhere else. */
 bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct verdicts;
 
 /* Whether any sender of this session can be told. */
@@ -25,7 +21,3 @@ void smtp_notify_prove(struct smtp_session *s, const struct verdicts *verdicts);
  * exist, and recipients whose forwards are all in a loop. ERR_NOMEM. */
 MUST_CHECK enum err smtp_notify_add_failures(const struct smtp_session *s, uint32_t commit_shard, struct arena *arena,
                                              Pb__OpDeliver *op);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/smtp/smtp_reply.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMTP_ENVID_BYTES_MAX 100 /* RFC 3461, 4.4 */
 #define SMTP_ORCPT_BYTES_MAX 500 /* RFC 3461, 4.2 */
 #define SMTP_RELEASE_DELAY_S_MAX (30 * 24 * 3600)
@@ -53,7 +49,3 @@ struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_
                                            struct smtp_rcpt_options *out);
 /* A NOTIFY that asks for the same, except for a notice of success. */
 uint32_t smtp_options_without_success(uint32_t notify);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/slice.h"
 #include "proto/message/mail_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_path {
     /* As on the wire, without <> and route; "" for <>. Each byte of the local part may have a backslash. */
     char mailbox[2 * MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX + 4];
@@ -38,7 +34,3 @@ MUST_CHECK enum err smtp_path_parse_remote(const char *text, struct smtp_path *o
 MUST_CHECK enum err smtp_param_next(struct slice *io_rest, struct slice *out_keyword, struct slice *out_value);
 
 bool smtp_keyword_valid(struct slice k);
-
-#ifdef __cplusplus
-}
-#endif

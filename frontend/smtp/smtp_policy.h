@@ -4,10 +4,6 @@
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_policy {
     struct smtp_status status; /* 250: the message goes on */
     enum dmarc_policy done;    /* the most, for any recipient */
@@ -17,7 +13,3 @@ struct smtp_policy {
 /* SMTP has one reply, so the message is refused only if all recipients refuse it. Otherwise their copies are marked as
  * junk. Mail that passes costs no look-up; other mail blocks in the directory, whose answers are cached. */
 MUST_CHECK enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_refusals;
 
 MUST_CHECK enum err smtp_refusals_open(struct backend *b, struct smtp_refusals **out);
@@ -17,7 +13,3 @@ MUST_CHECK enum err smtp_refusals_open(struct backend *b, struct smtp_refusals *
 void smtp_refusals_close(struct smtp_refusals *r);
 /* The event has one recipient. Any thread; never waits for storage. */
 void smtp_refusals_add(struct smtp_refusals *r, const Pb__TraceEvent *event);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_session;
 
 struct smtp_status {
@@ -45,7 +41,3 @@ MUST_CHECK enum err smtp_reply_status(struct smtp_session *s, struct smtp_status
 MUST_CHECK enum err smtp_reply(struct smtp_session *s, int code, const char *enhanced, const char *text);
 /* The same, and the end: always an error. */
 MUST_CHECK enum err smtp_reply_close(struct smtp_session *s, int code, const char *enhanced, const char *text);
-
-#ifdef __cplusplus
-}
-#endif

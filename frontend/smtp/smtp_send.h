@@ -5,10 +5,6 @@
 #include "frontend/mail/submit.h"
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* False: DELIVER does for this commit shard. */
 bool smtp_send_needed(const struct smtp_envelope *e, uint32_t commit_shard);
 /* Says in such a DELIVER who hears if a copy is given up later. */
@@ -18,7 +14,3 @@ void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *origin, Pb__
 MUST_CHECK enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t commit_shard,
                                      const Pb__OpDeliver *delivery, const struct submit_content *content,
                                      struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* 250 when the reverse-path is null, or an identity; 553 5.7.1 otherwise. Blocks in the directory. */
 struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_path *from);
 
@@ -23,7 +19,3 @@ struct smtp_status smtp_sender_check_authors(struct smtp_session *s, const struc
  * Sender: or Resent-From: says who it is. A message that leaves and has no From: gets that field instead.
  * session: struct smtp_session. Blocks in the directory. */
 MUST_CHECK enum err smtp_sender_field(void *session, const struct smtp_head_people *people, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

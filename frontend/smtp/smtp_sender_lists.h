@@ -5,10 +5,6 @@
 #include "frontend/verify/verdict.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum smtp_listed { SMTP_LISTED_NOT, SMTP_LISTED_BLOCKED, SMTP_LISTED_ALLOWED };
 
 struct smtp_lists {
@@ -30,7 +26,3 @@ struct smtp_status smtp_lists_rcpt(struct smtp_session *s, const Pb__ReadResolve
  * there and from greylisting. header: its fields. verdicts: NULL when it was not verified. */
 MUST_CHECK enum err smtp_sender_lists_check(struct smtp_session *s, const struct smtp_target *t, struct slice header,
                                             const struct verdicts *verdicts, enum smtp_listed *out);
-
-#ifdef __cplusplus
-}
-#endif

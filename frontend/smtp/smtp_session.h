@@ -10,10 +10,6 @@
 #include "frontend/smtp/smtp_tarpit.h"
 #include "frontend/smtp/smtp_xclient.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum smtp_role { SMTP_ROLE_MX = 1, SMTP_ROLE_SUBMISSION = 2, SMTP_ROLE_LMTP = 4 };
 #define SMTP_ROLES_SMTP (SMTP_ROLE_MX | SMTP_ROLE_SUBMISSION)
 #define SMTP_ROLES_ALL (SMTP_ROLES_SMTP | SMTP_ROLE_LMTP)
@@ -155,7 +151,3 @@ enum smtp_metric {
 void smtp_metrics_register(void);
 void smtp_metric_add(enum smtp_role role, enum smtp_metric m, uint64_t n);
 void smtp_metric_deliver_us(enum smtp_role role, uint64_t us);
-
-#ifdef __cplusplus
-}
-#endif

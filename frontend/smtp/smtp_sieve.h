@@ -4,10 +4,6 @@
 #include "frontend/smtp/smtp_send.h"
 #include "frontend/mail/spooled_message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether some recipient may have scripts, so that the message must wait until they have run. */
 bool smtp_sieve_wanted(const struct smtp_session *s);
 /* Leaves each target's decision in the envelope, and settles a commit shard whose scripts cannot be run now. content:
@@ -17,7 +13,3 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
 void smtp_sieve_end(const struct smtp_session *s);
 /* The reason, if scripts reject the message for all who stand behind a RCPT or, with NULL, behind any. Else NULL. */
 const char *smtp_sieve_refusal(const struct smtp_envelope *e, const struct smtp_rcpt *r);
-
-#ifdef __cplusplus
-}
-#endif

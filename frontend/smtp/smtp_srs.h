@@ -4,15 +4,7 @@
 
 #include "frontend/smtp/smtp_reply.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether the message may go to those of its recipients that are SRS addresses; 250 if there are none. Any other
  * status refuses it for all recipients, as SMTP has one reply. Called once for a message, which it counts.
  * auto_submitted: the header says that a program wrote it. */
 struct smtp_status smtp_srs_check(struct smtp_session *s, bool auto_submitted);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMTP_IN_BYTES_MAX (64 * 1024) /* of a connection's unread input */
 
 struct smtp_session;
@@ -22,7 +18,3 @@ struct smtp_tarpit {   /* zeroed at first */
 void smtp_tarpit_delay(struct smtp_session *s, uint32_t ms);
 /* There is input for a command. True: it must wait; ask again at the idle timer's event, or at more input. */
 bool smtp_tarpit_waits(struct smtp_session *s);
-
-#ifdef __cplusplus
-}
-#endif

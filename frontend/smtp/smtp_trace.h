@@ -7,10 +7,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct smtp_trace {
     const char *hostname;
     const char *id;           /* of the message, in our logs too */
@@ -35,7 +31,3 @@ MUST_CHECK enum err smtp_trace_format(const struct smtp_trace *t, struct buf *ou
 /* "Date: ...\r\n" and "Message-ID: <id@hostname>\r\n". */
 MUST_CHECK enum err smtp_trace_date(int64_t now_s, struct buf *out);
 MUST_CHECK enum err smtp_trace_message_id(const char *id, const char *hostname, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

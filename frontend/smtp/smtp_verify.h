@@ -5,10 +5,6 @@
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 bool smtp_verify_wanted(const struct smtp_session *s);
 /* Its time begins now. */
 struct dns_resolver smtp_verify_resolver(const struct smtp_session *s);
@@ -16,7 +12,3 @@ struct dns_resolver smtp_verify_resolver(const struct smtp_session *s);
 void smtp_verify_mail(struct smtp_session *s);
 /* Blocks at the first call of a transaction. NULL: the mail is not verified, or memory is out. */
 const struct spf_result *smtp_verify_spf(struct smtp_session *s);
-
-#ifdef __cplusplus
-}
-#endif

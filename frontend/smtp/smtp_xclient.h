@@ -7,10 +7,6 @@
 #include "frontend/smtp/smtp_reply.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SMTP_XCLIENT_KEYWORD "XCLIENT NAME ADDR PORT PROTO HELO"
 #define SMTP_XCLIENT_VALUE_BYTES_MAX 255
 
@@ -27,7 +23,3 @@ struct smtp_xclient {
 /* Changes in *io_client what the arguments name; a new address without PORT has port 0. Returns 220, or 501 and then
  * nothing has changed. */
 struct smtp_status smtp_xclient_parse(struct slice args, struct smtp_xclient *io_client);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/net/dial.h"
 #include "frontend/source/source_dialogue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SOURCE_WHY_BYTES 1024
 
 struct sources;
@@ -51,7 +47,3 @@ MUST_CHECK enum err source_log_in(struct sources *s, const Pb__Source *source, c
 MUST_CHECK enum err source_password_check(struct sources *s, struct backend *b, const char *source_name,
                                           const char *address, struct slice password,
                                           const struct sockaddr_storage *client);
-
-#ifdef __cplusplus
-}
-#endif

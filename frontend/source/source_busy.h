@@ -4,10 +4,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum source_busy_kind {
     SOURCE_NOT_BUSY,
     SOURCE_THROTTLES,   /* the account has used up its share of the server for a while */
@@ -21,7 +17,3 @@ struct source_busy {
 
 /* The text is that of NO, BAD, BYE or -ERR, or a sentence that quotes it. */
 struct source_busy source_busy_of(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SOURCE_RESPONSE_BYTES_MAX (16 * 1024) /* one response, with its literals */
 #define SOURCE_ANSWER_BYTES_MAX (64 * 1024)
 
@@ -73,7 +69,3 @@ void source_dialogue_fini(struct source_dialogue *d);
  * has refused for another reason. ERR_TLS: it has no STARTTLS. ERR_PROTOCOL, ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err source_dialogue_feed(struct source_dialogue *d, struct slice in, size_t *out_consumed);
 MUST_CHECK enum err source_dialogue_secured(struct source_dialogue *d);
-
-#ifdef __cplusplus
-}
-#endif

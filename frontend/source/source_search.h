@@ -4,10 +4,6 @@
 #include "frontend/backend/folders.h"
 #include "frontend/source/source.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Logs in as the master user, as source_log_in does and with its errors. A folder that cannot be searched is
  * ERR_UNAVAILABLE, unless the user has no right to read it. */
 MUST_CHECK enum err source_search(struct sources *s, const Pb__Source *source, const char *user,
@@ -28,7 +24,3 @@ struct source_search_dialogue {
 MUST_CHECK enum err source_search_begin(struct source_search_dialogue *d, const struct header_search *header,
                                         struct buf *why);
 void source_search_fini(struct source_search_dialogue *d);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/source/source_dialogue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 typedef enum err (*source_step)(struct source_dialogue *d, struct slice response);
 
 /* Ends the command with this text and CRLF. `then` gets the responses. */
@@ -42,7 +38,3 @@ struct slice source_word(struct slice *io_text);
 bool source_has_word(struct slice text, const char *word);
 /* What stands between the brackets if the text begins with "[", and cuts it off. Else empty. */
 struct slice source_code(struct slice *io_text);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/verify/dkim_check.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct arc {
     struct arc_result result; /* PASS until arc_finish means that the signatures are still to be checked */
     /* The newest ARC-Message-Signature. Without c= it has two readings: simple by RFC 8617, relaxed by its drafts. */
@@ -19,7 +15,3 @@ struct arc {
 MUST_CHECK enum err arc_begin(struct arc *a, struct dkim_header *header, struct resolver *dns, struct arena *arena);
 /* bodies: those that the readings need are finished. Completes a->result. Blocks in DNS. */
 void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns, int64_t now_s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/verify/dkim_header.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ARC_SETS_MAX 50
 
 /* In the order in which a seal covers them. */
@@ -28,7 +24,3 @@ void arc_sets_collect(struct slice header, struct arc_sets *sets);
 /* Does the value of an ARC-Authentication-Results field say dmarc=pass? Then out_author is the domain that it names, or
  * empty. */
 bool arc_results_dmarc_passed(struct slice value, struct slice *out_author);
-
-#ifdef __cplusplus
-}
-#endif

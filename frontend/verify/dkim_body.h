@@ -6,10 +6,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum dkim_form { DKIM_SIMPLE, DKIM_RELAXED };
 #define DKIM_FORMS 2
 
@@ -33,7 +29,3 @@ struct dkim_body {
 void dkim_body_init(struct dkim_body *b, enum dkim_form form, enum dkim_lines lines);
 void dkim_body_write(struct dkim_body *b, struct slice bytes);
 void dkim_body_finish(struct dkim_body *b);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/verify/dkim_signature.h"
 #include "frontend/verify/resolver.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Asks for the key, and does not wait. */
 void dkim_check_prefetch(const struct dkim_signature *s, struct resolver *dns);
 /* bodies: by form; that of the signature is finished. Blocks in DNS. */
@@ -16,7 +12,3 @@ void dkim_check_message(struct dkim_signature *s, const struct dkim_body bodies[
                         int64_t now_s);
 /* For a seal, which covers no body. Blocks in DNS. */
 void dkim_check_header(struct dkim_signature *s, struct resolver *dns);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/verify/verdict.h"
 #include "frontend/verify/dkim_header.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dkim_choice {
     struct dkim_header_field fields[DKIM_SIGNATURES_MAX]; /* in the header's order */
     uint32_t n;
@@ -16,7 +12,3 @@ struct dkim_choice {
 
 /* ERR_NOMEM. */
 MUST_CHECK enum err dkim_choice_make(struct slice header, struct dkim_choice *out);
-
-#ifdef __cplusplus
-}
-#endif

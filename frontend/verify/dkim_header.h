@@ -6,10 +6,6 @@
 #include "frontend/verify/yield.h"
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The three results of msg_header_next. */
 struct dkim_header_field {
     struct slice name, value, whole;
@@ -41,7 +37,3 @@ void dkim_header_fini(struct dkim_header *h);
 /* Hashes the fields that an h= tag names, but never `own`. The time is linear in the header. ERR_NOMEM. */
 MUST_CHECK enum err dkim_header_hash_named(struct dkim_header *h, struct slice names,
                                            const struct dkim_header_field *own, enum dkim_form form, SHA256_CTX *sha);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dkim_signature {
     struct dkim_result result; /* its verdict is NONE for as long as nothing speaks against it */
     const char *key_name;      /* in DNS */
@@ -43,7 +39,3 @@ static inline bool dkim_signature_undecided(const struct dkim_signature *s)
 
 /* Gives the verdict, unless there is one already. */
 void dkim_signature_decide(struct dkim_signature *s, enum verdict verdict, const char *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DKIM_TAGS_MAX 32           /* a signature has 14 that are defined */
 #define DKIM_BASE64_BYTES_MAX 1536 /* of digits; an RSA key of 8,192 bits has 1,416 */
 
@@ -34,7 +30,3 @@ bool dkim_list_has(struct slice list, const char *item);
 
 /* Appends the bytes of base64 that may have white space anywhere and may lack its padding. ERR_INVAL, ERR_NOMEM. */
 MUST_CHECK enum err dkim_base64_decode(struct slice text, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

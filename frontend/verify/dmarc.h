@@ -5,10 +5,6 @@
 #include "frontend/verify/dmarc_record.h"
 #include "frontend/verify/dmarc_walk.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Finds the author's domain, sends the first question, and does not wait. header: the fields, each with its CRLF.
  * whole: false when there are more of them, which makes the author ambiguous. */
 void dmarc_begin(struct resolver *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out);
@@ -20,7 +16,3 @@ void dmarc_begin(struct resolver *dns, struct slice header, bool whole, struct a
 void dmarc_finish(struct resolver *dns, struct arena *arena, struct verdicts *v);
 /* Another try could end in a failure for which something is asked. */
 bool dmarc_is_undecided(const struct dmarc_result *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,17 +7,9 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* header: the fields, each with its CRLF. Domains are spelled as in DNS; they are all that is left in the arena.
  *
  * ERR_NOTFOUND: From plainly has no domain ("MAILER-DAEMON", an empty group, an address literal).
  * ERR_PROTOCOL: the author is ambiguous, and *out_why has a few static words. ERR_NOMEM. */
 MUST_CHECK enum err dmarc_author(struct slice header, struct arena *arena, const char **out_domain,
                                  struct dmarc_others *out_others, const char **out_why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dmarc_disposition {
     enum dmarc_policy policy;
     bool undecided;  /* DNS has failed, and another try could ask for more or for less */
@@ -33,7 +29,3 @@ struct dmarc_reply {
 
 struct dmarc_reply dmarc_refusal(const struct dmarc_result *r);
 struct dmarc_reply dmarc_deferral(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DMARC_RUA_BYTES_MAX 2048
 
 /* psd=: whether the record's domain is a public suffix. */
@@ -19,7 +15,3 @@ enum dmarc_suffix dmarc_record_suffix(struct slice text);
 /* out->domain is "", and out->rua lies in the arena. A record without a valid policy counts as p=none if it has an
  * address for reports, and is ERR_INVAL otherwise (RFC 9989, 4.10.1). ERR_NOMEM. */
 MUST_CHECK enum err dmarc_record_parse(struct slice text, struct arena *arena, struct dmarc_record *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sends the question for the domain's own record, and does not wait. */
 void dmarc_walk_prefetch(struct resolver *dns, const char *domain);
 /* The organisational domain. Blocks in DNS, for eight questions at most, which go out together. */
@@ -17,7 +13,3 @@ MUST_CHECK enum err dmarc_organisation(struct resolver *dns, const char *domain,
  * ERR_NOTFOUND: there is none. ERR_INVAL: it has no valid policy. */
 MUST_CHECK enum err dmarc_discover(struct resolver *dns, const char *domain, struct arena *arena,
                                    struct dmarc_record *out);
-
-#ifdef __cplusplus
-}
-#endif

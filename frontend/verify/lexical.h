@@ -3,10 +3,6 @@
 
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 static inline bool lexical_is_digit(uint8_t c)
 {
     return c >= '0' && c <= '9';
@@ -49,7 +45,3 @@ struct slice lexical_without_final_dot(struct slice name);
 MUST_CHECK enum err lexical_domain(struct slice text, struct arena *arena, const char **out);
 /* Whether the name is the domain or lies below it. */
 bool lexical_is_within(const char *name, const char *domain);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/dns/dns.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct resolver {
     /* As dns_lookup and dns_prefetch. */
     enum err (*lookup)(struct resolver *a, const char *name, enum dns_type type, struct arena *arena,
@@ -23,7 +19,3 @@ struct dns_resolver {
 };
 
 struct dns_resolver dns_resolver_make(struct dns *dns, uint64_t client, uint64_t time_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,16 +4,8 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RESULTS_FIELD_BYTES_MAX 8192
 
 /* Appends the field's value: folded, in ASCII, and without a last CRLF. ip: the client's. */
 MUST_CHECK enum err results_field_value(const struct verdicts *v, const char *authserv_id, const char *ip,
                                         struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

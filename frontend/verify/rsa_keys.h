@@ -6,15 +6,7 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* NULL: it is not kept. Otherwise the caller has a reference, for RSA_free. */
 RSA *rsa_keys_find(struct slice text);
 /* Takes a reference of its own. Another key may be forgotten for it. */
 void rsa_keys_keep(struct slice text, RSA *key);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct signatures;
 
 /* header: the fields, each with its CRLF; it stays as it is until signatures_finish. Asks for the keys, and does not
@@ -18,7 +14,3 @@ MUST_CHECK enum err signatures_begin(struct resolver *dns, struct slice header, 
 void signatures_write(struct signatures *s, struct slice body);
 /* Sets v->dkim and v->arc. Blocks in DNS. */
 void signatures_finish(struct signatures *s, struct resolver *dns, int64_t now_s, struct verdicts *v);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/verify/resolver.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct spf_query {
     struct ip ip;
     const char *helo;
@@ -20,7 +16,3 @@ struct spf_query {
 void spf_prefetch(struct resolver *dns, const struct spf_query *q);
 /* Blocks in DNS. Only the result is left in the arena. Without memory the verdict is TEMPERROR. */
 void spf_check(struct resolver *dns, const struct spf_query *q, struct arena *arena, struct spf_result *out);
-
-#ifdef __cplusplus
-}
-#endif

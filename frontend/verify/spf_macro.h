@@ -4,10 +4,6 @@
 #include "frontend/dns/endpoint.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What the letters stand for. */
 struct spf_macro_values {
     struct ip ip;
@@ -33,7 +29,3 @@ MUST_CHECK enum err spf_macro_name(struct slice text, const struct spf_macro_val
  * field. ERR_INVAL, ERR_NOMEM. */
 MUST_CHECK enum err spf_macro_explanation(struct slice text, const struct spf_macro_values *v, struct arena *arena,
                                           const char **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/verify/spf_macro.h"
 #include "frontend/verify/spf_record.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct spf_client {
     struct resolver *dns;
     struct arena *arena; /* lives as long as the check */
@@ -40,7 +36,3 @@ MUST_CHECK enum err spf_term_begin(struct spf_client *c, const struct spf_term *
 MUST_CHECK enum err spf_match(struct spf_client *c, const struct spf_term *t, const char *target, bool *io_match);
 /* Sends the first question of a term whose name is known without macros. */
 void spf_term_prefetch(const struct spf_client *c, const struct spf_term *t, const char *domain);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/dns/endpoint.h"
 #include "frontend/verify/verdict.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* RFC 7208, 4.6.4. */
 #define SPF_LOOKUPS_MAX 10     /* terms that ask DNS, in all records together */
 #define SPF_VOID_LOOKUPS_MAX 2 /* of them, those that find no record */
@@ -55,7 +51,3 @@ struct spf_reader {
 
 struct spf_reader spf_reader_make(struct slice record);
 bool spf_reader_next(struct spf_reader *r, struct spf_term *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* RFC 8601, 2.7. */
 enum verdict {
     VERDICT_NONE,
@@ -110,7 +106,3 @@ struct verdicts {
     struct arc_result arc;
     struct dmarc_result dmarc;
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/net/fiber.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define YIELD_BYTES 16384
 
 /* After a step of so many bytes, with `left` still to go: yields once in YIELD_BYTES, so never in a usual header. */
@@ -18,7 +14,3 @@ static inline void yield_in_text(size_t left, size_t step)
         fiber_yield();
     }
 }
-
-#ifdef __cplusplus
-}
-#endif

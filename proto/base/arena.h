@@ -6,10 +6,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct arena_block;
 
 struct arena {
@@ -33,7 +29,3 @@ void *arena_dup(struct arena *a, const void *p, size_t size);
 char *arena_strdup(struct arena *a, const char *s);
 char *arena_slice_str(struct arena *a, struct slice s);
 __attribute__((format(printf, 2, 3))) char *arena_printf(struct arena *a, const char *fmt, ...);
-
-#ifdef __cplusplus
-}
-#endif

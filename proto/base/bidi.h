@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The code point of one well-formed UTF-8 character, if it is a Bidi_Control of Unicode (UAX #9, section 2), one of
  * their deprecated forerunners, or the line or paragraph separator. Otherwise 0. Joiners are none: Persian text and
  * emoji need them. */
@@ -24,7 +20,3 @@ static inline uint32_t bidi_control(struct slice character)
     }
     return 0;
 }
-
-#ifdef __cplusplus
-}
-#endif

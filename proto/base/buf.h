@@ -8,10 +8,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct buf {
     uint8_t *base;      /* allocated block, NULL when nothing was ever written */
     size_t off;         /* first live byte */
@@ -47,7 +43,3 @@ void buf_commit(struct buf *b, size_t n);
 /* Drops n (<= len) bytes from the front / from the end. */
 void buf_consume(struct buf *b, size_t n);
 void buf_truncate(struct buf *b, size_t len);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 static inline void put_be16(uint8_t *p, uint16_t v)
 {
     v = __builtin_bswap16(v);
@@ -130,7 +126,3 @@ uint64_t reader_le64(struct reader *r);
 uint64_t reader_varint(struct reader *r);
 /* A view of n bytes of the input; empty on failure. */
 struct slice reader_bytes(struct reader *r, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

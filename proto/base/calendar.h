@@ -4,10 +4,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DAY_S 86400
 #define DAY_MS (DAY_S * UINT64_C(1000))
 
@@ -46,7 +42,3 @@ const char *calendar_format(int64_t s, const char *format, char *out, size_t out
 bool calendar_parse(struct slice text, const char *format, int64_t *out_s);
 /* "2030-01-01T08:00:00Z", also with an offset. A fraction of a second is rounded up. */
 bool calendar_parse_rfc3339(struct slice text, int64_t *out_s);
-
-#ifdef __cplusplus
-}
-#endif

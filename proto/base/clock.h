@@ -5,10 +5,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct clock {
     /* Milliseconds since the Unix epoch; may jump. */
     uint64_t (*wall_ms)(struct clock *c);
@@ -36,7 +32,3 @@ static inline uint64_t clock_mono_ms(struct clock *c)
 
 /* Microseconds of CLOCK_MONOTONIC for latency metrics only (never for decisions). */
 uint64_t clock_perf_us(void);
-
-#ifdef __cplusplus
-}
-#endif

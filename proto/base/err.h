@@ -55,17 +55,9 @@ enum err {
         }                                                                                                              \
     } while (0)
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Static text in English, for logs and human-readable reply texts. */
 const char *err_text(enum err e);
 /* Static symbolic name ("ERR_QUOTA"), for log fields and metrics. */
 const char *err_name(enum err e);
 /* A number from the wire or from disk as an error; unknown numbers become ERR_CORRUPT. */
 enum err err_from_wire(unsigned number);
-
-#ifdef __cplusplus
-}
-#endif

@@ -13,10 +13,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* X(NAME, name in PILLARBOX_FAULT, may fail: whether the action `error` is possible there) */
 #define FAULT_LIST(X)                                                                                                  \
     X(START_BEFORE, "start.before", false) /* the commit that raises the terms at start */                             \
@@ -67,7 +63,3 @@ static inline void fault_pass(enum fault_point p)
     enum err e = fault_hit(p);
     (void)e; /* OK: fault_arm takes no `error` for these */
 }
-
-#ifdef __cplusplus
-}
-#endif

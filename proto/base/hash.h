@@ -4,10 +4,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* CRC-32C (Castagnoli); start with 0, chain by passing the previous result. Uses SSE4.2 when the CPU has it,
  * or ARMv8 CRC when compiled for it. */
 uint32_t crc32c(uint32_t crc, const void *p, size_t n);
@@ -20,7 +16,3 @@ uint64_t siphash24(const uint8_t key[16], const void *p, size_t n);
 uint64_t hash_table_key(const void *p, size_t n);
 /* FNV-1a 64 with a final mix: stable across processes and versions, for routing and stored indexes. */
 uint64_t hash_stable(const void *p, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

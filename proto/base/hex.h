@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HEX_DIGITS_LOWER "0123456789abcdef"
 
 /* The digit for the lowest four bits. */
@@ -40,7 +36,3 @@ int hex_octet(struct slice text, size_t at);
 void hex_encode(struct slice bytes, char *out);
 /* Writes text.n / 2 bytes. False: the text is not made of pairs of digits, and `out` means nothing. */
 bool hex_decode(struct slice text, uint8_t *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct hmap_node {
     struct hmap_node *next;
     uint64_t hash;
@@ -49,7 +45,3 @@ struct hmap_iter {
 struct hmap_iter hmap_iter_make(const struct hmap *m);
 /* NULL at the end. */
 struct hmap_node *hmap_iter_next(struct hmap_iter *it);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct account_id {
     uint64_t v;
 }; /* given by the directory, never reused, 0 = none */
@@ -60,7 +56,3 @@ static inline bool u128_is_zero(const struct u128 *a)
 void u128_hex(const struct u128 *v, char out[33]);
 /* ERR_INVAL for anything but 32 lower-case hex digits. */
 MUST_CHECK enum err u128_from_hex(struct slice hex, struct u128 *out);
-
-#ifdef __cplusplus
-}
-#endif

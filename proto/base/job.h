@@ -19,10 +19,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct job {
     bool stopping; /* atomic; a long step may be given its address */
 
@@ -54,7 +50,3 @@ bool job_stopping(const struct job *j);
 MUST_CHECK enum err job_sleep(struct job *j, uint64_t ms);
 /* The same, but it also waits in a job that has been cancelled and is finishing its work. */
 void job_wait(struct job *j, uint64_t ms);
-
-#ifdef __cplusplus
-}
-#endif

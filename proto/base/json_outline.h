@@ -5,10 +5,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct json_outline {
     size_t depth;        /* of the deepest value */
     uint64_t tree_bytes; /* an estimate of Jansson's memory, which can be eighty times the text's size */
@@ -16,7 +12,3 @@ struct json_outline {
 
 /* The text need not be valid. */
 struct json_outline json_outline_of(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

@@ -19,10 +19,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define KV_KEY_BYTES_MAX 511
 #define KV_CHUNK_BYTES 4080
 
@@ -227,7 +223,3 @@ static inline void kv_close(struct kv *kv)
 {
     kv->ops->close(kv);
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/kv.h"
 #include "proto/base/scope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCOPED_TXN(t) SCOPED(kv_txn_leave) struct kv_txn *t = NULL
 #define SCOPED_CURSOR(c) SCOPED(kv_cursor_leave) struct kv_cursor *c = NULL
 
@@ -40,7 +36,3 @@ static inline void kv_cursor_leave(struct kv_cursor **c)
         kv_cursor_close(*c);
     }
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The longest that a watched thread may sleep between two beats. */
 #define LIVENESS_MS_MAX 1000
 
@@ -36,7 +32,3 @@ const char *liveness_take_stalled(void);
 bool liveness_disk_wait(void);
 /* The processor time that a thread has used. It grows whenever the thread wakes. */
 uint64_t liveness_cpu_ns(pthread_t thread);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* NULL when memory is out (or when a test says so). size 0 gives a pointer that may be freed. */
 void *mem_alloc(size_t size);
 void *mem_zalloc(size_t size);
@@ -31,7 +27,3 @@ void mem_trim(void);
  * off; mem_fail_fired() tells whether it has fired since it was set. */
 void mem_fail_nth(uint64_t nth);
 int mem_fail_fired(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum metric_type { METRIC_TYPE_COUNTER, METRIC_TYPE_GAUGE, METRIC_TYPE_HISTOGRAM };
 
 #define METRIC_BUCKETS 20 /* powers of two of microseconds, from 32 us */
@@ -48,7 +44,3 @@ void metric_observe_us(struct metric *m, uint64_t us);
 void metric_register(struct metric *m);
 /* Prometheus text format 0.0.4 of everything registered, and of the process. */
 MUST_CHECK enum err metrics_render(struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,13 +4,5 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* labels: as in struct metric. False: the series is not registered. */
 bool metrics_find(const char *name, const char *labels, int64_t *out_value);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,13 +4,5 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For metrics_render. Without /proc the resident memory is left out. */
 MUST_CHECK enum err metrics_process_render(struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define METRIC_TOP_MAX 20
 #define METRIC_TOP_NAME_BYTES 64
 
@@ -40,7 +36,3 @@ void metric_top_set(struct metric_top *m, const struct metric_top_value *values,
 bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_NAME_BYTES], uint64_t *out_value);
 /* For metrics_render. */
 MUST_CHECK enum err metric_top_render_all(struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

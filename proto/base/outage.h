@@ -6,10 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The worst come first, since a report to the storage nodes has room for only a few. */
 enum outage_cause {
     OUTAGE_CONNECTIONS,    /* the limit of connections is reached */
@@ -45,7 +41,3 @@ bool outage_lasts(enum outage_cause cause);
 
 /* Sets the gauge. Call it every few seconds. */
 void outages_publish(void);
-
-#ifdef __cplusplus
-}
-#endif

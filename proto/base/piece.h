@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Returns what stands before the first separator, or all of the text, and removes it and the separator. */
 static inline struct slice piece_cut(struct slice *io_text, uint8_t separator)
 {
@@ -20,7 +16,3 @@ static inline struct slice piece_take(struct slice *io_text, uint8_t separator)
 {
     return slice_trim(piece_cut(io_text, separator));
 }
-
-#ifdef __cplusplus
-}
-#endif

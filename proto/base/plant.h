@@ -5,10 +5,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum plant {
     PLANT_NONE,
     PLANT_EARLY_ACK,          /* entries are acknowledged to the leader before the commit that makes them durable */
@@ -75,9 +71,5 @@ static inline bool planted(enum plant p)
 {
     (void)p;
     return false;
-}
-#endif
-
-#ifdef __cplusplus
 }
 #endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pool;
 
 struct pool_config {
@@ -38,7 +34,3 @@ void pool_lock(struct pool *p);
 void pool_unlock(struct pool *p);
 /* With the lock held: there is work that an idle thread may take. */
 void pool_wake(struct pool *p);
-
-#ifdef __cplusplus
-}
-#endif

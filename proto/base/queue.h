@@ -7,10 +7,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queue_node {
     struct queue_node *next;
 };
@@ -47,7 +43,3 @@ static inline struct queue_node *queue_take(struct queue *q)
     }
     return out;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rng {
     void (*fill)(struct rng *r, void *p, size_t n);
     uint64_t s[4];
@@ -28,7 +24,3 @@ uint64_t rng_u64(struct rng *r);
 /* Uniform in [0, bound); bound > 0. */
 uint64_t rng_below(struct rng *r, uint64_t bound);
 struct u128 rng_u128(struct rng *r);
-
-#ifdef __cplusplus
-}
-#endif

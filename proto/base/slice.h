@@ -8,10 +8,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct slice {
     const uint8_t *p;
     size_t n;
@@ -76,7 +72,3 @@ static inline uint8_t ascii_upper(uint8_t c)
 {
     return c >= 'a' && c <= 'z' ? (uint8_t)(c - 32) : c;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,16 +6,8 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define THREAD_NAME_BYTES 16 /* Linux's limit, with the NUL */
 
 /* The name begins with "pb-", and deploy/docs/operating/trouble.md lists it. The caller joins or detaches the thread.
  * ERR_NOMEM: the system gives no thread. */
 MUST_CHECK enum err thread_create(const char *name, void *(*run)(void *arg), void *arg, pthread_t *out);
-
-#ifdef __cplusplus
-}
-#endif

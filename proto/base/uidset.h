@@ -7,10 +7,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct uidset_run {
     uint32_t first;
     uint32_t last;   /* inclusive */
@@ -55,7 +51,3 @@ MUST_CHECK enum err uidset_format(const struct uidset *s, struct buf *out);
 MUST_CHECK enum err uidset_encode(const struct uidset *s, struct buf *out);
 /* Replaces the set. ERR_CORRUPT for malformed input (trailing bytes too), ERR_LIMIT past runs_max runs. */
 MUST_CHECK enum err uidset_decode(struct uidset *s, struct slice in, size_t runs_max);
-
-#ifdef __cplusplus
-}
-#endif

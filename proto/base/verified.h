@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define VERIFIED_DIGEST_BYTES 32
 #define VERIFIED_WRONG_MAX 20
 #define VERIFIED_KEYS_MAX 16
@@ -56,7 +52,3 @@ struct verified_place {
 size_t verified_list(struct verified_table *t, size_t *io_at, struct verified_place *out, size_t max);
 /* False: the entry is gone or too old. */
 bool verified_get(struct verified_table *t, struct account_id a, uint64_t key, uint64_t now_ms, struct verified *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,15 +5,7 @@
  * PB_VERSION is for operators, and names the commit too. It is no literal, so that a commit changes one object only. */
 #pragma once
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PB_VERSION version_full
 
 /* Letters, digits, dots and one plus sign; under 64 bytes. */
 extern const char version_full[];
-
-#ifdef __cplusplus
-}
-#endif

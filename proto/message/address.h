@@ -7,10 +7,6 @@
 #include "proto/message/lex.h"
 #include "proto/message/text_out.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A host of NIL would mean a group, so what is missing gets a name, the one Dovecot gives it. */
 #define MSG_MISSING_MAILBOX "MISSING_MAILBOX"
 #define MSG_MISSING_HOST "MISSING_DOMAIN"
@@ -49,7 +45,3 @@ void msg_address_list_begin(struct msg_address_list *l, struct msg_out *out, str
 void msg_address_list_add(struct msg_address_list *l, struct slice value);
 /* NIL when no address came. */
 void msg_address_list_end(struct msg_address_list *l);
-
-#ifdef __cplusplus
-}
-#endif

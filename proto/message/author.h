@@ -5,10 +5,6 @@
 
 #include "proto/message/mail_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_AUTHOR_BYTES (MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX + 2)
 
 /* The next address of a field's value, without quotes and comments. Groups are entered, and names without a domain are
@@ -24,7 +20,3 @@ struct msg_authors {
 
 /* Fails as msg_author_next does. */
 MUST_CHECK enum err msg_authors_next(struct msg_authors *a);
-
-#ifdef __cplusplus
-}
-#endif

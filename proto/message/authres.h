@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_AUTHRES_FIELD "Authentication-Results"
 
 enum msg_authres_verdict { MSG_AUTHRES_MORE, MSG_AUTHRES_OURS, MSG_AUTHRES_OTHER };
@@ -32,7 +28,3 @@ enum msg_authres_verdict msg_authres_feed(struct msg_authres *a, struct slice na
 bool msg_authres_is_ours(struct slice value, struct slice name);
 /* The field has ended. */
 enum msg_authres_verdict msg_authres_finish(const struct msg_authres *a, struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

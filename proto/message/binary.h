@@ -7,10 +7,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_binary;
 
 MUST_CHECK enum err msg_binary_new(struct msg_binary **out);
@@ -22,7 +18,3 @@ MUST_CHECK enum err msg_binary_feed(struct msg_binary *b, struct slice in, struc
 MUST_CHECK enum err msg_binary_finish(struct msg_binary *b, struct buf *out);
 /* What it takes of memory now. */
 size_t msg_binary_memory(const struct msg_binary *b);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_CANON_PENDING_BYTES 16
 
 /* It begins as all zeros. */
@@ -30,7 +26,3 @@ MUST_CHECK enum err msg_canon_finish(struct msg_canon *f, struct slice utf8, str
 MUST_CHECK enum err msg_canon_text(struct slice utf8, struct buf *out);
 /* The length of the blanks and the characters without width that the text begins with. */
 size_t msg_canon_gap_bytes(struct slice utf8);
-
-#ifdef __cplusplus
-}
-#endif

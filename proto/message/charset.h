@@ -7,10 +7,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum msg_charset_kind {
     MSG_CHARSET_UTF8,
     MSG_CHARSET_ASCII, /* its 8-bit text is UTF-8 where it can be, and else Windows-1252 */
@@ -49,7 +45,3 @@ bool msg_charset_is(const struct msg_charset *c, struct slice label);
 MUST_CHECK enum err msg_charset_feed(struct msg_charset *c, struct slice in, struct buf *out);
 /* Ends the text (an incomplete character becomes U+FFFD) and makes the converter ready for another one. */
 MUST_CHECK enum err msg_charset_finish(struct msg_charset *c, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The text as one line of UTF-8: control characters become spaces, white space is trimmed and joined, and what is no
  * UTF-8 becomes U+FFFD. More than characters_max characters are cut to so many, of which the last is an ellipsis. */
 MUST_CHECK enum err msg_compose_line(struct buf *out, struct slice text, size_t characters_max);
@@ -23,7 +19,3 @@ MUST_CHECK enum err msg_compose_phrase(struct buf *out, struct slice text);
 
 /* Text in quoted-printable. CRLF and LF end its lines. What is written ends with CRLF, unless it is empty. */
 MUST_CHECK enum err msg_compose_quoted_printable(struct buf *out, struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

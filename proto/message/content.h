@@ -7,10 +7,6 @@
 #include "proto/message/message.h"
 #include "proto/message/text_out.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What the type of a part means for the parts below it. */
 enum msg_family { MSG_FAMILY_NONE, MSG_FAMILY_DIGEST, MSG_FAMILY_RELATED, MSG_FAMILY_REPORT };
 
@@ -46,7 +42,3 @@ void msg_content_write_head(struct msg_out *o, const struct msg_content *c, cons
 /* The extension data, with a space in front: md5 (multipart: params), disposition, language, location. */
 void msg_content_write_ext(struct msg_out *o, const struct msg_content *c, const struct msg_fields *f,
                            struct msg_text *text);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/calendar.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_moment {
     int64_t s;        /* Unix seconds; of a leap second, those of the second before it */
     int16_t zone_min; /* east of UTC */
@@ -18,7 +14,3 @@ MUST_CHECK enum err msg_moment_parse(struct slice text, struct msg_moment *out);
 
 /* What calendar and clock show in the moment's zone. The second may be 60. */
 struct calendar_time msg_moment_calendar(struct msg_moment moment);
-
-#ifdef __cplusplus
-}
-#endif

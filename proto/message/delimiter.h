@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* "--" boundary "--" and the padding that is looked at behind it. */
 #define MSG_DELIMITER_BYTES_MAX 512
 
@@ -18,7 +14,3 @@ static inline bool msg_delimiter_possible(struct slice line)
 
 /* Whether such a line is a delimiter of this boundary. out_closing: it is the multipart's last. */
 bool msg_delimiter_matches(struct slice line, struct slice boundary, bool *out_closing);
-
-#ifdef __cplusplus
-}
-#endif

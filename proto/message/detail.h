@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It counts until the operator sets others, and other sites are taken to have it. */
 #define DETAIL_USUAL_DELIMITER '+'
 /* What a local part can have without quotes, except letters, digits, and the "%" and "!" of routes. */
@@ -46,7 +42,3 @@ bool detail_begins_at(const struct detail_delimiters *d, struct slice local, siz
 
 /* Whether the local part is the name, alone or with a detail, in any case of ASCII letters. A longer name may exist. */
 bool detail_local_has_name(const struct detail_delimiters *d, struct slice local, struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

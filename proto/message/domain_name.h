@@ -6,10 +6,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DOMAIN_BYTES_MAX 255     /* RFC 5321, 4.5.3.1.2 */
 #define DOMAIN_DNS_BYTES_MAX 253 /* RFC 1035, 2.3.4, as text without the final dot */
 #define DOMAIN_LABEL_BYTES_MAX 63
@@ -48,7 +44,3 @@ struct slice domain_name_registered(struct slice name);
 
 /* Bytes of the DOMAIN_SMTP_OR_LITERAL with which the text begins, however long it is. 0: there is none. */
 size_t domain_name_scan(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

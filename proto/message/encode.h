@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_BASE64_LINE_OCTETS 57 /* they make 76 characters */
 
 enum msg_encoder_kind {
@@ -38,7 +34,3 @@ MUST_CHECK enum err msg_encoder_finish_part(struct msg_encoder *e, struct buf *o
 /* Copies a header with another value in each Content-Transfer-Encoding, since readers differ in which one they believe.
  */
 MUST_CHECK enum err msg_header_relabel(struct slice header, const char *encoding, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

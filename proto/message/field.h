@@ -5,10 +5,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* X(NAME, "name"), sorted by the length of the name (msg_field_find needs that). The position is a bit in the record's
  * headers_cut: a change of this list is a new record version. At most 64. */
 /* clang-format off */
@@ -106,7 +102,3 @@ void msg_fields_read(struct msg_fields *f, struct slice block);
  * end count as well. Unknown fields are removed first, then the ends of long known fields, whose bits are set in
  * *io_cut. */
 void msg_header_thin(struct buf *block, size_t bytes_max, uint64_t *io_cut);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It begins as all zeros, but for `delsp`. */
 struct msg_flowed {
     bool delsp;         /* the space at a soft line break is no part of the text */
@@ -24,7 +20,3 @@ struct msg_flowed {
 
 MUST_CHECK enum err msg_flowed_feed(struct msg_flowed *f, struct slice in, struct buf *out);
 MUST_CHECK enum err msg_flowed_finish(struct msg_flowed *f, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_LINE_BYTES_MAX 998 /* without the line end (RFC 5322, 2.1.1) */
 
 /* Whether a line is longer than that. Its LF need not have come. *io_column counts the octets behind the last LF from
@@ -23,7 +19,3 @@ MUST_CHECK enum err msg_header_fold(struct slice header, struct buf *out);
 MUST_CHECK enum err msg_header_encode(struct slice header, const char *charset, struct buf *out);
 /* The same for long words only: the header may have UTF-8 (RFC 6532). */
 MUST_CHECK enum err msg_header_encode_long(struct slice header, const char *charset, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum msg_html_state {
     MSG_HTML_TEXT,
     MSG_HTML_REFERENCE,  /* behind "&" */
@@ -53,7 +49,3 @@ struct msg_html_entity {
 const struct msg_html_entity *msg_html_entity_find(struct slice name);
 /* The longest of the references that need no ";" whose name the word begins with, or NULL. */
 const struct msg_html_entity *msg_html_entity_find_legacy(struct slice word);
-
-#ifdef __cplusplus
-}
-#endif

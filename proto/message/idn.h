@@ -7,10 +7,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Longer names are ERR_INVAL: DNS has none, and the text is untrusted. */
 #define IDN_DOMAIN_BYTES_MAX 1024
 
@@ -21,7 +17,3 @@ bool idn_is_international(struct slice domain);
 MUST_CHECK enum err idn_to_ascii(struct arena *a, struct slice domain, struct slice *out);
 /* The spelling for people; the name itself, in lower case, when it has no other. ERR_INVAL as above. */
 MUST_CHECK enum err idn_to_unicode(struct arena *a, struct slice domain, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

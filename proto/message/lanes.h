@@ -3,10 +3,6 @@
 
 #include "proto/base/bytes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LANES 16
 
 typedef int8_t lanes __attribute__((vector_size(LANES)));
@@ -38,7 +34,3 @@ static inline size_t lanes_before(lanes found)
     return 8 + (size_t)__builtin_ctzll(high) / 8;
 #endif
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A string under construction (a phrase, a parameter's value) in memory of its owner; never fails, cuts and says so. */
 struct msg_text {
     uint8_t *b;
@@ -69,7 +65,3 @@ void msg_lex_quoted(struct msg_lex *l, struct msg_text *out);
 struct slice msg_lex_token(struct msg_lex *l);
 /* Without white space and line ends on both sides. Never NULL for a non-NULL input. */
 struct slice msg_trim(struct slice s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/buf.h"
 #include "proto/message/domain_name.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MAIL_LOCAL_RFC_BYTES_MAX 64 /* RFC 5321, 4.5.3.1.1: what we make keeps to it */
 #define MAIL_LOCAL_BYTES_MAX 255    /* what we take: other servers' return addresses are longer than 64 */
 #define MAIL_LOCAL_HOSTED_BYTES_MAX 128
@@ -81,7 +77,3 @@ MUST_CHECK enum err mail_address_to_ascii(struct arena *a, struct slice text, ch
 /* Whether both name the same mailbox: the domains may be spelled in any way, and the local parts may differ in the case
  * of ASCII letters. False without memory. */
 bool mail_address_same(struct arena *a, struct slice x, struct slice y);
-
-#ifdef __cplusplus
-}
-#endif

@@ -19,10 +19,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_limits {
     uint32_t depth_max;        /* nesting of multiparts and messages */
     uint32_t parts_max;        /* in the table of parts, which takes at most a quarter of the record */
@@ -181,7 +177,3 @@ MUST_CHECK enum err msg_casemap(struct slice utf8, struct buf *out);
 MUST_CHECK enum err msg_date_parse_zone(struct slice text, int64_t *out_s, int16_t *out_zone_min);
 /* "Sat, 21 Nov 2026 08:30:00 +0000" into out (at least 32 bytes). */
 void msg_date_format(int64_t s, char out[40]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum normal_form { NORMAL_NFC, NORMAL_NFD };
 
 /* A form that does not depend on the library's version, so that replicas agree on it: only characters that Unicode 14
@@ -15,7 +11,3 @@ enum normal_form { NORMAL_NFC, NORMAL_NFD };
 MUST_CHECK enum err normal_stable(struct arena *a, struct slice in, enum normal_form form, struct slice *out);
 /* NFKC_Casefold. */
 MUST_CHECK enum err normal_casefold(struct arena *a, struct slice in, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

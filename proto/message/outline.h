@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/message/view.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_outline_part {
     struct msg_part part;
     uint32_t fields_bytes; /* its header without the empty line */
@@ -33,7 +29,3 @@ MUST_CHECK enum err msg_outline_parser_new(struct msg_parser **out);
 uint64_t msg_outline_work(const struct msg_parser *p);
 /* Ends the message. The outline lies in the arena. ERR_NOMEM. */
 MUST_CHECK enum err msg_outline_finish(struct msg_parser *p, struct arena *arena, struct msg_outline *out);
-
-#ifdef __cplusplus
-}
-#endif

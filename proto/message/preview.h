@@ -6,10 +6,6 @@
 
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_PREVIEW_CHARACTERS 200
 /* A text is read in steps until there are enough characters, and no more than this of a message's texts. */
 #define MSG_PREVIEW_READ_BYTES_MAX ((uint32_t)512 * 1024)
@@ -26,7 +22,3 @@ typedef enum err (*msg_preview_read_fn)(void *ctx, uint32_t offset, uint32_t byt
 /* The record needs its parts. ERR_CORRUPT, ERR_NOMEM, and the errors of `read`. */
 MUST_CHECK enum err msg_preview_make(const struct msg_record *r, msg_preview_read_fn read, void *ctx,
                                      struct msg_preview *out);
-
-#ifdef __cplusplus
-}
-#endif

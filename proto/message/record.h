@@ -8,10 +8,6 @@
 
 #include "proto/message/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RECORD_VERSION 1
 #define RECORD_FIXED_BYTES 72
 #define RECORD_PART_BYTES 24
@@ -37,7 +33,3 @@ struct msg_summary {
 MUST_CHECK enum err msg_record_encode(const struct msg_summary *s, const struct msg_tree *t, struct buf *out);
 /* The reverse of msg_record_decode: appends the record that has these fields. Errors as above. */
 MUST_CHECK enum err msg_record_write(const struct msg_record *r, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/message/message.h"
 #include "proto/message/transfer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_section_place {
     uint32_t at;      /* the next byte of the message */
     uint32_t decoded; /* bytes that have come out before it */
@@ -47,7 +43,3 @@ MUST_CHECK enum err msg_section_decoder_feed(struct msg_section_decoder *d, stru
 /* Whether the decoder holds nothing back, so that its place is one to seek to. */
 bool msg_section_decoder_resumable(const struct msg_section_decoder *d);
 void msg_section_decoder_seek(struct msg_section_decoder *d, struct msg_section_place place);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_SORT_VALUE_BYTES_MAX 4096 /* of a header value; the rest is ignored */
 #define MSG_SORT_REFERENCES_MAX 512
 
@@ -52,7 +48,3 @@ uint64_t msg_sort_id_next(struct slice *io_value);
 /* The ids of References, or if it has none, the first one of In-Reply-To. Of too many, the first one and the last ones
  * are kept. Gives their number. */
 size_t msg_sort_references(struct slice references, struct slice in_reply_to, uint64_t out[MSG_SORT_REFERENCES_MAX]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/buf.h"
 #include "proto/message/lex.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_out {
     struct buf *b;
     enum err err; /* the first; nothing is written after it */
@@ -58,7 +54,3 @@ void msg_out_string(struct msg_out *o, struct slice s, size_t bytes_max);
 void msg_out_nstring(struct msg_out *o, struct slice s, size_t bytes_max);
 /* The same for a string that may have been cut already. */
 void msg_out_text(struct msg_out *o, const struct msg_text *t, size_t bytes_max);
-
-#ifdef __cplusplus
-}
-#endif

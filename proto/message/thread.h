@@ -4,10 +4,6 @@
 #include "proto/message/field.h"
 #include "proto/message/lex.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MSG_REFERENCES_MAX 20
 
 /* hash_stable of the first id in the value without its <>, white space left out; of the whole value when it has no <>.
@@ -20,7 +16,3 @@ size_t msg_references(const struct msg_fields *f, uint64_t out[MSG_REFERENCES_MA
 struct slice msg_subject_base(struct slice subject, bool *out_reply);
 /* Hash of the casemapped base subject of a raw header value; 0 when it is empty. */
 MUST_CHECK enum err msg_subject_hash(struct slice value, uint64_t *out_hash);
-
-#ifdef __cplusplus
-}
-#endif

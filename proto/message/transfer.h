@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_base64 {
     uint32_t bits;
     uint32_t n; /* characters in `bits`, 0 to 3 */
@@ -33,7 +29,3 @@ size_t msg_base64_feed(struct msg_base64 *d, struct slice in, uint8_t *to);
 size_t msg_base64_finish(struct msg_base64 *d, uint8_t *to);
 size_t msg_qp_feed(struct msg_qp *d, struct slice in, uint8_t *to);
 size_t msg_qp_finish(struct msg_qp *d, uint8_t *to);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/message/envelope.h"
 #include "proto/message/outline.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct msg_span {
     uint32_t off;
     uint32_t n;
@@ -98,7 +94,3 @@ MUST_CHECK enum err msg_tree_nested_envelope(struct msg_tree *t, uint32_t index,
 void msg_tree_write(const struct msg_tree *t, bool extended, struct msg_out *o);
 /* Of a complete tree that has `outline` set. */
 MUST_CHECK enum err msg_tree_outline(const struct msg_tree *t, struct arena *arena, struct msg_outline *out);
-
-#ifdef __cplusplus
-}
-#endif

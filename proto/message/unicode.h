@@ -3,10 +3,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum unicode_kind {
     UNICODE_CONTROL, /* also what is not assigned */
     UNICODE_LETTER,
@@ -20,7 +16,3 @@ enum unicode_kind unicode_kind_of(uint32_t c);
 /* The simple mappings, of one code point to one. */
 uint32_t unicode_title(uint32_t c);
 uint32_t unicode_lower(uint32_t c);
-
-#ifdef __cplusplus
-}
-#endif

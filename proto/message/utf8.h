@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define UTF8_REPLACEMENT "\xef\xbf\xbd"
 #define UTF8_REPLACEMENT_BYTES 3
 
@@ -19,7 +15,3 @@ size_t utf8_character_bytes(struct slice s);
 bool utf8_is_ascii(struct slice s);
 /* Writes the 1 to 4 bytes of a code point. */
 size_t utf8_put(uint8_t *to, uint32_t c);
-
-#ifdef __cplusplus
-}
-#endif

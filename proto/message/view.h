@@ -7,10 +7,6 @@
 #include "proto/message/html.h"
 #include "proto/message/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum msg_view_kind {
     MSG_VIEW_NONE, /* the part is no text */
     MSG_VIEW_PLAIN,
@@ -50,7 +46,3 @@ MUST_CHECK enum err msg_view_open(struct msg_view *v, enum msg_view_kind kind, e
 MUST_CHECK enum err msg_view_feed(struct msg_view *v, struct slice in, struct buf *out_utf8);
 MUST_CHECK enum err msg_view_finish(struct msg_view *v, struct buf *out_utf8);
 void msg_view_close(struct msg_view *v);
-
-#ifdef __cplusplus
-}
-#endif

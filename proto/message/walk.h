@@ -6,10 +6,6 @@
 
 #include "proto/message/content.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A message or a part (RFC 2045, 2.4). It stays valid until the next delimiter or header has been told. */
 struct msg_entity {
     struct slice header; /* with its empty line, if it has one */
@@ -41,7 +37,3 @@ MUST_CHECK enum err msg_walk_feed(struct msg_walk *w, struct slice in);
 MUST_CHECK enum err msg_walk_finish(struct msg_walk *w);
 /* What it takes of memory now. */
 size_t msg_walk_memory(const struct msg_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,13 +3,5 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Two columns for a wide character, none for a combining one, and one for a byte that is not UTF-8. */
 size_t width_columns(struct slice utf8);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 #include "proto/base/buf.h"
 #include "proto/pack/encoder.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PACK_FRAME_RAW_MAX 65536u
 #define PACK_FRAME_STORED_MAX (PACK_FRAME_RAW_MAX + 4) /* no frame takes more than 4 bytes above its octets */
 #define PACK_BLOB_FRAMES_MAX 2u
@@ -78,7 +74,3 @@ MUST_CHECK enum err pack_frame_decode(struct pack_decoder *d, const struct pack_
                                       uint8_t *out);
 /* Appends all octets of a whole blob. On ERR_CORRUPT, ERR_NOMEM or ERR_LIMIT out is as it was. */
 MUST_CHECK enum err pack_blob_decode(struct pack_decoder *d, struct slice blob, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

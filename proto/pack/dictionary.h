@@ -4,10 +4,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PACK_DICTIONARIES 2
 /* The number that new mail is compressed with. */
 #define PACK_DICTIONARY_NOW 1
@@ -16,7 +12,3 @@ extern "C" {
 extern const struct slice pack_body_dictionaries[PACK_DICTIONARIES];
 /* Text that LZ4 takes for what came before the record. No two have the same length. */
 extern const struct slice pack_record_dictionaries[PACK_DICTIONARIES];
-
-#ifdef __cplusplus
-}
-#endif

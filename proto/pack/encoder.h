@@ -5,17 +5,9 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pack_encoder;
 
 /* ERR_NOMEM. */
 MUST_CHECK enum err pack_encoder_new(struct pack_encoder **out);
 /* Takes NULL. */
 void pack_encoder_free(struct pack_encoder *e);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 #include "proto/message/message.h"
 #include "proto/pack/encoder.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The form's limit, just above that of the store. A packed record is never longer than the plain one. */
 #define PACK_RECORD_RAW_MAX 65536u
 #define PACK_THREADING_BYTES_MAX (8u * (2 + 20))
@@ -57,7 +53,3 @@ MUST_CHECK enum err pack_record_unpack(struct slice packed, enum pack_need need,
 /* Appends the record in the plain layout, for msg_record_decode and for replies. On ERR_CORRUPT, ERR_NOMEM or ERR_LIMIT
  * out is as it was. */
 MUST_CHECK enum err pack_record_expand(struct slice packed, struct buf *scratch, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/rights.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACTOR_FIELD 2046u
 
 /* Appends what stands in front of the request's message. */
@@ -16,7 +12,3 @@ MUST_CHECK enum err actor_pack(const Pb__Actor *actor, struct buf *out);
 bool actor_is_in_front(struct slice request);
 /* The packed Actor of an unpacked request. False: the request is the owner's. */
 bool actor_find(const ProtobufCMessage *request, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RPC_IP_BYTES 46 /* as text, with the NUL */
 #define RPC_IP_URL_BYTES 64
 
@@ -26,7 +22,3 @@ bool rpc_url_has_name(const char *url);
 bool rpc_url_with_ip(const char *url, const struct rpc_ip *ip, char out[RPC_IP_URL_BYTES]);
 /* Whether both are tcp urls of one host. */
 bool rpc_url_same_host(const char *a, const char *b);
-
-#ifdef __cplusplus
-}
-#endif

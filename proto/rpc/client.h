@@ -10,10 +10,6 @@
 #include "proto/base/buf.h"
 #include "proto/rpc/frame.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_client;
 struct rpc_dialer; /* dialer.h */
 struct rpc_tls;    /* tls.h */
@@ -90,7 +86,3 @@ struct rpc_subscriber_config {
 MUST_CHECK enum err rpc_subscriber_open(const struct rpc_subscriber_config *cfg, struct rpc_subscriber **out,
                                         struct buf *why);
 void rpc_subscriber_close(struct rpc_subscriber *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/rpc/inproc.h"
 #include "proto/rpc/redial.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Room for one call in flight. Over tcp and ipc it is free when the call ends, within the process when the reply came.
  */
 struct client_slot {
@@ -78,7 +74,3 @@ void client_timer_wake_at(uint64_t at_ms);
 void client_inproc_send(struct client_slot *s, nng_msg *m);
 /* After all calls were failed: waits for callbacks that run. The last reply that is still to come frees the client. */
 void client_inproc_close(struct rpc_client *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/list.h"
 #include "proto/rpc/socket.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIAL_NEVER UINT64_MAX
 #define DIAL_THREADS_MAX 64
 
@@ -35,7 +31,3 @@ void dial_pool_interrupt(struct dial_job *job);
 void dial_pool_stay(struct dial_job *job);
 /* Interrupts a run and waits for its end. Later wakes do nothing. */
 void dial_pool_remove(struct dial_job *job);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/rpc/stream.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_dial;
 struct rpc_dialer;
 
@@ -61,7 +57,3 @@ void rpc_dial_use(struct rpc_dial *d, uint32_t ms);
 MUST_CHECK enum err rpc_dial_send(struct rpc_dial *d, uint64_t tag, nng_msg *m);
 /* *out_since_ms (may be NULL): when it last came up, by the monotonic clock. */
 enum rpc_dial_state rpc_dial_state(struct rpc_dial *d, uint64_t *out_since_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/health.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PROCESS_REPORT_MS 3000  /* between two reports */
 #define PROCESS_SILENT_MS 15000 /* without one, after which the process counts as down */
 #define PROCESS_REPORT_NODES 16 /* that get each report */
@@ -70,7 +66,3 @@ enum figure_id {
 void figures_sample(uint64_t mono_ms);
 /* Sets the name, version, `pod` and figures of a process whose role is set, from the arena. ERR_NOMEM. */
 MUST_CHECK enum err figures_describe(uint64_t mono_ms, struct arena *arena, Pb__Process *io);
-
-#ifdef __cplusplus
-}
-#endif

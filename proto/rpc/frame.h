@@ -13,10 +13,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RPC_HEAD_BYTES 72
 #define RPC_FRAME_BYTES_MAX (256 * 1024)
 #define RPC_RECV_BYTES_MAX (1024 * 1024)
@@ -83,7 +79,3 @@ struct rpc_hint {
 #define RPC_HINT_BYTES 52
 void rpc_hint_encode(const struct rpc_hint *h, uint8_t out[RPC_HINT_BYTES]);
 MUST_CHECK enum err rpc_hint_decode(struct slice frame, struct rpc_hint *out);
-
-#ifdef __cplusplus
-}
-#endif

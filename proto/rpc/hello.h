@@ -7,10 +7,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RPC_HELLO_ADDRESS_BYTES_MAX 255
 #define RPC_HELLO_BYTES_MAX (48 + RPC_HELLO_ADDRESS_BYTES_MAX)
 
@@ -28,7 +24,3 @@ size_t rpc_hello_encode(const struct rpc_hello *h, uint8_t out[RPC_HELLO_BYTES_M
 /* ERR_UNSUPPORTED: another version. ERR_CORRUPT: lengths, an unknown lane, a node or epoch of 0, an address that is not
  * visible ASCII. The address points into `bytes`. */
 MUST_CHECK enum err rpc_hello_decode(struct slice bytes, struct rpc_hello *out);
-
-#ifdef __cplusplus
-}
-#endif

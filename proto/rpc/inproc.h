@@ -14,10 +14,6 @@
 #include "proto/rpc/client.h"
 #include "proto/rpc/server_internal.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct inproc_port;
 
 /* The memory is the caller's, and must stay from inproc_port_run until done. */
@@ -56,7 +52,3 @@ void inproc_port_subscribe(struct inproc_port *p, struct inproc_subscriber *s);
 /* When it returns, no callback of s runs. */
 void inproc_port_unsubscribe(struct inproc_port *p, struct inproc_subscriber *s);
 void inproc_port_publish(struct inproc_port *p, const struct rpc_hint *h);
-
-#ifdef __cplusplus
-}
-#endif

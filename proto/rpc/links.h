@@ -23,10 +23,6 @@
 #include "proto/base/queue.h"
 #include "proto/rpc/address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_links;
 struct rpc_links_in;
 struct rpc_tls; /* tls.h */
@@ -102,7 +98,3 @@ struct rpc_ip rpc_links_heard_ip(struct rpc_links *l, struct node_id node);
 void rpc_links_suggest_ip(struct rpc_links *l, struct node_id node, const struct rpc_ip *ip);
 /* Where the node has accepted our control connection; empty if that is down, or was dialed by name. */
 struct rpc_ip rpc_links_dialed_ip(struct rpc_links *l, struct node_id node);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/rpc/links.h"
 #include "proto/rpc/refusal.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Room for 65,536 connections a millisecond before an epoch could meet that of a restart. */
 #define LINKS_EPOCH_SHIFT 16
 #define LINKS_PLACE_HINTS 4096
@@ -121,7 +117,3 @@ bool links_ip_tick(struct rpc_links *l);
 /* --- links_in.c --- errno */
 MUST_CHECK int links_in_start(struct rpc_links *l);
 void links_in_stop(struct rpc_links *l);
-
-#ifdef __cplusplus
-}
-#endif

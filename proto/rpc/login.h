@@ -5,10 +5,6 @@
 #include "proto/base/slice.h"
 #include "proto/schema/op.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LOGIN_NAMES_MAX 10
 #define LOGIN_NAME_BYTES_MAX 128
 #define LOGIN_LABEL_BYTES_MAX 32 /* of the name of a master or an application password */
@@ -46,7 +42,3 @@ struct login_session {
 };
 /* Whether it may go on under today's credentials (deploy/docs/operating/logins.md has the table). */
 bool login_session_goes_on(struct login_session session, const Pb__Credentials *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/rpc/socket.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_lookup;
 struct rpc_lookups;
 
@@ -21,7 +17,3 @@ MUST_CHECK enum err rpc_lookup_begin(struct rpc_lookups *all, const char *url, s
 /* False: it has not ended. Otherwise it is freed, and *out_fd is a socket that connects, or -1. */
 bool rpc_lookup_take(struct rpc_lookups *all, struct rpc_lookup *l, int *out_fd);
 void rpc_lookup_cancel(struct rpc_lookups *all, struct rpc_lookup *l);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define METADATA_NAME_BYTES_MAX 255
 #define METADATA_VALUE_BYTES_MAX (64 * 1024)
 #define METADATA_NAMES_MAX 256                  /* of one request */
@@ -29,7 +25,3 @@ bool metadata_name_is_valid(struct slice name);
 bool metadata_name_is_readable(struct slice name);
 /* Whether the name is `top`, or lies at most `depth` levels below it. */
 bool metadata_name_is_within(struct slice name, struct slice top, uint32_t depth);
-
-#ifdef __cplusplus
-}
-#endif

@@ -263,10 +263,6 @@ enum method {
 #define METHOD_WRITE_MAX 127
 #define METHOD_MAX 212
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct ProtobufCMessageDescriptor;
 
 /* What a method's payloads are; NULL fields mean an empty payload. */
@@ -282,7 +278,3 @@ struct method_info {
 const struct method_info *method_info(unsigned number);
 /* Whether frontends may call it. */
 int method_for_frontends(unsigned number);
-
-#ifdef __cplusplus
-}
-#endif

@@ -15,10 +15,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/namespace.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All zero: clients use the stored names. */
 struct folder_namespace {
     bool inbox_prefix;  /* the prefix is "INBOX" and the separator; false: there is none */
@@ -51,7 +47,3 @@ void namespace_exchange(struct folder_namespace ns, char *name);
 size_t namespace_prefix_bytes(struct folder_namespace ns, struct slice name);
 /* Of a stored name: "INBOX/" if clients see it behind the prefix, else "". */
 const char *namespace_prefix_for(struct folder_namespace ns, struct slice stored_name);
-
-#ifdef __cplusplus
-}
-#endif

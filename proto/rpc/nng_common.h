@@ -6,13 +6,5 @@
 #include "proto/base/buf.h"
 #include "proto/rpc/frame.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A message of head, meta and attach. NULL when memory is out. */
 nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice attach);
-
-#ifdef __cplusplus
-}
-#endif

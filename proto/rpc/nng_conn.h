@@ -11,10 +11,6 @@
 #include "proto/rpc/socket.h"
 #include "proto/rpc/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RPC_TAG_MASK UINT32_C(0x7fffffff) /* a request's id in SP */
 
 struct rpc_nng_conn;
@@ -43,7 +39,3 @@ MUST_CHECK enum err rpc_nng_conn_send(struct rpc_nng_conn *c, uint32_t tag, nng_
 /* Nobody sends any more. Waits for nng's threads, never for the network. If TLS has failed, the reason is appended to
  * tls_failure. */
 void rpc_nng_conn_close(struct rpc_nng_conn *c, struct buf *tls_failure);
-
-#ifdef __cplusplus
-}
-#endif

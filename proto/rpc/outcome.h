@@ -8,10 +8,6 @@
 #include "proto/rpc/frame.h"
 #include "proto/schema/outcome.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define OUTCOME_KEY_BYTES 16
 
 /* Of one outcome. Its `otherwise` and `beyond` have these bounds again, each for itself. */
@@ -34,7 +30,3 @@ extern "C" {
 
 /* Measures the work that an outcome can cause, whichever way it is chosen. A plain copy counts 1. */
 size_t outcome_load(const Pb__Outcome *o);
-
-#ifdef __cplusplus
-}
-#endif

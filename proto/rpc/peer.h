@@ -4,10 +4,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_peer {
     bool has_uid; /* over a unix socket, from the kernel */
     uint32_t uid;
@@ -17,7 +13,3 @@ struct rpc_peer {
 
 /* Asks the kernel about an accepted connection. What it does not say stays as it is. */
 void rpc_peer_of_socket(int fd, struct rpc_peer *io);
-
-#ifdef __cplusplus
-}
-#endif

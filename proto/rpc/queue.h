@@ -7,10 +7,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* QueueRcpt.notify and Recipient.notify (RFC 3461, 4.1). Without any bit, failures and delays are told. */
 #define QUEUE_NOTIFY_NEVER 1u
 #define QUEUE_NOTIFY_SUCCESS 2u
@@ -83,7 +79,3 @@ bool queue_site_is_remote_accounts(uint64_t site);
 bool queue_site_is_local(uint64_t site);
 /* The relay that sends a site's mail; 0 when there is none. A relay that comes or goes changes only its own share. */
 uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define QUEUE_LEASE_RENEW_MS_MAX 3600000 /* a relay that is stuck stops renewing after this time */
 #define QUEUE_UNREPORTED_MAX 64          /* results of one shard that wait for their receipt */
 #define QUEUE_UNREPORTED_MS_MAX 1000
@@ -70,7 +66,3 @@ bool queue_relay_host_fits(const char *name, const char *pod_uid, const char *po
 
 /* The account's bit in QueueDeadRelay.in_doubt. Many accounts share one. */
 uint64_t queue_lease_account_bit(uint64_t account);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/list.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define QUEUE_ORPHANS_MAX 4096
 
 struct queue_orphans {
@@ -29,7 +25,3 @@ static inline bool queue_ref_eq(const Pb__QueueRef *a, const Pb__QueueRef *b)
 {
     return a->account == b->account && a->email == b->email && a->parcel == b->parcel && a->attempt == b->attempt;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/rpc/nng_conn.h"
 #include "proto/rpc/stream.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_redial;
 
 struct rpc_redial_ops {
@@ -43,7 +39,3 @@ bool rpc_redial_is_up(const struct rpc_redial *r);
 uint64_t rpc_redial_connection(const struct rpc_redial *r);
 /* Takes m when OK. ERR_CLOSED, ERR_NOMEM. */
 MUST_CHECK enum err rpc_redial_send(struct rpc_redial *r, uint64_t tag, nng_msg *m);
-
-#ifdef __cplusplus
-}
-#endif

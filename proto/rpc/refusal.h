@@ -4,10 +4,6 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_refusal {
     uint64_t next_ms;  /* monotonic */
     uint64_t unlogged; /* since the last line */
@@ -15,7 +11,3 @@ struct rpc_refusal {
 
 /* event: the stable id; url: where we listen, or what we dial. */
 void rpc_refusal_log(struct rpc_refusal *r, const char *event, const char *url, const char *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RIGHT_LOOKUP 0x001u       /* l: the folder is listed */
 #define RIGHT_READ 0x002u         /* r */
 #define RIGHT_SEEN 0x004u         /* s: change \Seen */
@@ -46,7 +42,3 @@ bool rights_parse(struct slice text, uint32_t *out);
 const char *rights_format(uint32_t rights, bool old_letters, char out[RIGHTS_TEXT_BYTES]);
 /* The bits of proto/rpc/flags.h that these rights may set and clear. Keywords go with RIGHT_WRITE. */
 uint64_t rights_flags(uint32_t rights);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 #include "proto/rpc/peer.h"
 #include "proto/rpc/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_server;
 
 struct rpc_request {
@@ -70,7 +66,3 @@ void rpc_server_uncork(struct rpc_server *s);
 
 /* Thread-safe. A slow subscriber loses hints (that is why they carry sequence numbers). */
 void rpc_server_publish(struct rpc_server *s, const struct rpc_hint *h);
-
-#ifdef __cplusplus
-}
-#endif

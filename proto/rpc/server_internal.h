@@ -7,10 +7,6 @@
 #include "proto/rpc/nng_common.h"
 #include "proto/rpc/server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct inproc_port;
 struct stream_server;
 
@@ -50,7 +46,3 @@ void server_stream_cork(struct stream_server *ss);
 void server_stream_uncork(struct stream_server *ss);
 bool server_stream_sending(struct rpc_server *srv);
 void server_stream_close(struct rpc_server *srv);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 bool rpc_url_is_inproc(const char *url);
 bool rpc_url_is_tcp(const char *url);
 
@@ -59,7 +55,3 @@ void rpc_poller_remove(struct rpc_poller *p, int fd);
 void rpc_poller_wake(struct rpc_poller *p);
 /* How many events came, at most max; 0 after timeout_ms (-1: none). */
 int rpc_poller_wait(struct rpc_poller *p, struct rpc_poll_event *out, int max, int timeout_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/slice.h"
 #include "proto/rpc/flags.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The known names of a use, best first. Number 0 is the usual one, which a new account has. NULL: there are no more. */
 const char *special_use_name(uint32_t use, size_t number);
 /* The use of which the path is a known name: in any case, at the top or behind "INBOX/" or "INBOX.". */
@@ -41,7 +37,3 @@ struct special_candidate {
 
 /* Takes each node of the account's tree, with its descendants directly behind it. True: it is the best so far. */
 bool special_choice_offer(struct special_choice *c, struct special_candidate folder);
-
-#ifdef __cplusplus
-}
-#endif

@@ -14,10 +14,6 @@
 #include "proto/rpc/tls.h"
 #include "proto/rpc/wire.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_stream;
 
 /* All on the I/O thread, from rpc_stream_run; on_sent also from rpc_stream_send. */
@@ -68,7 +64,3 @@ void rpc_stream_resume(struct rpc_stream *s);
 bool rpc_stream_sending(struct rpc_stream *s);
 /* Ends the connection: rpc_stream_run will say so. */
 void rpc_stream_shut(struct rpc_stream *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/map.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TABLES_ROWS_MAX 65536
 #define TABLES_VALUE_BYTES_MAX (32 * 1024)
 #define TABLES_PAGE_BYTES (128 * 1024)
@@ -80,7 +76,3 @@ enum tables_step {
 /* Takes the answer to tables_fetch_ask. After ERR_CORRUPT and ERR_NOMEM the fetch begins anew. */
 MUST_CHECK enum err tables_fetch_take(struct tables_fetch *f, const struct tables *have, const Pb__MapChanges *answer,
                                       enum tables_step *out);
-
-#ifdef __cplusplus
-}
-#endif

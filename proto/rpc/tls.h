@@ -10,10 +10,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_tls;
 
 /* Who the caller is, as far as the link tells. */
@@ -53,7 +49,3 @@ void rpc_tls_close(struct rpc_tls *tls);
 /* For the thread that reloads: of our own chain, and of the CAs of one kind of caller. False: there are none. */
 struct rpc_tls_period rpc_tls_own_period(const struct rpc_tls *tls);
 bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struct rpc_tls_period *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/rpc/tls.h"
 #include "proto/tls/tls_io.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_ca;
 
 /* The other side of one connection. The handshake writes it. */
@@ -26,7 +22,3 @@ SSL *rpc_tls_ssl_new(const struct rpc_tls *tls, struct tls_io *io, bool accepted
 bool rpc_tls_peer_trusted(const struct rpc_tls_peer *peer);
 /* Says why the connection has failed. Call it before BoringSSL's error queue is cleared. */
 void rpc_tls_failure_text(const SSL *ssl, char *out, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

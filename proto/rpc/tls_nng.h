@@ -8,10 +8,6 @@
 
 #include "proto/rpc/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_tls_nng;
 
 /* Gives a dialer of tls+tcp:// the TLS for one dial. ERR_NOMEM. */
@@ -19,7 +15,3 @@ MUST_CHECK enum err rpc_tls_nng_open(const struct rpc_tls *tls, nng_dialer diale
 /* After the dialer was closed. Waits until nng has freed the connection, and appends to `failure` why TLS failed, if it
  * did. fd: the socket of a dial that failed, from which the peer's alert is read; or -1. */
 void rpc_tls_nng_close(struct rpc_tls_nng *t, int fd, struct buf *failure);
-
-#ifdef __cplusplus
-}
-#endif

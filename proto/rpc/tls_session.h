@@ -8,10 +8,6 @@
 
 #include "proto/rpc/tls.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_tls_session;
 
 /* The descriptor stays the caller's and must stay open. accepted: we are the server. ERR_NOMEM. */
@@ -32,7 +28,3 @@ ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n);
 ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n, bool more);
 /* Why it failed; NULL when TLS did not. */
 const char *rpc_tls_session_failure(const struct rpc_tls_session *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RPC_GREETING_BYTES 8
 /* A request id and 15 devices: nng cannot carry more. */
 #define RPC_BACKTRACE_BYTES_MAX 64
@@ -44,7 +40,3 @@ bool rpc_wire_greeting_fits(struct rpc_wire w, struct slice in);
 MUST_CHECK enum err rpc_prefix_decode(struct rpc_wire w, struct slice in, struct rpc_prefix *out, size_t *out_bytes);
 /* Returns the prefix's length. */
 size_t rpc_prefix_encode(struct rpc_wire w, const struct rpc_prefix *p, uint8_t out[RPC_PREFIX_BYTES_MAX]);
-
-#ifdef __cplusplus
-}
-#endif

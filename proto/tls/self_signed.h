@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Apple's clients refuse a server's certificate that is valid for more than 825 days. */
 #define SELF_SIGNED_DAYS 820
 
@@ -15,7 +11,3 @@ extern "C" {
 MUST_CHECK enum err self_signed_make(const char *host, struct buf *out_certificate, struct buf *out_key);
 /* The same with a key of RSA-2048. */
 MUST_CHECK enum err self_signed_make_rsa(const char *host, struct buf *out_certificate, struct buf *out_key);
-
-#ifdef __cplusplus
-}
-#endif

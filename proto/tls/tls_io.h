@@ -3,10 +3,6 @@
 
 #include <openssl/ssl.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Lies first in the session. Both functions return how many bytes they moved; 0: the end. -1 is an error, unless
  * BIO_set_retry_read or BIO_set_retry_write said on `bio` that more can be moved later. */
 struct tls_io {
@@ -18,7 +14,3 @@ struct tls_io {
 SSL *tls_io_ssl_new(SSL_CTX *ctx, struct tls_io *io);
 /* The io that the SSL was made with. */
 struct tls_io *tls_io_of(const SSL *ssl);
-
-#ifdef __cplusplus
-}
-#endif

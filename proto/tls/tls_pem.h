@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TLS_SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 #define TLS_PEM_BYTES_MAX (1024 * 1024)
 
@@ -31,7 +27,3 @@ MUST_CHECK enum err tls_pem_parse_key(const char *path, struct slice pem, const 
 MUST_CHECK enum err tls_pem_identity(SSL_CTX *ctx, const char *chain_path, const char *key_path, struct buf *why);
 /* A certificate's time. False: it is malformed, or memory is out. */
 bool tls_unix_time(const ASN1_TIME *t, int64_t *out_s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -29,10 +29,6 @@
 #include "replication/group_run.h"
 #include "replication/raft/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What copies use of the volume that they run in. */
 struct copy_host {
     void *ctx;
@@ -110,7 +106,3 @@ void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pul
 /* Ends the copies of backups that do not pull any more. */
 void copy_out_backups_tick(struct copy_scheduler *t, uint64_t now_ms);
 void copy_out_backups_end(struct copy_scheduler *t);
-
-#ifdef __cplusplus
-}
-#endif

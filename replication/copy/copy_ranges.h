@@ -15,10 +15,6 @@
 #include "proto/base/buf.h"
 #include "replication/copy/copy_walk.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define COPY_RANGES_BYTES_MAX ((size_t)160 * 1024)
 
 struct copy_range {
@@ -50,7 +46,3 @@ MUST_CHECK enum err copy_range_compare(struct copy_walk *w, uint64_t copy, const
 /* Rows of a batch: the receiver deletes what it has of a range; its next ranges begin at the cursor. */
 MUST_CHECK enum err copy_range_put_clear(struct buf *rows, struct slice from, struct slice end);
 MUST_CHECK enum err copy_ranges_put_cursor(struct buf *rows, struct slice cursor);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After a pause no more than this goes at once: a turn reads all of it, and heartbeats wait for the turn. */
 #define COPY_RATE_BURST_BYTES ((int64_t)1 << 20)
 
@@ -25,7 +21,3 @@ bool copy_rate_open(struct copy_rate *r, uint64_t now_ms);
 void copy_rate_take(struct copy_rate *r, size_t n);
 /* Until copy_rate_open is true, if nothing is sent before. */
 uint64_t copy_rate_wait_ms(const struct copy_rate *r, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/bytes.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define COPY_ROW_HEAD_BYTES 7
 #define COPY_ROW_GONE 1
 #define COPY_ROW_DIGEST 8   /* no row: the value is the digest(4) of the state. It ends a copy for a server */
@@ -37,7 +33,3 @@ MUST_CHECK enum err copy_row_get_any(struct reader *r, struct slice *out_key, st
 MUST_CHECK enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n);
 /* Deletes the bodies of entries that the source had in its log but not in its state, which is at `index`. */
 MUST_CHECK enum err copy_drop_later_bodies(struct kv_txn *t, uint32_t replica, uint64_t index);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "replication/log/rows.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct copy_walk {
     struct replica_rows at; /* its cursor and replica are the caller's to set, */
     struct kv_txn *t;       /* and so are these two */
@@ -20,7 +16,3 @@ MUST_CHECK enum err copy_walk_seek(struct copy_walk *w, struct slice from);
 MUST_CHECK enum err copy_walk_next(struct copy_walk *w);
 /* The first key of the bodies from `index` on. */
 void copy_walk_bodies_from(uint64_t index, struct key_rest *out);
-
-#ifdef __cplusplus
-}
-#endif

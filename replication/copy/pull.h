@@ -5,10 +5,6 @@
 #include "proto/base/queue.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A copy of a shard's state for somebody who is no server of its group, batch after batch: a backup (copy.h has how
  * it is made, and the form of the rows). One a shard at a time; all share turns and rate with the copies for servers.
  * A pull says what has arrived and gets the batch after that; the same again gets it again, maybe with other rows. */
@@ -30,7 +26,3 @@ struct volume_pull {
      * ERR_LOCKED: another backup copies the shard. ERR_NOMEM. ERR_SHUTDOWN. */
     void (*done)(struct volume_pull *p, enum err status, const struct volume_batch *batch);
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/kv.h"
 #include "replication/log/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPL_BODY_CHUNK_DATA (KV_CHUNK_BYTES - 4)
 
 /* LMDB loses about one and a half rows of each leaf that it splits, and gives a row of more than half a page a page of
@@ -148,7 +144,3 @@ struct body_purge {
 MUST_CHECK enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct body_purge *p, uint64_t log_first,
                                     uint64_t now_ms, uint64_t retention_ms, size_t *rows_left, size_t *out_deleted,
                                     bool *out_done);
-
-#ifdef __cplusplus
-}
-#endif

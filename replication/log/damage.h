@@ -7,10 +7,6 @@
 #include "proto/base/id.h"
 #include "replication/log/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DAMAGE_MAX 1024
 #define DAMAGE_ANSWERS_MAX 16
 
@@ -96,7 +92,3 @@ void damage_set_shard(struct damage_list *l, struct damage *d, struct shard_id s
 void damage_remove(struct damage_list *l, struct damage *d);
 /* The body that this key of a 'Q' row names is deleted. */
 void damage_forget_body(struct damage_list *l, struct slice dead);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPL_ENTRY_BYTES_MAX (256 * 1024) /* entry bytes + body */
 /* No term or index that comes from outside (a peer, a backup) is higher. It is half of what a meta row holds (log.c):
  * such a number, and all the elections and entries after it, never make a row that cannot be read again. */
@@ -44,7 +40,3 @@ struct log_change {
     uint64_t index;
     struct slice configuration;
 };
-
-#ifdef __cplusplus
-}
-#endif

@@ -26,10 +26,6 @@
 #include "proto/base/kv.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define KEY_BYTES_MAX 21
 #define KEY_HEAD_BYTES 5 /* replica number and letter */
 #define KEY_INDEX_BYTES 13
@@ -167,7 +163,3 @@ static inline bool key_under(struct slice key, uint32_t replica, char letter)
 {
     return key.n >= KEY_HEAD_BYTES && get_be32(key.p) == replica && key.p[4] == (uint8_t)letter;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* kv_close of *out closes `inner` too; after an error `inner` is still the caller's. ERR_CORRUPT: one of the volume's
  * own rows is damaged in more than one bit. */
 MUST_CHECK enum err kv_checked_open(struct kv *inner, struct kv **out);
@@ -31,7 +27,3 @@ void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx);
 /* For a store that no volume has open: reads all rows, and calls `found` with the key of each one whose checksum is
  * wrong or that is out of order. Chunks are left to replication/offline/check.h. */
 MUST_CHECK enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "replication/log/kv_checked.h"
 #include "replication/log/row_checksum.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A value that its writer may still be filling: the trailer is made when the next write comes. */
 struct checked_pending {
     uint8_t *value; /* NULL: none */
@@ -156,7 +152,3 @@ MUST_CHECK enum err kv_checked_remove(struct kv_checked *s, const struct checked
  * replica has to wait. The volume's own rows come first, and at once. */
 MUST_CHECK enum err kv_checked_convert(struct kv_checked *s, size_t rows_max, bool (*may)(void *ctx, uint32_t replica),
                                        void *ctx);
-
-#ifdef __cplusplus
-}
-#endif

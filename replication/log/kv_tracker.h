@@ -4,10 +4,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define KV_WRITE_NO_ROW SIZE_MAX
 #define KV_WRITE_UNKNOWN (SIZE_MAX - 1)
 
@@ -31,7 +27,3 @@ struct kv_tracker {
 
 /* The wrapped transaction; valid as long as the inner one, which is committed or aborted by itself. */
 struct kv_txn *kv_tracker_init(struct kv_tracker *s, struct kv_txn *inner, kv_tracker_wrote *wrote, void *ctx);
-
-#ifdef __cplusplus
-}
-#endif

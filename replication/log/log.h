@@ -8,10 +8,6 @@
 #include "proto/base/kv.h"
 #include "replication/log/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What a replica knows of itself; written in every transaction that changes its log. */
 struct repl_meta {
     uint64_t node; /* Raft server id: the node that this replica belongs to */
@@ -82,7 +78,3 @@ MUST_CHECK enum err log_clear(struct kv_txn *t, uint32_t replica);
  * needs any more go along. Returns the rows used in *out_rows; stopped early when m->log_first <= last_index. */
 MUST_CHECK enum err log_trim(struct kv_txn *t, uint32_t replica, struct repl_meta *m, uint64_t last_index,
                              size_t rows_max, size_t *out_rows);
-
-#ifdef __cplusplus
-}
-#endif

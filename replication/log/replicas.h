@@ -5,10 +5,6 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The volume row: format version and next replica number. */
 MUST_CHECK enum err replicas_next_put(struct kv_txn *t, uint32_t next);
 /* ERR_CORRUPT, ERR_UNSUPPORTED: of another version. */
@@ -32,7 +28,3 @@ bool replicas_copy_shard(struct slice row, struct shard_id *out);
 MUST_CHECK enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/hash.h"
 #include "replication/log/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ROW_TRAILER_BYTES 6
 #define ROW_GOLDEN 0x9e3779b1u          /* spreads a number over 32 bits */
 #define ROW_BYTES_MAX ((size_t)1 << 20) /* a larger size is damage itself, and the bytes are not read */
@@ -62,7 +58,3 @@ bool row_is_sound(const struct stored_row *r);
 /* Looks for the one bit whose change makes the row sound, and changes it in place. The data of a chunk is left alone:
  * it is so long that random bytes would pass once in 100,000 times, and it can come from a backup. */
 MUST_CHECK bool row_correct(uint8_t *key, size_t key_n, uint8_t *bytes, size_t bytes_n);
-
-#ifdef __cplusplus
-}
-#endif

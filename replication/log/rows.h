@@ -4,10 +4,6 @@
 #include "proto/base/kv_scope.h"
 #include "replication/log/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A walk over a replica's rows of one letter. The end is no error: `more` is false then.
  *
  *     struct row_walk w = {.c = c, .replica = replica, .letter = 'T'};
@@ -94,7 +90,3 @@ static inline MUST_CHECK enum err row_required(enum err e)
 {
     return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/base/kv.h"
 #include "replication/log/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SAVED_ENTRY_HEAD_BYTES 28
 #define SAVED_ENTRY_BYTES_MAX (SAVED_ENTRY_HEAD_BYTES + REPL_ENTRY_BYTES_MAX)
 
@@ -34,7 +30,3 @@ MUST_CHECK enum err saved_span_get(struct kv_txn *t, const uint8_t prefix[5], st
 MUST_CHECK enum err saved_term_get(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint64_t *out_term);
 /* Appends the bytes of entry `index`, which the span has. ERR_NOTFOUND: it does not. */
 MUST_CHECK enum err saved_entry_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

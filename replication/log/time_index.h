@@ -5,10 +5,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct log_time {
     uint64_t index;
     uint64_t wall_ms;
@@ -19,7 +15,3 @@ MUST_CHECK enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_
 MUST_CHECK enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struct log_time *out);
 /* Deletes the timestamps whose entries all lie before log_first. */
 MUST_CHECK enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t log_first);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "replication/log/kv_tracker.h"
 #include "replication/log/log.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Estimated bytes of pages. */
 struct usage {
     int64_t state;
@@ -40,7 +36,3 @@ MUST_CHECK enum err usage_drop(struct kv_txn *t, uint32_t replica);
 bool usage_is_dropped_by(const struct kv_write *w);
 /* ERR_NOTFOUND: there is none of this position of the log. */
 MUST_CHECK enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Raises *io_shards, the highest shard that is known to serve, over the replicas that follow it, and to the highest one
  * that has any state. The replicas above that are deleted: their numbers will be founded anew. */
 MUST_CHECK enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards);
-
-#ifdef __cplusplus
-}
-#endif

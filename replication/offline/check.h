@@ -6,10 +6,6 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct repl_check {
     void *ctx;
     /* What is wrong, where (a key of the store). */
@@ -35,7 +31,3 @@ struct repl_check_totals {
 /* Walks the whole store. OK also when problems were found (they are counted); an error means that it could not be read.
  */
 MUST_CHECK enum err repl_check_run(struct kv_txn *t, const struct repl_check *c, struct repl_check_totals *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "replication/group.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A row of a copy (replication/copy/copy_row.h). */
 struct load_row {
     struct slice bytes; /* all of it, as it travels */
@@ -49,7 +45,3 @@ MUST_CHECK enum err load_end(struct kv_txn *t, const uint8_t prefix[5]);
 /* The index of the body in which so many chunks from the first one end; UINT64_MAX: there are fewer. Replicas delete
  * dead bodies when they like, so the answer must not decide about their state. */
 MUST_CHECK enum err load_bodies_reach(struct kv_txn *t, const uint8_t prefix[5], size_t chunks, uint64_t *out_index);
-
-#ifdef __cplusplus
-}
-#endif

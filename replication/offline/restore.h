@@ -17,10 +17,6 @@
 #include "replication/group.h"
 #include "replication/log/saved.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct restore;
 
 struct restore_config {
@@ -58,7 +54,3 @@ uint64_t restore_term(const struct restore *r);
 /* The group goes on above `index` (at least restore_index), durable. */
 MUST_CHECK enum err restore_end(struct restore *r, uint64_t index);
 void restore_free(struct restore *r);
-
-#ifdef __cplusplus
-}
-#endif

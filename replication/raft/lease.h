@@ -53,17 +53,9 @@
 
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How long a lease lasts on the leader's clock from when its messages were sent. A follower waits election_ms, read off
  * a clock of whole milliseconds, of which the first may have begun before it heard. 0: no lease. */
 static inline uint64_t lease_length_ms(uint64_t election_ms, unsigned drift_percent)
 {
     return drift_percent == 0 || election_ms == 0 ? 0 : (election_ms - 1) * 100 / (100 + drift_percent);
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -22,10 +22,6 @@
 #include "proto/base/id.h"
 #include "replication/log/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define REPL_MESSAGE_HEAD_BYTES 32
 #define REPL_MESSAGE_ENTRIES_MAX 256
 /* An AppendEntries is cut when it has this much; a single entry may be larger by its headers. */
@@ -84,7 +80,3 @@ size_t repl_message_entry_bytes(const struct repl_entry *e);
 MUST_CHECK enum err repl_message_get(struct slice bytes, struct repl_message *out);
 /* The next entry of an APPEND; *rest starts as m->entries. index is not in the bytes and set by the caller. */
 void repl_message_entry(struct slice *rest, struct repl_entry *out);
-
-#ifdef __cplusplus
-}
-#endif

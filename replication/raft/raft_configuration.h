@@ -4,10 +4,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RAFT_SERVERS_MAX 16
 
 /* The library's numbers. A standby gets the log and has no vote; a spare gets nothing. */
@@ -31,7 +27,3 @@ static inline MUST_CHECK enum err raft_configuration_decodes(struct slice config
 }
 /* Whether node is the only voter. */
 bool raft_configuration_is_sole(const struct raft_server_info *servers, size_t n, struct node_id node);
-
-#ifdef __cplusplus
-}
-#endif

@@ -20,10 +20,6 @@
 #include "replication/log/entry.h"
 #include "replication/raft/raft_configuration.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct raft_driver;
 struct repl_message;
 
@@ -168,7 +164,3 @@ uint64_t raft_driver_commit_index(const struct raft_driver *d);
 /* Leader, the only server, and no configuration change under way: append and apply may share a transaction
  * (ARCHITECTURE, 6.3). */
 bool raft_driver_is_sole(struct raft_driver *d);
-
-#ifdef __cplusplus
-}
-#endif

@@ -28,10 +28,6 @@
 #include "proto/base/list.h"
 #include "replication/volume.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct repl_reads;
 
 /* Owned by the caller until done is called, once. */
@@ -73,7 +69,3 @@ void repl_reads_pong(struct repl_reads *reads, struct node_id from, struct slice
 /* Deadlines, rounds to repeat (after 100 ms) or to start, reads that wait for applied: to be called after each turn of
  * the volume too. Returns ms until it wants to be called again, UINT64_MAX when nothing waits. */
 uint64_t repl_reads_tick(struct repl_reads *reads, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum reads_frame_kind { READS_FRAME_PING = 2, READS_FRAME_PONG = 3 }; /* first byte of a frame between nodes */
 
 #define READS_FRAME_HEAD_BYTES 20
@@ -46,7 +42,3 @@ static inline size_t reads_frame_bytes(size_t n)
 /* Both write into reads_frame_bytes(f->n) bytes; rows of f is not looked at. */
 void reads_frame_put_head(uint8_t *p, const struct reads_frame *f);
 void reads_frame_put_row(uint8_t *p, size_t i, struct reads_frame_row row);
-
-#ifdef __cplusplus
-}
-#endif

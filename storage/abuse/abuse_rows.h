@@ -6,10 +6,6 @@
 #include "proto/rpc/abuse.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After SHARD_ABUSE and the kind. */
 enum abuse_table {
     ABUSE_TABLE_HEAD = 'h',  /* one row: struct abuse_head */
@@ -41,7 +37,3 @@ MUST_CHECK enum err abuse_rows_get(const struct store *s, enum client_record_kin
  * attempt displaces the oldest one, and a new allowlisted client is left out. */
 MUST_CHECK enum err abuse_rows_add(const struct store *s, enum client_record_kind kind,
                                    const struct stored_client_record *records, size_t n, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Checks name and credentials of a new account. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err account_op_check(const Pb__OpAccountCreate *req);
 /* ERR_LIMIT. NULL is fine. */
@@ -37,7 +33,3 @@ void account_op_note_domain_rename(Pb__DomainRename *rename, Pb__Credentials *io
 MUST_CHECK enum err account_op_restorable(struct op_context *ox, uint64_t account, struct op_account **out);
 /* Hands an account that lives or is kept to OpPurge. */
 MUST_CHECK enum err account_op_erase(struct op_context *ox, struct op_account *a);
-
-#ifdef __cplusplus
-}
-#endif

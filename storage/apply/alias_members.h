@@ -13,10 +13,6 @@
 
 #include "storage/apply/delivery.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ALIAS_MEMBER_SKIPPED_REASON "the alias names a user who was removed or is unknown"
 
 /* Marks the request's recipients, and may send a removed member away. It is called when the copies are stored, and
@@ -26,7 +22,3 @@ MUST_CHECK enum err alias_members_mark(struct op_context *ox, struct delivery *d
 void alias_members_mark_removed(const Pb__OpDeliver *req, const uint32_t *errs);
 /* Whether a recipient that was refused so is passed over. */
 bool alias_member_is_skipped(const Pb__Recipient *r, uint32_t err);
-
-#ifdef __cplusplus
-}
-#endif

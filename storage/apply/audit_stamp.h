@@ -5,10 +5,6 @@
 #include "proto/schema/audit.pb-c.h"
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Takes the packed stamp off the front of a request. False: it has none, and *io_request stays. */
 bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp);
 
@@ -16,7 +12,3 @@ bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp);
 MUST_CHECK enum err audit_stamp_take(struct op_context *ox, struct slice *io_op, Pb__AuditStamp **out);
 /* After the operation has succeeded. Fails only as the store does. */
 MUST_CHECK enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *stamp);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define COPY_IDLE_MS 600000u
 #define COPY_RUNS_MAX 400
 
@@ -72,7 +68,3 @@ MUST_CHECK enum err copy_undo_check(struct op_context *ox, struct op_account *a,
  * removed gets their UIDs. */
 MUST_CHECK enum err copy_undo_step(struct op_context *ox, struct op_account *a, const uint8_t id[16],
                                    struct copy_record *r, struct uidset *removed);
-
-#ifdef __cplusplus
-}
-#endif

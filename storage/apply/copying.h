@@ -4,10 +4,6 @@
 
 #include "storage/apply/rows.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct op_copying {
     /* Set by the caller: the messages leave the source, whose references to emails become the copies'. */
     bool moving;
@@ -35,7 +31,3 @@ MUST_CHECK enum err op_copying_answer(struct op_context *ox, const struct op_cop
 /* Appends that, packed. */
 MUST_CHECK enum err op_copying_result(struct op_context *ox, const struct op_copying *c, uint32_t first,
                                       struct buf *result);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "storage/apply/cross_copy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For commit. cause may be NULL. */
 MUST_CHECK enum err cross_cause_put(struct op_context *ox, const Pb__EntryPosition *cause);
 /* key: without the store's prefix. False: it is another row. */
@@ -21,7 +17,3 @@ bool cross_cause_decode(struct slice key, struct slice value, uint32_t *out_shar
 MUST_CHECK enum err cross_cause_fence_put(struct op_context *ox);
 /* The shard's last fence. ERR_NOTFOUND: it has noted none. */
 MUST_CHECK enum err cross_cause_fence_get(const struct store *s, struct shard_id shard, Pb__EntryPosition *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/schema/cross_copy.pb-c.h"
 #include "storage/apply/rows.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CROSS_COPIES_MAX 256 /* rows of an account, and likewise its receipts; further ones wait */
 #define CROSS_COPY_KEY_BYTES (16 + 2)
 
@@ -47,7 +43,3 @@ MUST_CHECK enum err cross_copy_check_claims(struct op_context *ox, const struct 
 MUST_CHECK enum err cross_copy_actor(struct op_context *ox, ProtobufCBinaryData *out);
 /* What a guest needs on the source. */
 uint32_t cross_copy_source_rights(const Pb__OpCrossCopyStart *start);
-
-#ifdef __cplusplus
-}
-#endif

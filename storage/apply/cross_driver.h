@@ -6,10 +6,6 @@
 
 #include "storage/apply/cross_copy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define CROSS_BATCH_MAX 64
 #define CROSS_BATCH_BYTES (512u * 1024) /* and one request more */
 /* A cross copy that gets no further for so long is cancelled, before a frontend's call gives up and says NO. A new
@@ -62,7 +58,3 @@ MUST_CHECK enum err cross_driver_next(struct cross_driver *d, const struct store
 void cross_driver_answered(struct cross_driver *d, const struct cross_request *r, enum err status, struct slice result);
 /* After the last answer. False: wait a moment before the next batch. */
 bool cross_driver_batch_end(struct cross_driver *d, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

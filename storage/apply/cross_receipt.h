@@ -7,10 +7,6 @@
 
 #include "storage/apply/cross_copy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A row is le64 when it expires, which is UINT64_MAX once it is committed, and the packed CrossCopyReceipt. */
 #define RECEIPT_HEAD_BYTES 8
 #define RECEIPT_EMAIL_KEY_BYTES (16 + 4)
@@ -55,7 +51,3 @@ MUST_CHECK enum err receipt_destination(struct op_context *ox, const struct rece
 MUST_CHECK enum err receipt_checked(struct receipt_work *w, enum err e);
 /* For commit: carries out a refusal, and appends the OpCrossCopyEndResult. */
 MUST_CHECK enum err receipt_work_end(struct op_context *ox, const struct receipt_work *w, struct buf *result);
-
-#ifdef __cplusplus
-}
-#endif

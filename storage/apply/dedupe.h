@@ -8,10 +8,6 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DEDUPE_BUCKET_MS 300000u
 #define DEDUPE_MS_DEFAULT 900000u
 /* Buckets ahead of the entry's own in which a record may lie: the clocks of two leaders that accept a request differ by
@@ -34,7 +30,3 @@ bool dedupe_expiry_due(const struct account_row *row, uint64_t entry_ms, uint64_
 /* Drops up to `max` rows that are too old. */
 MUST_CHECK enum err dedupe_expire(const struct store *s, struct account_id a, struct account_row *row,
                                   uint64_t entry_ms, uint64_t dedupe_ms, uint32_t max);
-
-#ifdef __cplusplus
-}
-#endif

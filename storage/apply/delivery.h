@@ -8,10 +8,6 @@
 #include "storage/apply/outcome.h"
 #include "storage/apply/pending.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct delivery {
     const Pb__OpDeliver *req;
     struct op_mail mail;
@@ -56,7 +52,3 @@ MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *
 MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
 /* Frees a staged body that was taken, but only to be discarded. Its sender will not give the reservation back. */
 MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);
-
-#ifdef __cplusplus
-}
-#endif

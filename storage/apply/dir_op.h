@@ -6,10 +6,6 @@
 #include "storage/directory/counts.h"
 #include "storage/directory/ledger.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Parses a name and sees that its domain is ours: ERR_INVAL, ERR_NOTFOUND. */
 MUST_CHECK enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *out);
 
@@ -42,7 +38,3 @@ MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_na
  * account less, and its ledger. */
 MUST_CHECK enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
                                     struct dir_counts *io_counts);
-
-#ifdef __cplusplus
-}
-#endif

@@ -15,10 +15,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ENTRY_HEAD_BYTES 80
 
 /* What users are warned of (storage/apply/warning.h). It is the leader's configuration, so apply gets it with the
@@ -45,7 +41,3 @@ struct entry_head {
 
 void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES]);
 MUST_CHECK enum err entry_decode(struct slice data, struct entry_head *out, struct slice *out_op);
-
-#ifdef __cplusplus
-}
-#endif

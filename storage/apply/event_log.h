@@ -3,10 +3,6 @@
 
 #include "storage/apply/fsm.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Beyond this many unread events the oldest go: a replica that does not lead has no reader. */
 #define EVENT_LOG_MAX 65536
 
@@ -28,7 +24,3 @@ void event_log_commit(struct event_log *l);
 void event_log_abort(struct event_log *l);
 /* Those committed since the last call. */
 const struct storage_event *event_log_take(struct event_log *l, size_t *out_n);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After a folder was made. */
 MUST_CHECK enum err folder_event_made(struct op_context *ox, struct op_account *a, uint32_t node);
 /* After a child of the node was made or deleted, while that has its rights. Nothing for node 0. */
@@ -27,7 +23,3 @@ MUST_CHECK enum err folder_event_rights(struct op_context *ox, struct op_account
                                         uint32_t old_rights);
 /* The account has a pointer to another owner. */
 MUST_CHECK enum err folder_event_owners(struct op_context *ox, struct op_account *a);
-
-#ifdef __cplusplus
-}
-#endif

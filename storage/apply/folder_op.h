@@ -3,10 +3,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* ERR_LIMIT: may the account have n more nodes? */
 MUST_CHECK enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n);
 /* A UIDVALIDITY that no mailbox of the account has had. The caller has asked folder_room. */
@@ -51,7 +47,3 @@ MUST_CHECK enum err folder_make_subscribed(struct op_context *ox, struct op_acco
 /* Hides a mailbox with this name, frees its quota and hands it to OpPurge. The tree is the caller's. Its messages are
  * kept if the entry says so, unless they are copies of a source's. */
 MUST_CHECK enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/rpc/special_use.h"
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Walks the account's tree with io->use set. *out_mailbox: the best folder, or 0. */
 MUST_CHECK enum err folder_use_choose(const struct op_context *ox, const struct op_account *a,
                                       struct special_choice *io, uint32_t *out_mailbox);
@@ -27,7 +23,3 @@ MUST_CHECK enum err folder_use_by_name(struct op_context *ox, struct op_mailbox 
  * name counts. */
 MUST_CHECK enum err folder_use_renamed(struct op_context *ox, struct op_account *a, uint32_t parent,
                                        struct tree_entry renamed);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/apply/entry.h"
 #include "storage/queue/queue_event.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What apply answers a proposer: u32 status (enum err), then the op's result message bytes. This is also the dedupe
  * record. */
 #define APPLY_RESULT_HEAD_BYTES 4
@@ -45,7 +41,3 @@ void storage_fsm_set_prefix(struct storage_fsm *f, const uint8_t prefix[5]);
 const struct storage_event *storage_fsm_events(struct storage_fsm *f, size_t *out_n);
 /* The same for the queue. Call it between turns, when snapshots show what was applied. */
 const struct queue_event *storage_fsm_queue_events(struct storage_fsm *f, size_t *out_n);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How long a copy waits for room in a full mailbox. */
 #define HANDOFF_ROOM_WAIT_MS (24 * 3600 * UINT64_C(1000))
 
@@ -55,7 +51,3 @@ MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out,
 struct body_ref handoff_body(const struct handoff_head *head);
 /* The body that a row names, if it is the first of a handoff or a pending delivery. key: behind the state's prefix. */
 bool handoff_row_body(struct slice key, struct slice value, struct body_ref *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For commit. Handoffs that are gone, and those that the command does not apply to, are left out. */
 MUST_CHECK enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChange *req, char *reason,
                                     Pb__OpQueueChangeResult *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/apply/housekeeping.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How the target knows the handoff (handoff_receipt.h). Its last_end is 0. */
 Pb__HandoffAttempt handoff_driver_attempt(struct shard_id from, const struct handoff_due *due);
 /* Makes the request of housekeeping_handoff_next an attempt that gets a receipt, if the level allows it. source: the
@@ -28,7 +24,3 @@ bool handoff_driver_may_retry(const struct handoff_due *due, enum err status, ui
 bool handoff_driver_may_lack_record(const struct handoff_due *due, uint64_t now_ms);
 /* Whether the forwarding row of one of its accounts may be missing. */
 bool handoff_driver_may_lack_forwarding(const struct handoff_due *due, uint64_t now_ms, uint8_t level);
-
-#ifdef __cplusplus
-}
-#endif

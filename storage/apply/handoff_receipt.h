@@ -9,10 +9,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HANDOFF_NAME_BYTES 12  /* be64 index, be32 slot */
 #define HANDOFF_NAMES_MAX 1000 /* of one question or release */
 
@@ -67,7 +63,3 @@ MUST_CHECK enum err handoff_receipts_next(const struct store *s, struct handoff_
 bool handoff_receipt_key_decode(struct slice key, struct handoff_receipt_place *out);
 /* rest: the key behind the table. */
 bool handoff_receipt_row_is_valid(struct slice rest, struct slice value);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "storage/apply/purge_steps.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct handoff_due {
     uint64_t index; /* of the entry that made it; with `slot` its name */
     uint32_t slot;  /* storage/apply/handoff.h */
@@ -76,7 +72,3 @@ struct housekeeping_kept {
 };
 
 MUST_CHECK enum err housekeeping_kept_get(struct kv_txn *t, const uint8_t prefix[5], struct housekeeping_kept *out);
-
-#ifdef __cplusplus
-}
-#endif

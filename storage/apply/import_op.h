@@ -6,10 +6,6 @@
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/pop3_entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct import_target {
     struct op_account *account;
     Pb__Remote *remote;
@@ -34,7 +30,3 @@ MUST_CHECK enum err import_op_flags(struct op_context *ox, struct op_mailbox *m,
 struct mailbox_work import_op_work(struct op_context *ox, struct op_mailbox *m);
 /* For commit. An empty stamp clears it. */
 MUST_CHECK enum err import_op_stamp(struct op_context *ox, const struct op_mailbox *m, struct slice stamp);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/apply/op.h"
 #include "storage/mailbox/kept.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Kept rows dropped by one entry, at most. */
 #define KEPT_DROP_MAX 1000u
 
@@ -43,7 +39,3 @@ MUST_CHECK enum err lazy_expunge_drop_account(struct op_context *ox, struct acco
 /* The same of a copy from another shard that was given up: only the rows, as their emails are deleted or never came. */
 MUST_CHECK enum err lazy_expunge_forget_account(struct op_context *ox, struct account_id a, uint32_t max,
                                                 bool *out_done);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/rpc/method.h"
 #include "storage/mailbox/moving.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A fence that lasts longer is given up, below the deadline of a frontend's call. */
 #define MOVER_FENCE_MS_MAX 15000u
 /* How long the fence waits for uploads to end. */
@@ -79,7 +75,3 @@ MUST_CHECK enum err mover_next(struct mover *m, const struct store *source, uint
  * operation's. result: the operation's result message. True: it was taken. False: wait a moment before the next one. */
 bool mover_answered(struct mover *m, const struct mover_request *r, enum err status, struct slice result,
                     uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/mover.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err mover_make_begin(const struct mover *m, const struct move_row *row, struct mover_request *out);
 /* The email, or what its large body needs first. */
 MUST_CHECK enum err mover_make_email(const struct mover *m, const struct store *s, const struct move_row *row,
@@ -25,7 +21,3 @@ MUST_CHECK enum err mover_make_name(const struct mover *m, const struct store *s
                                     struct mover_request *out);
 /* force: fence the account although it has uploads. */
 MUST_CHECK enum err mover_make_step(const struct mover *m, uint32_t to, bool force, struct mover_request *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -27,10 +27,6 @@
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* An account's row in work: loaded once an entry, put once at its end when dirty. */
 struct op_account {
     struct account_id id;
@@ -281,7 +277,3 @@ MUST_CHECK enum err op_keywords_add_some(struct op_context *ox, struct op_mailbo
 size_t op_keywords_max(const struct op_context *ox);
 /* The repeated string field of a request as slices. */
 MUST_CHECK enum err op_strings(struct op_context *ox, char *const *strings, size_t n, struct slice **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Memory of one entry: an operation of 256 KiB unpacks into far less, so that this limit never decides an outcome. */
 #define OP_ARENA_BYTES (256u * 1024 * 1024)
 
@@ -29,7 +25,3 @@ MUST_CHECK enum err op_dedupe_find(struct op_context *ox, const struct op_accoun
                                    struct buf *result, bool *out_found);
 /* Puts the rows in work that are dirty, in the order in which they were loaded, and queues the events. */
 MUST_CHECK enum err op_context_flush(struct op_context *ox);
-
-#ifdef __cplusplus
-}
-#endif

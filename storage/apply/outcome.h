@@ -6,10 +6,6 @@
 #include "proto/rpc/outcome.h"
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Unpacks the outcomes of a request, and checks them and those of its handoffs' recipients (outcome_check.c). *out has
  * an element for each of the request's own recipients: NULL for one without an outcome. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err outcomes_unpack(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Outcome ***out);
@@ -39,7 +35,3 @@ MUST_CHECK enum err outcome_check_copies(struct op_context *ox, struct op_accoun
 /* For the leader, in a read snapshot: whether the outcome of a stored handoff's recipient would be refused now for its
  * quota. False if that cannot be told. */
 bool outcome_lacks_room(const struct store *s, uint64_t now_ms, const Pb__Recipient *r, uint32_t body_bytes);
-
-#ifdef __cplusplus
-}
-#endif

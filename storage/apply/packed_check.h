@@ -7,13 +7,5 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* OK for all requests that bring nothing compressed. ERR_INVAL, ERR_LIMIT (the record is too long), ERR_NOMEM. */
 MUST_CHECK enum err storage_packed_check(unsigned method, struct slice request, struct slice attachment);
-
-#ifdef __cplusplus
-}
-#endif

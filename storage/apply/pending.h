@@ -6,10 +6,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The id by which the pending delivery of this entry is activated. It names the shard too: a request that has followed
  * an account to another shard must not activate a pending delivery of somebody else there. */
 uint64_t pending_id_make(struct shard_id shard, uint64_t index);
@@ -32,7 +28,3 @@ MUST_CHECK enum err pending_activate_all(struct pending_activation *w, Pb__Recip
 MUST_CHECK enum err pending_expiry_due(const struct store *s, uint64_t now_ms, bool *out);
 /* Drops some such pending deliveries, each as a whole. For commit. */
 MUST_CHECK enum err pending_expire(struct op_context *ox);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/kv.h"
 #include "storage/apply/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether the method's requests are refused above the disk watermark. True for a number that no operation has. */
 bool storage_op_grows(unsigned method);
 /* The cluster's level that a request needs (proto/rpc/level.h). The packed request may be of any origin. */
@@ -22,7 +18,3 @@ MUST_CHECK enum err storage_precheck(struct kv_txn *t, const uint8_t prefix[5], 
 /* Whether a request that was issued then may be written now: the clocks of its client and the leader may differ by five
  * minutes (deploy/docs/ARCHITECTURE.md, section 6). storage_precheck refuses others with ERR_EXPIRED. */
 bool storage_issue_ok(uint64_t issue_ms, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct purge_queued {
     uint64_t entry_ms;    /* when it was hidden; its messages count as expunged then */
     struct slice keep_as; /* the mailbox's name under which its messages are kept; empty: they are not kept */
@@ -18,7 +14,3 @@ MUST_CHECK enum err purge_queue_put(const struct store *s, struct account_id a, 
 MUST_CHECK enum err purge_queue_get(const struct store *s, struct account_id a, uint32_t mailbox,
                                     struct purge_queued *out);
 MUST_CHECK enum err purge_queue_del(const struct store *s, struct account_id a, uint32_t mailbox);
-
-#ifdef __cplusplus
-}
-#endif

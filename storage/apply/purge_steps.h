@@ -4,10 +4,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PURGE_ROWS_MAX 4000
 #define PURGE_STAGED_MAX 100
 #define PURGE_DEDUPE_MAX 1000
@@ -32,7 +28,3 @@ MUST_CHECK enum err purge_cancelled(struct op_context *ox, struct op_account *a)
 /* Purges what belongs to the shard: reservations, copies and pending deliveries that nobody finishes, and dedupe
  * records of account 0. */
 MUST_CHECK enum err purge_shard(struct op_context *ox);
-
-#ifdef __cplusplus
-}
-#endif

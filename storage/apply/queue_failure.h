@@ -4,10 +4,6 @@
 
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What is tried for a failure, in this order. */
 enum failure_step { FAILURE_NOTIFY_SENDER, FAILURE_NOTIFY_OWNER, FAILURE_HOLD, FAILURE_TRACE_ONLY };
 
@@ -34,7 +30,3 @@ MUST_CHECK enum err queue_failure_of_removed(const struct queue_parcel *p, bool 
 bool queue_is_undeliverable(const struct parcel_row *row);
 /* The site in which such a parcel is tried again. */
 uint64_t queue_undeliverable_site(const struct queue_parcel *p);
-
-#ifdef __cplusplus
-}
-#endif

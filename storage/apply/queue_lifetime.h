@@ -4,10 +4,6 @@
 
 #include "storage/apply/queue_notice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Makes a notice of those of the recipients for which one is wanted. A failure that the sender does not hear of is
  * left to queue_failure.h. There is no notice of a notice. */
 MUST_CHECK enum err queue_parcel_notify(struct queue_parcel *p, struct rcpt_set who, Pb__QueueAction action,
@@ -19,6 +15,3 @@ void queue_schedule(const struct queue_mail *m, uint64_t wait_ms, struct parcel_
 MUST_CHECK enum err queue_parcel_age(struct queue_parcel *p);
 /* Carries out the parcel's order, whose reason is the text of its reply. The parcel must not be leased. */
 MUST_CHECK enum err queue_parcel_obey(struct queue_parcel *p);
-#ifdef __cplusplus
-}
-#endif

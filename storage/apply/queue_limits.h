@@ -4,10 +4,6 @@
 
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In all three *out_held becomes the reason if this call has held the account, and stays as it is otherwise. */
 
 /* Holds the message's account, unless it is held already. */
@@ -18,7 +14,3 @@ MUST_CHECK enum err queue_limits_count_failed(const struct queue_mail *m, uint32
 
 /* Gives the account its full allowance again. */
 MUST_CHECK enum err queue_limits_reset(struct op_context *ox, struct account_id a);
-
-#ifdef __cplusplus
-}
-#endif

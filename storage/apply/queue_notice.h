@@ -3,10 +3,6 @@
 
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define QUEUE_NOTICE_LIFETIME_MS (24u * 3600 * 1000)
 
 /* Copies a text from a request: cut to bytes_max between two characters, with spaces for control codes. */
@@ -21,7 +17,3 @@ MUST_CHECK enum err queue_reply_copy(struct op_context *ox, const Pb__QueueReply
 bool queue_notice_wanted(const Pb__QueueMessage *message, uint32_t notify, Pb__QueueAction action);
 /* Adds a notice to the message. It waits a little for more outcomes, so that they share a DSN. */
 MUST_CHECK enum err queue_notice_add(struct queue_mail *m, const Pb__QueueParcel *content);
-
-#ifdef __cplusplus
-}
-#endif

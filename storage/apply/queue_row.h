@@ -4,10 +4,6 @@
 
 #include "storage/queue/parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queue_work;
 
 /* Enters a parcel, whose own row is the caller's, into the index and the totals. */
@@ -19,7 +15,3 @@ MUST_CHECK enum err queue_row_insert(struct queue_work *q, struct parcel_id id, 
 /* Gives a parcel that has just been read another head. */
 MUST_CHECK enum err queue_row_update(struct queue_work *q, const struct parcel *p, const struct parcel_row *row);
 MUST_CHECK enum err queue_row_delete(struct queue_work *q, struct parcel_id id, const struct parcel_row *row);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "storage/apply/queue_work.h"
 #include "storage/mailbox/moving.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Both take rows of any table, and look only at the queue's. ERR_INVAL: the row could not be read later. */
 MUST_CHECK enum err queue_arrival_check(struct op_context *ox, const struct moving_row *row);
 /* Enters a row that was stored into the shard's indexes and totals. */
@@ -18,7 +14,3 @@ MUST_CHECK enum err queue_arrival_take(struct queue_work *q, struct account_id a
  * and its hold and counters are gone too.
  */
 MUST_CHECK enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *out_done);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "storage/queue/queued.h"
 #include "storage/queue/trace.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queue_work {
     struct op_context *ox;
     const struct store *store;
@@ -78,7 +74,3 @@ MUST_CHECK enum err queue_parcel_trace(const struct queue_parcel *p, struct rcpt
 
 /* Removes all recipients. Only the trace tells of it. */
 MUST_CHECK enum err queue_parcel_drop(struct queue_parcel *p, const char *reason);
-
-#ifdef __cplusplus
-}
-#endif

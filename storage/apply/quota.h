@@ -4,10 +4,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The use of bytes or of messages, whichever is nearer to its limit: rounded down, and 100 at most. 0 without a quota.
  */
 uint32_t quota_percent(const struct account_row *row);
@@ -27,7 +23,3 @@ MUST_CHECK enum err quota_check_delivery(const struct op_context *ox, const stru
 /* Copies have to fit, except that those to Trash may pass the quota by a tenth or by one message. */
 MUST_CHECK enum err quota_check_copy(struct op_context *ox, const struct op_mailbox *to, uint64_t messages,
                                      uint64_t bytes);
-
-#ifdef __cplusplus
-}
-#endif

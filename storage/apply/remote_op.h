@@ -4,10 +4,6 @@
 #include "storage/apply/op.h"
 #include "storage/mailbox/remote.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The account's Remote at the entry's time, in the arena. An account without a row gets an empty one. */
 MUST_CHECK enum err remote_op_get(struct op_context *ox, const struct op_account *a, Pb__Remote **out);
 /* Whether the hold with this id is valid for its holder. */
@@ -19,7 +15,3 @@ MUST_CHECK enum err remote_op_check_source(const char *source);
 MUST_CHECK enum err remote_op_guard_mail(struct op_context *ox, const struct op_account *a);
 /* For what makes, deletes or renames folders. ERR_LOCKED: the account is local and held. */
 MUST_CHECK enum err remote_op_guard_folders(struct op_context *ox, const struct op_account *a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A restored group's log begins this far above every index in the backup. The saved group went on after the backup, and
  * other shards, saved later, may know its handoffs of that time by their index. */
 #define RESTORING_INDEX_GAP ((uint64_t)1 << 20)
@@ -54,7 +50,3 @@ MUST_CHECK enum err restoring_gate(const struct store *s, unsigned method);
 /* Whether a row belongs to the running cluster, so that a restore neither deletes nor replaces it. key: behind the
  * state's prefix. */
 bool restoring_keeps(struct shard_id shard, struct slice key);
-
-#ifdef __cplusplus
-}
-#endif

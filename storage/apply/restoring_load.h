@@ -5,10 +5,6 @@
 #include "storage/apply/op.h"
 #include "storage/apply/restoring.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Deletes the bodies up to an index, and some other rows. *out_next: the index for the next step. The row goes on to
  * RESTORING_LOADING when nothing is left. */
 MUST_CHECK enum err restoring_wipe(struct op_context *ox, struct restoring_row *row, uint64_t index,
@@ -23,7 +19,3 @@ MUST_CHECK enum err restoring_entries_check(struct op_context *ox, const struct 
                                             struct slice *out_entries);
 MUST_CHECK enum err restoring_entries_apply(struct op_context *ox, struct restoring_row *row, struct slice entries,
                                             uint64_t dedupe_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/schema/restore.pb-c.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RESTORING_PAGE_ITEMS 1000 /* of a request or an answer at most */
 
 /* What a shard has of an account. */
@@ -53,7 +49,3 @@ bool restoring_settle_is_valid(const Pb__OpRestore *step);
 /* Appends the answer's data. It fails only when the store does. */
 MUST_CHECK enum err restoring_settle(const struct store *s, struct shard_id shard, const Pb__OpRestore *step,
                                      uint64_t now_ms, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

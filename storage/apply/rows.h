@@ -4,10 +4,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct op_row {
     uint32_t uid;
     struct message_row row;
@@ -37,7 +33,3 @@ enum op_disposal {
 /* Removes the rows and records the expunge. */
 MUST_CHECK enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows,
                                     enum op_disposal disposal);
-
-#ifdef __cplusplus
-}
-#endif

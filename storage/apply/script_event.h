@@ -4,13 +4,5 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The event lies in the arena. It is NULL if no script is named for the mailbox, and for a guest. */
 MUST_CHECK enum err op_script_event(struct op_context *ox, const struct op_mailbox *m, Pb__ScriptEvent **out);
-
-#ifdef __cplusplus
-}
-#endif

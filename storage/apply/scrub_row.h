@@ -4,15 +4,7 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* key begins with the prefix, and ctx is not used. ERR_CORRUPT: the row names a body that is not all there, which has
  * been reported (repl_body_report), or a damaged row was met. */
 MUST_CHECK enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key,
                                       struct slice row);
-
-#ifdef __cplusplus
-}
-#endif

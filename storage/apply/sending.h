@@ -4,10 +4,6 @@
 #include "storage/apply/delivery.h"
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Where one of the request's mails is queued. */
 struct send_location {
     uint32_t away;              /* the shard that a handoff takes it to; 0: this one */
@@ -50,7 +46,3 @@ MUST_CHECK enum err sending_copy_message(struct op_context *ox, const struct del
  * each recipient, OK for those of which nothing is to be told. No queue_work may be open. */
 MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__OpDeliver *req,
                                     const uint32_t *statuses, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,16 +4,8 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SHORT_NOTICES_MAX 100
 
 /* For a copy that the account has no room for: counts it, or gives ERR_QUOTA. For commit. */
 MUST_CHECK enum err short_notice_admit(struct op_context *ox, const struct op_account *a, const Pb__Recipient *r,
                                        uint32_t bytes);
-
-#ifdef __cplusplus
-}
-#endif

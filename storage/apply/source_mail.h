@@ -4,10 +4,6 @@
 
 #include "storage/apply/delivery.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Both need that no queue_work is open. */
 
 /* Queues the recipient's copy of a delivery. */
@@ -16,7 +12,3 @@ MUST_CHECK enum err source_mail_add(struct op_context *ox, struct delivery *d, s
 /* Call it when the account has become remote, local, held or released. Its oldest message is due as soon as it may
  * leave, and all lifetimes begin again. */
 MUST_CHECK enum err source_mail_resume(struct op_context *ox, struct account_id a);
-
-#ifdef __cplusplus
-}
-#endif

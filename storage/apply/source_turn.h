@@ -6,10 +6,6 @@
 #include "storage/apply/queue_work.h"
 #include "storage/queue/source_queue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The expiry of mail for which no relay has reported a lifetime yet. It is looked at again then, and not given up. */
 #define SOURCE_MAIL_UNDATED_MS (UINT64_C(5) * 24 * 3600 * 1000)
 
@@ -27,7 +23,3 @@ MUST_CHECK enum err source_turn_resume(struct queue_work *q, struct account_id a
 /* Whether a delivery counts that is reported after its lease. ERR_STALE: it does not, since the copy may have reached
  * the source after the last import of a switch. The parcel is in doubt then, so the next attempt looks for the copy. */
 MUST_CHECK enum err source_turn_check_late(const struct queue_parcel *p);
-
-#ifdef __cplusplus
-}
-#endif

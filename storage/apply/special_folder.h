@@ -3,10 +3,6 @@
 
 #include "storage/apply/op.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct special_folder {
     uint32_t use;
     struct op_mailbox *mailbox; /* it may lack the use yet. NULL: it is to be made */
@@ -20,7 +16,3 @@ MUST_CHECK enum err special_folder_find(struct op_context *ox, struct op_account
                                         struct special_folder *out);
 /* Afterwards the folder exists and has the use. One that is made is subscribed. For commit. */
 MUST_CHECK enum err special_folder_open(struct op_context *ox, struct op_account *a, struct special_folder *io);
-
-#ifdef __cplusplus
-}
-#endif

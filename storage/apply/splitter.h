@@ -5,10 +5,6 @@
 #include "storage/directory/growth.h"
 #include "storage/mailbox/shard_size.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SPLITTER_MOVES_MAX 16 /* accounts that leave a shard at a time; the rest of MOVES_MAX is the operator's */
 
 struct splitter {
@@ -38,7 +34,3 @@ MUST_CHECK enum err splitter_next(struct splitter *sp, const struct store *sourc
  * has fewer than two accounts. */
 MUST_CHECK enum err splitter_halve(const struct store *s, struct shard_id shard, const struct shard_size *size,
                                    struct dir_split *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define STAGE_ACCOUNT_BYTES_MAX (UINT64_C(1) << 30)
 #define STAGE_SHARD_BYTES_MAX (UINT64_C(8) << 30)
 /* Bounds of rows only: frontends reserve when they have a first chunk, and so many chunks fill the budgets. */
@@ -65,7 +61,3 @@ MUST_CHECK enum err stage_half_room(struct op_context *ox, uint64_t account, uin
 MUST_CHECK enum err stage_mail_put(const struct store *s, uint64_t index, struct slice request);
 /* Appends that request. ERR_NOTFOUND: there is no such reservation, or it is no message. */
 MUST_CHECK enum err stage_mail_get(const struct store *s, uint64_t index, struct buf *out_request);
-
-#ifdef __cplusplus
-}
-#endif

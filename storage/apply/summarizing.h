@@ -5,10 +5,6 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The budget of one OpSummarize, and what a mailbox takes of it for the page that it dirties. Replicas must agree on
  * both, so other values need a new level. */
 #define SUMMARIZE_ROWS_MAX 4000
@@ -26,7 +22,3 @@ struct summarizing_place {
 MUST_CHECK enum err summarizing_find(const struct store *s, struct summarizing_place *io_at, uint32_t *io_budget);
 /* Extends the summary of that mailbox over as many messages as the budget allows, and over one at least. */
 MUST_CHECK enum err summarizing_extend(const struct store *s, struct summarizing_place at, uint32_t *io_budget);
-
-#ifdef __cplusplus
-}
-#endif

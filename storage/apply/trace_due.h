@@ -3,14 +3,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A step is due when the history exceeds its age or its size by a little, so that each entry drops many rows. */
 MUST_CHECK enum err trace_drop_due(const struct store *s, uint64_t wall_ms, uint64_t keep_ms, uint64_t keep_bytes,
                                    bool *out_due);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/apply/queue_work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For commit. reason: one line. */
 MUST_CHECK enum err warning_queue(struct queue_work *q, struct account_id account, Pb__QueueAction action,
                                   const char *reason);
@@ -17,7 +13,3 @@ MUST_CHECK enum err warning_queue(struct queue_work *q, struct account_id accoun
 MUST_CHECK enum err warnings_update(struct op_context *ox);
 /* The percentage of its quota up to which the account has been warned. */
 MUST_CHECK enum err warning_percent_get(const struct store *s, struct account_id account, uint32_t *out);
-
-#ifdef __cplusplus
-}
-#endif

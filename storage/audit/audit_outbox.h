@@ -4,10 +4,6 @@
 
 #include "storage/audit/audit_rows.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The lowest position that a line of this time can have. */
 uint64_t audit_outbox_position(uint64_t ms);
 
@@ -17,7 +13,3 @@ MUST_CHECK enum err audit_outbox_next(const struct store *s, uint64_t from, uint
                                       struct slice *out_value);
 /* Drops up to AUDIT_ADD_LINES_MAX lines that have a lower position. */
 MUST_CHECK enum err audit_outbox_drop(const struct store *s, uint64_t before);
-
-#ifdef __cplusplus
-}
-#endif

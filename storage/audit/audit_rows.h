@@ -7,10 +7,6 @@
 #include "proto/schema/audit.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define AUDIT_ID_BYTES 26 /* ms(8) request(16) number(2): lines are in this order everywhere */
 #define AUDIT_CHANGES_MAX 1000
 #define AUDIT_ADD_LINES_MAX 200
@@ -62,7 +58,3 @@ MUST_CHECK enum err audit_rows_get(const struct store *s, struct slice id, struc
 MUST_CHECK enum err audit_rows_oldest_ms(const struct store *s, uint64_t *out_ms);
 /* Drops up to 1,000 lines that are older. */
 MUST_CHECK enum err audit_rows_drop(const struct store *s, uint64_t before_ms);
-
-#ifdef __cplusplus
-}
-#endif

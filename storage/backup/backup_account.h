@@ -9,10 +9,6 @@
 #include "proto/base/kv.h"
 #include "storage/backup/backup_input.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_account_config {
     const struct backup_set *set;
     const char *dir;
@@ -34,7 +30,3 @@ MUST_CHECK enum err backup_account_find(const struct backup_account_config *cfg,
 /* Begins with io->shard, and follows an account that was moving. ERR_NOTFOUND without a reason: no shard has it. */
 MUST_CHECK enum err backup_account_fill(const struct backup_account_config *cfg, struct backup_account *io,
                                         struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 
 #include "storage/backup/backup_set.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define BACKUP_CHAINS_MAX 1024
 
 struct backup_chains {
@@ -39,7 +35,3 @@ MUST_CHECK enum err backup_chain_remove(const char *folder, uint64_t began_s, st
 MUST_CHECK enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *why);
 /* Reads the manifest and all files. *out_broken: as in struct backup_verified. */
 MUST_CHECK enum err backup_chain_verify(const char *folder, uint64_t began_s, uint64_t *out_broken, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,15 +6,7 @@
 
 #include "storage/backup/backup_input.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* *out: for backup_input.cuts; the caller frees it (mem_free). It reads files as backup_causes_read does, and also
  * finds out whether the backup reaches the time in every shard. Errors as backup_input_read; ERR_INVAL also if a cause
  * may lie in a gap or in a damaged file, and `why` then names another time. */
 MUST_CHECK enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/backup/backup_input.h"
 #include "storage/backup/backup_restore.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_damaged {
     Pb__Damage *const *damage; /* of any shards */
     size_t n;
@@ -30,7 +26,3 @@ MUST_CHECK enum err backup_damaged_replay(const struct backup_restore_config *cf
 
 /* Whether the bases of a restore lack rows of a state, and not only parts of bodies. Errors of reading them. */
 MUST_CHECK enum err backup_lacks_state(const struct backup_input *in, bool *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

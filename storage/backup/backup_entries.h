@@ -4,10 +4,6 @@
 #include "replication/log/saved.h"
 #include "storage/apply/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Calls take with each entry, and returns its first error. ERR_PROTOCOL: the block is not whole entries. */
 MUST_CHECK enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, const struct repl_entry *e),
                                         void *ctx);
@@ -45,7 +41,3 @@ struct backup_cause {
 };
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -16,10 +16,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define BACKUP_FILE_VERSION 1
 #define BACKUP_BLOCK_BYTES ((size_t)1 << 20)     /* a block with this much is closed */
 #define BACKUP_BLOCK_BYTES_MAX ((size_t)2 << 20) /* and never has more */
@@ -86,7 +82,3 @@ uint32_t backup_reader_crc(const struct backup_reader *r);
 /* Where the current block begins. */
 uint64_t backup_reader_block_at(const struct backup_reader *r);
 void backup_reader_free(struct backup_reader *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "replication/log/saved.h"
 #include "storage/backup/backup_set.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_input {
     const struct backup_set *set;
     const char *dir;
@@ -38,7 +34,3 @@ MUST_CHECK enum err backup_input_read_file(const struct backup_input *in, const 
 /* The bytes of rows and entries in the files that would be read. It reads only their ends. */
 MUST_CHECK enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard, uint64_t *out,
                                        struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/backup/backup_set.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* backup_write_fn and backup_read_fn; ctx is the address of a descriptor. ERR_FULL, ERR_IO. */
 MUST_CHECK enum err backup_fd_write(void *ctx, struct slice bytes);
 MUST_CHECK enum err backup_fd_read(void *ctx, void *p, size_t n, size_t *out_n);
@@ -37,7 +33,3 @@ void backup_source_close(struct backup_source *s);
  * ERR_CORRUPT. */
 MUST_CHECK enum err backup_source_raw_bytes(const char *dir, const struct backup_entry *entry, uint64_t *out,
                                             struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/id.h"
 #include "proto/rpc/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_link;
 
 /* The work on one shard, with a link and a `why` of its own. */
@@ -42,7 +38,3 @@ static inline MUST_CHECK enum err backup_each_in_order(const struct backup_link 
     }
     return OK;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/backup/backup_link.h"
 #include "storage/backup/backup_restore.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_load_config {
     const struct backup_set *set;
     const char *dir;
@@ -39,7 +35,3 @@ struct backup_loaded {
  */
 MUST_CHECK enum err backup_load(const struct backup_link *l, const struct backup_load_config *cfg,
                                 struct backup_loaded *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

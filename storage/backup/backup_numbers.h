@@ -8,10 +8,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_numbers {
     uint64_t *at;
     size_t n;
@@ -23,7 +19,3 @@ void backup_numbers_fini(struct backup_numbers *s);
 MUST_CHECK enum err backup_numbers_add(struct backup_numbers *s, uint64_t number);
 void backup_numbers_sort(struct backup_numbers *s);
 bool backup_numbers_has(const struct backup_numbers *s, uint64_t number);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "storage/backup/backup_set.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_restore_config {
     const struct backup_set *set; /* NULL: restore from the replicas in the store and their logs */
     const char *dir;
@@ -70,7 +66,3 @@ MUST_CHECK enum err backup_verify_file(const char *dir, const struct backup_set 
 /* The same for set->files[first] and all later ones, up to the first that is damaged. */
 MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first,
                                        struct backup_verified *io, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -25,10 +25,6 @@
 
 #include "storage/backup/backup_file.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define BACKUP_MANIFEST_VERSION 1
 #define BACKUP_MANIFEST_PLUS_UNSURE 1
 #define BACKUP_MANIFEST_PLUS_LACKS 2
@@ -125,7 +121,3 @@ MUST_CHECK enum err backup_dir_lock(const char *dir, int *out_fd, struct buf *wh
 /* "2026-11-30 09:15:02 UTC" */
 #define BACKUP_TIME_BYTES 32
 void backup_time_text(uint64_t wall_ms, char out[BACKUP_TIME_BYTES]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/backup/backup_link.h"
 #include "storage/backup/backup_set.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct backup_take_config {
     struct backup_set *set; /* with the cluster's id, and the files that the directory has. Files are added */
     const char *dir;        /* NULL: the files go to stream_fd, one after the other */
@@ -41,7 +37,3 @@ MUST_CHECK enum err backup_take(const struct backup_link *l, const struct backup
                                 struct backup_taken *out, struct buf *why);
 /* Writes the manifest as a stream's last file. */
 MUST_CHECK enum err backup_take_stream_end(const struct backup_take_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct check_finding {
     struct slice key; /* of the row that is wrong or missing, with its prefix; valid during the call */
     const char *what; /* static text */
@@ -31,7 +27,3 @@ MUST_CHECK enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], con
                                   struct check_totals *out);
 /* For repl_check.is_loading. */
 bool storage_check_is_loading(struct kv_txn *t, const uint8_t prefix[5]);
-
-#ifdef __cplusplus
-}
-#endif

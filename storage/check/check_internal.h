@@ -9,10 +9,6 @@
 #include "storage/mailbox/row.h"
 #include "storage/queue/queue_totals.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How often something is referred to. */
 struct counted {
     struct hmap_node node;
@@ -130,7 +126,3 @@ MUST_CHECK enum err check_traces(struct check_run *r);
 MUST_CHECK enum err check_body_take(struct check_run *r, struct body_ref ref, bool *out_agrees);
 /* Counts of references to bodies, and the bodies. After everything that refers to bodies. */
 MUST_CHECK enum err check_bodies(struct check_run *r);
-
-#ifdef __cplusplus
-}
-#endif

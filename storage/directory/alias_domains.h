@@ -3,10 +3,6 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_TARGET_DOMAINS_MAX 8
 
 struct dir_target_domains {
@@ -20,7 +16,3 @@ MUST_CHECK enum err dir_target_domains_get(const struct store *s, struct arena *
 /* Whether one of them has a user, an alias or a listed name of exactly this local part, which is not folded. */
 MUST_CHECK enum err dir_target_domains_have(const struct store *s, const struct dir_target_domains *domains,
                                             struct slice local, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

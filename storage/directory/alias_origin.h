@@ -5,15 +5,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 bool dir_alias_origin_valid(Pb__AliasOrigin origin);
 MUST_CHECK enum err dir_alias_origin_get(const struct store *s, const struct dir_name *n, Pb__AliasOrigin *out);
 /* After dir_alias_put. */
 MUST_CHECK enum err dir_alias_origin_put(const struct store *s, const struct dir_name *n, Pb__AliasOrigin origin);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/directory/directory.h"
 #include "storage/directory/growth.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_REPLICAS_MAX 5
 #define DIR_DIRECTORY_REPLICAS_MAX 16 /* voters and standbys */
 
@@ -45,7 +41,3 @@ struct dir_pins {
     Pb__ShardRow **rows; /* ascending by shard; in the arena */
 };
 MUST_CHECK enum err dir_pins_get(const struct store *s, struct arena *a, struct dir_pins *out);
-
-#ifdef __cplusplus
-}
-#endif

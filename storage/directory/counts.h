@@ -6,10 +6,6 @@
 
 #include "storage/directory/growth.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dir_counts {
     uint64_t next_account;
     uint32_t shards;   /* 1..shards are counted */
@@ -37,7 +33,3 @@ MUST_CHECK enum err dir_counts_fewest(const struct store *s, struct dir_counts *
 /* Whether the rows say what `names` does, which has SHARDS_MAX + 1 counts by shard. */
 MUST_CHECK enum err dir_counts_agree(const struct store *s, const struct dir_counts *c, const uint32_t *names,
                                      bool *out);
-
-#ifdef __cplusplus
-}
-#endif

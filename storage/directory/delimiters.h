@@ -4,12 +4,4 @@
 #include "proto/message/detail.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err dir_delimiters_get(const struct store *s, struct arena *a, struct detail_delimiters *out);
-
-#ifdef __cplusplus
-}
-#endif

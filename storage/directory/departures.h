@@ -7,10 +7,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DEPARTURES_PAGE_MAX 100
 
 struct departure {
@@ -35,7 +31,3 @@ MUST_CHECK enum err departures_list(const struct store *s, departures_visit visi
 
 /* Whether a row of SHARD_DOMAIN_REMOVALS is a departure. rest: its key behind the table's byte. */
 bool departures_row_valid(struct slice rest, struct slice value);
-
-#ifdef __cplusplus
-}
-#endif

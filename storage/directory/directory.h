@@ -7,10 +7,6 @@
 #include "proto/base/arena.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_DOMAIN_BYTES_MAX 253
 #define DIR_LOCAL_BYTES_MAX 128
 #define DIR_ADDRESS_BYTES_MAX 320
@@ -110,7 +106,3 @@ void dir_key_name(struct key *k, const struct store *s, enum directory_table tab
 MUST_CHECK enum err dir_key_split(enum directory_table table, struct slice rest, struct dir_name *out,
                                   uint8_t *out_seq);
 MUST_CHECK enum err dir_account_decode(struct slice value, struct dir_account *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dir_domain_rename {
     struct slice other; /* empty: the domain is in no rename */
     bool whole;
@@ -27,7 +23,3 @@ MUST_CHECK enum err dir_domain_rename_end(const struct store *s, struct arena *a
  * that they have in the other domain. */
 MUST_CHECK enum err dir_domain_rename_cancel(const struct store *s, struct arena *a, struct slice domain,
                                              uint64_t version);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum dir_leaving {
     DIR_USER_REMOVED,       /* leaves its address and its login name */
     DIR_USER_RENAMED,       /* leaves its address */
@@ -22,7 +18,3 @@ uint64_t dir_former_holder_id(const char *import_id);
 /* Comes before the change, from LEVEL_PRUNE on. user: folded. version: the entry's index. */
 MUST_CHECK enum err dir_former_holder_put(const struct store *s, const char *user, struct account_id account,
                                           enum dir_leaving how, uint64_t version);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_VOTERS_MAX 5
 #define DIR_FOUNDING_MAX 32
 #define DIR_SPLITS_MAX 64
@@ -71,7 +67,3 @@ static inline uint64_t dir_growth_split_bytes(const struct dir_growth *g)
 bool dir_growth_is_large(const struct dir_growth *g, struct shard_id shard);
 /* shard: 1..SHARDS_MAX. */
 void dir_growth_set_large(struct dir_growth *g, struct shard_id shard, bool large);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/directory/tenants.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct ledger_domain;
 struct ledger_tenant;
 
@@ -40,7 +36,3 @@ MUST_CHECK enum err dir_ledger_check(const struct dir_ledger *l);
 MUST_CHECK enum err dir_ledger_store(const struct dir_ledger *l);
 /* Stores the quota of a user who was entered, if the domain is counted. */
 MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, const struct dir_name *user, uint64_t bytes);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A view of the address. ERR_NOTFOUND, also for what is no login name. */
 MUST_CHECK enum err dir_login_name_get(const struct store *s, struct slice name, struct slice *out_user);
 /* Whether the setting may be stored. ERR_INVAL, ERR_LIMIT, ERR_EXISTS (another user has one of the names). */
@@ -16,7 +12,3 @@ MUST_CHECK enum err dir_login_names_check(const struct store *s, const Pb__Setti
 MUST_CHECK enum err dir_login_names_put(const struct store *s, const Pb__Setting *setting);
 /* Leaves the rows that lead to another user by now: a rename stores the new setting first. */
 MUST_CHECK enum err dir_login_names_del(const struct store *s, const Pb__Setting *setting);
-
-#ifdef __cplusplus
-}
-#endif

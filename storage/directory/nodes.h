@@ -9,10 +9,6 @@
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_NODES_LIVE_MAX 1024
 #define DIR_NODES_ROWS_MAX 2048 /* removed ones included */
 /* The same below LEVEL_MANY_NODES. There each node has a replica of the directory, and a group takes no more servers.
@@ -56,7 +52,3 @@ const char *dir_node_host(const Pb__NodeRow *row);
 MUST_CHECK enum err dir_node_address_check(const char *address);
 /* An empty one leaves the row's as it is. True when that changed; the string is not copied. */
 bool dir_node_address_set(char **field, char *address);
-
-#ifdef __cplusplus
-}
-#endif

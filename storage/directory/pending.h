@@ -10,10 +10,6 @@
 
 #include "storage/directory/tenants.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Other customers' mail to such a domain follows its MX records, and its keys sign nothing. */
 static inline bool dir_state_is_unproven(Pb__DomainState state)
 {
@@ -32,7 +28,3 @@ char *dir_aside_name(struct arena *a, struct slice domain, uint32_t aside);
 MUST_CHECK enum err dir_aside_release(const struct store *s, struct arena *a, struct slice domain, uint32_t aside);
 /* Whether any domain is listed in DIRECTORY_PENDING. */
 MUST_CHECK enum err dir_pending_any(const struct store *s, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

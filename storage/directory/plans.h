@@ -5,10 +5,6 @@
 #include "proto/schema/placement.pb-c.h"
 #include "storage/directory/cluster.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether it has 1 to DIR_REPLICAS_MAX different nodes with its leader among them, and standbys only as the directory
  * may have them. */
 bool dir_plan_valid(const Pb__ShardPlan *plan);
@@ -21,7 +17,3 @@ struct dir_plans {
     Pb__ShardPlan **rows; /* ascending by shard; in the arena */
 };
 MUST_CHECK enum err dir_plans_get(const struct store *s, struct arena *a, struct dir_plans *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/directory/referrers.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_REFERRER_SEARCH_MAX 100 /* addresses */
 
 struct dir_referrer_search {
@@ -22,7 +18,3 @@ struct dir_referrer_search {
 /* Visits each referrer once, in the order of their keys, until the visit returns an error. ERR_UNSUPPORTED, before any
  * visit: the index is not whole, or cannot be asked for these addresses, or for none. */
 MUST_CHECK enum err dir_referrer_search_run(const struct dir_referrer_search *q);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A referrer is the key of its row, from behind the table or the setting's kind to its final 0. */
 #define DIR_REFERRER_BYTES_MAX (DIR_DOMAIN_BYTES_MAX + DIR_LOCAL_BYTES_MAX + 2)
 #define DIR_REFERRERS_OTHER_DOMAINS 0 /* in place of the hash of a domain that is not ASCII */
@@ -43,7 +39,3 @@ MUST_CHECK enum err dir_referrers_derive(const struct store *s, dir_referrers_ro
 /* The beginning of the keys for a domain, and for the addresses in it whose folded local part begins so. */
 void dir_referrers_key(struct key *k, const struct store *s, enum dir_referrer_kind kind, uint64_t domain_hash,
                        struct slice local);
-
-#ifdef __cplusplus
-}
-#endif

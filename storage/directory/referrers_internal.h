@@ -3,10 +3,6 @@
 
 #include "storage/directory/referrers.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct referrer_rows {
     const struct store *store;
     dir_referrers_row visit;
@@ -20,7 +16,3 @@ MUST_CHECK enum err referrers_address_visit(struct referrer_rows *r, enum dir_re
 MUST_CHECK enum err referrers_grants_visit(struct referrer_rows *r, const Pb__Setting *setting);
 MUST_CHECK enum err referrers_row_put(const struct store *s, const struct key *k, void *ctx);
 void referrers_state_key(struct key *k, const struct store *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The bucket of the list that has this folded local part. Stored lists depend on it. */
 uint32_t dir_relayed_bucket(struct slice name);
 /* False if the next server could read another destination out of the folded local part: "a%b", "b!a", "a@b". */
@@ -24,7 +20,3 @@ enum dir_relayed {
 /* For exactly this local part, as it was written. domain: as it is stored. */
 MUST_CHECK enum err dir_relayed_get(const struct store *s, struct arena *a, struct slice domain, struct slice local,
                                     enum dir_relayed *out);
-
-#ifdef __cplusplus
-}
-#endif

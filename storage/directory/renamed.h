@@ -5,17 +5,9 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err dir_renamed_put(const struct store *s, struct account_id a, const struct dir_name *n);
 /* In the arena. ERR_NOTFOUND. */
 MUST_CHECK enum err dir_renamed_get(const struct store *s, struct account_id a, struct arena *arena,
                                     struct dir_name *out);
 /* Nothing happens when there is none. */
 MUST_CHECK enum err dir_renamed_del(const struct store *s, struct account_id a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/schema/report.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Apply goes by these bounds, so changing one takes a new level. */
 #define DIR_REPORT_DAYS 7
 #define DIR_REPORT_BYTES_MAX (2u * 1024 * 1024)
@@ -42,7 +38,3 @@ MUST_CHECK enum err dir_report_decode(struct slice rest, struct slice value, str
 void dir_report_rows_key(struct key *k, const struct store *s, const Pb__Report *report);
 /* ERR_CORRUPT. */
 MUST_CHECK enum err dir_report_row_decode(struct slice value, struct arena *a, Pb__DmarcRow **out);
-
-#ifdef __cplusplus
-}
-#endif

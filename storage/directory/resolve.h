@@ -17,10 +17,6 @@
 
 #include "storage/directory/tenants.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_WORK_MAX (4 * DIR_TARGETS_MAX)
 
 enum dir_kind { DIR_NOT_LOCAL, DIR_NO_SUCH_USER, DIR_LOCAL };
@@ -66,7 +62,3 @@ MUST_CHECK enum err dir_resolve(const struct store *s, struct arena *a, struct s
  * so that the forwards of a full alias displace nobody. */
 MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address,
                                           struct dir_resolved *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/schema/tenant.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCOPE_CHECK_FIELD 2044 /* ScopeChecked.check */
 
 /* In an account shard a revocation ends, since a restored directory may have a lower serial. */
@@ -38,7 +34,3 @@ MUST_CHECK enum err revocation_put(const struct store *s, uint64_t tenant, struc
 /* A removed domain is nobody's, so its owner's requests go on. They are refused when the name is added again. */
 MUST_CHECK enum err revocations_domain_removed(const struct store *s, struct slice domain, struct domain_removal r);
 MUST_CHECK enum err revocations_domain_added(const struct store *s, struct slice domain);
-
-#ifdef __cplusplus
-}
-#endif

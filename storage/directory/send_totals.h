@@ -3,10 +3,6 @@
 
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In the place of a domain. */
 #define DIR_SEND_TOTAL_CLUSTER "*"
 /* The reason of a hold begins with the domain or these first words, and goes on with the second and the limit. */
@@ -17,7 +13,3 @@ extern "C" {
 MUST_CHECK enum err dir_send_total_key(struct key *k, const struct store *s, struct slice domain);
 /* Nothing happens when there is none. */
 MUST_CHECK enum err dir_send_total_del(const struct store *s, struct slice domain);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_SETTING_BYTES_MAX (64 * 1024)
 #define DIR_SETTING_BUCKETS 64
 
@@ -74,7 +70,3 @@ MUST_CHECK enum err dir_setting_del(const struct store *s, Pb__SettingKind kind,
 /* All settings of a domain, or of a user. */
 MUST_CHECK enum err dir_settings_del_domain(const struct store *s, struct slice domain);
 MUST_CHECK enum err dir_settings_del_user(const struct store *s, struct arena *a, const struct dir_name *user);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends to empty tables. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err dir_tables_read(const struct store *s, Pb__TableKind last, struct tables *out);
 /* Whether a write may change rows of nodes or shards. False only for the frequent ones that do not. */
@@ -19,7 +15,3 @@ bool dir_tables_may_change(unsigned method);
 MUST_CHECK enum err dir_tables_facts(const struct tables *t, struct arena *a, Pb__DirectoryFacts **out);
 /* Sets cluster, no_domains, nodes and pins, in the arena. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err dir_tables_map(const struct tables *t, Pb__TableKind last, struct arena *a, Pb__ReadMapResult *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/schema/tenant.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_TENANT_NAME_BYTES_MAX 63
 #define DIR_EXTERNAL_ID_BYTES_MAX 128
 
@@ -102,7 +98,3 @@ MUST_CHECK enum err dir_quota_get(const struct store *s, const struct dir_name *
 MUST_CHECK enum err dir_quota_put(const struct store *s, const struct dir_name *user, uint64_t bytes);
 /* Nothing happens when there is none. */
 MUST_CHECK enum err dir_quota_del(const struct store *s, const struct dir_name *user);
-
-#ifdef __cplusplus
-}
-#endif

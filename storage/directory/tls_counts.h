@@ -5,10 +5,6 @@
 #include "proto/schema/tls_report.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Apply drops rows by these bounds, so changing one takes a new level. */
 #define DIR_TLS_COUNT_DAYS 7
 #define DIR_TLS_COUNT_ROWS_MAX 100000
@@ -26,7 +22,3 @@ MUST_CHECK enum err dir_tls_counts_rows(const struct store *s, uint32_t *out);
 /* For a scan of DIRECTORY_TLS_COUNTS; `rest` is a key behind that prefix. ERR_CORRUPT. */
 struct slice dir_tls_count_domain(struct slice rest);
 MUST_CHECK enum err dir_tls_count_decode(struct slice rest, struct slice value, struct arena *a, Pb__TlsCount **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/directory/tokens.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* As in a Token, which counts only while both are the same. */
 struct dir_token_epoch {
     uint64_t epoch;
@@ -30,7 +26,3 @@ bool dir_token_covers(const Pb__TokenState *outer, const Pb__TokenState *inner);
 /* After a user's rename. Bearer tokens and the grant follow, unless the user has left the tenant or the grant's domain.
  * All else ends. */
 MUST_CHECK enum err dir_tokens_rename(const struct store *s, struct arena *a, const char *from, char *to);
-
-#ifdef __cplusplus
-}
-#endif

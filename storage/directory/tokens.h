@@ -6,10 +6,6 @@
 #include "proto/schema/token.pb-c.h"
 #include "storage/directory/directory.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DIR_TOKENS_MAX 100     /* of one kind at one place */
 #define DIR_USER_TOKENS_MAX 20 /* the same at a user */
 #define DIR_TOKEN_BYTES_MAX 2048
@@ -72,7 +68,3 @@ void dir_tokens_key(struct key *k, const struct store *s, enum dir_token_table t
 void dir_tokens_range(struct key *k, const struct store *s, Pb__TokenKind kind, struct dir_token_place place);
 /* The keys of a token's rows by place and by expiry; that of its scope is the first. Returns their number. */
 size_t dir_token_keys(const struct store *s, const Pb__Token *t, struct key out[DIR_TOKEN_KEYS_MAX]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -15,10 +15,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Of LMDB 0.9's meta page: its header and struct MDB_meta, padded. */
 #define CHECKPOINT_META_BYTES 256
 
@@ -61,7 +57,3 @@ MUST_CHECK enum err checkpoint_meta_read(int fd, uint64_t txnid, uint32_t page_b
  * already are not written. ERR_CORRUPT: the file is no LMDB file, of another store, or older than the checkpoint;
  * nothing is written then. ERR_IO. */
 MUST_CHECK enum err checkpoint_restore(int fd, const struct checkpoint *c);
-
-#ifdef __cplusplus
-}
-#endif

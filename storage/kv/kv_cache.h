@@ -18,10 +18,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct kv_cache_config {
     const char *path;   /* made when missing, mode 0600 */
     uint64_t map_bytes; /* the file's bound */
@@ -34,7 +30,3 @@ MUST_CHECK enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv *
 /* Why the store is broken (static text), or NULL. It also looks whether somebody has changed or deleted the file. The
  * writer's thread, between its transactions. */
 const char *kv_cache_broken(struct kv *kv);
-
-#ifdef __cplusplus
-}
-#endif

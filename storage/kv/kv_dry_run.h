@@ -5,13 +5,5 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* *out is ended by kv_abort, before `snapshot` is. Its writes fail with ERR_NOMEM beyond 16,384 rows or 8 MiB. */
 MUST_CHECK enum err kv_dry_run_begin(struct kv_txn *snapshot, struct kv_txn **out);
-
-#ifdef __cplusplus
-}
-#endif

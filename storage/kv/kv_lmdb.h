@@ -12,10 +12,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct kv_lmdb_config {
     const char *path;        /* file; the lock file, write-ahead log and checkpoint lie beside it (storage/kv/README) */
     uint64_t map_bytes;      /* the store's bound; 0: the size of the file system, as it is at the time */
@@ -35,7 +31,3 @@ MUST_CHECK enum err kv_lmdb_settle(const char *path, struct buf *why);
 /* Ends the process with the log line kv.damaged, which names the remedy. For damage that the volume cannot go on with.
  * The store does the same by itself when LMDB fails an assertion or faults, and when a read of its map faults. */
 __attribute__((noreturn, cold)) void kv_lmdb_stop_damaged(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What happens next in a kv_mem; all counters count down from n (1 = the next such operation), 0 = never. */
 struct kv_mem_faults {
     uint64_t put_full_nth;    /* put/reserve/del fails with ERR_FULL */
@@ -32,7 +28,3 @@ void kv_mem_reopen(struct kv *kv);
 void kv_mem_limit(struct kv *kv, uint64_t bytes);
 uint64_t kv_mem_commits(const struct kv *kv);
 uint64_t kv_mem_operations(const struct kv *kv);
-
-#ifdef __cplusplus
-}
-#endif

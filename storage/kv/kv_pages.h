@@ -9,10 +9,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct kv_pages_config {
     /* One damage; `what` is static text. May be NULL. */
     void (*finding)(void *ctx, uint64_t page, const char *what);
@@ -31,7 +27,3 @@ struct kv_pages_totals {
  * file at all), with the reason in why. */
 MUST_CHECK enum err kv_pages_verify(const char *path, const struct kv_pages_config *cfg, struct kv_pages_totals *out,
                                     struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Runs the function. False: it faulted or gave up, and was left at that point. What it held then is lost, so it should
  * hold no lock that others need. Calls do not nest. */
 bool map_guard_run(void (*function)(void *arg), void *arg);
@@ -17,7 +13,3 @@ bool map_guard_run(void (*function)(void *arg), void *arg);
 void map_guard_watch(void (*function)(const void *address));
 /* Leaves the guarded function as a fault would. It returns if none runs on this thread. */
 void map_guard_give_up(void);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct mem_node;
 
 struct mem_node *mem_tree_ref(struct mem_node *root);
@@ -37,7 +33,3 @@ MUST_CHECK enum err mem_tree_put(struct mem_node **root, struct slice key, size_
                                  int64_t *changed_bytes);
 /* ERR_NOTFOUND. ERR_NOMEM: *root may have lost keys; throw this version away. */
 MUST_CHECK enum err mem_tree_del(struct mem_node **root, struct slice key, int64_t *changed_bytes);
-
-#ifdef __cplusplus
-}
-#endif

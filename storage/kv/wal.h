@@ -24,10 +24,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define WAL_BLOCK_BYTES 4096
 /* A transaction's changes; a turn's are a few MiB. */
 #define WAL_RECORD_BYTES_MAX ((size_t)1 << 30)
@@ -97,7 +93,3 @@ struct wal_change {
 
 /* Takes the next one from the front of io_payload. ERR_NOTFOUND: no more. ERR_CORRUPT. */
 MUST_CHECK enum err wal_change_next(struct slice *io_payload, struct wal_change *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/schema/rights.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACCESS_NEEDS_MAX 2
 
 /* The rights that a request needs on one folder. `id` and `name` are names of the request's fields. */
@@ -58,7 +54,3 @@ MUST_CHECK enum err guest_unpack(const struct store *s, struct account_id owner,
                                  struct arena *arena, const struct guest **out);
 /* A user's own rights on a folder replace those of anyone. NULL is the owner, who has all. */
 MUST_CHECK enum err guest_rights(const struct store *s, const struct guest *g, uint32_t node, uint32_t *out);
-
-#ifdef __cplusplus
-}
-#endif

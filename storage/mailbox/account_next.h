@@ -3,15 +3,7 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The first account with this number or a higher one, in any state; one seek. ERR_NOTFOUND. ERR_CORRUPT: if the
  * account only lacks its own row, *out is set all the same. */
 MUST_CHECK enum err account_next(const struct store *s, uint64_t from, struct account_id *out,
                                  struct account_row *out_row);
-
-#ifdef __cplusplus
-}
-#endif

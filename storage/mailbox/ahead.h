@@ -6,10 +6,6 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* More than a mailbox gets in the time that may be lost; there is room for four thousand times that. */
 #define AHEAD_UIDS ((uint32_t)1 << 20)
 #define AHEAD_MODSEQS ((uint64_t)1 << 32)
@@ -24,7 +20,3 @@ static inline bool ahead_between(uint64_t since, uint64_t now)
 /* Moves up to `accounts` of the shard's accounts after *io_last ahead; *io_last is the last of them. ERR_NOTFOUND:
  * there are no more. */
 MUST_CHECK enum err ahead_accounts(const struct store *s, uint32_t accounts, struct account_id *io_last);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/rpc/metadata.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ANNOTATION_TOTALS_BYTES 8
 
 /* Bytes are those of names and values. */
@@ -61,7 +57,3 @@ void annotation_use_add(struct annotation_use *io, const struct annotation_piece
  * ERR_NOTFOUND. */
 MUST_CHECK enum err annotation_next(struct annotation_place at, struct slice prefix, struct slice after,
                                     struct slice *out_name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/mailbox/message.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* New rows: their UID came to be after `since` and not after `upto`. O(new). */
 MUST_CHECK enum err changes_new(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since,
                                 uint64_t upto, struct uidset *out);
@@ -36,7 +32,3 @@ void changes_walk_close(struct changes_walk *w);
 /* Adds the UIDs of rows that are new or changed after `since`. ERR_LIMIT: too many; out holds some of them. */
 MUST_CHECK enum err changes_uids(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t since,
                                  uint64_t upto, struct uidset *out);
-
-#ifdef __cplusplus
-}
-#endif

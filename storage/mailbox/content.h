@@ -10,10 +10,6 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends octets [offset, offset + bytes), which lie within the mail. Only the frames that hold them are decoded, and a
  * frame that is read in several steps only once. ERR_CORRUPT: they are missing or damaged. */
 MUST_CHECK enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
@@ -40,7 +36,3 @@ MUST_CHECK enum err content_attachment(const struct store *s, struct body_ref bo
  * is OpStageChunk.raw_bytes: the octets of a blob, or 0 for a plain chunk. ERR_CORRUPT. */
 MUST_CHECK enum err content_chunk(const struct store *s, struct body_ref body, uint64_t offset, struct buf *out,
                                   uint32_t *out_raw_bytes);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/pack/blob.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct frame_reader;
 
 /* The calling thread's. It is made at the first call and freed when the thread ends. ERR_NOMEM. */
@@ -20,7 +16,3 @@ struct buf *frame_reader_room(struct frame_reader *r);
  * which is as it was then. */
 MUST_CHECK enum err frame_reader_read(struct frame_reader *r, const struct pack_frame *frame, struct slice stored,
                                       uint32_t offset, uint32_t bytes, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/rpc/outcome.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DUP_RECORDS_MAX 100000 /* of an account */
 #define DUP_RECORD_TIME_KEY_BYTES (8 + OUTCOME_KEY_BYTES)
 
@@ -37,7 +33,3 @@ MUST_CHECK enum err dup_records_total(const struct store *s, struct account_id a
 /* The key of a duplicate record's row in the index. */
 void dup_record_time_key(struct key *k, const struct store *s, struct account_id a, const uint8_t *key,
                          uint64_t expires_ms);
-
-#ifdef __cplusplus
-}
-#endif

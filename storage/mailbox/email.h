@@ -7,10 +7,6 @@
 #include "proto/pack/record.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define EMAIL_CHUNKS_MAX 16
 
 /* Takes another reference, or gives one back. The last one kills the body. */
@@ -74,7 +70,3 @@ MUST_CHECK enum err thread_take(const struct store *s, struct account_id a, cons
 MUST_CHECK enum err thread_drop(const struct store *s, struct account_id a, const struct email_row *row);
 
 #define THREAD_ROW_BYTES 20 /* thread id, le32 references */
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FOLDER_LOG_KEY_BYTES 14
 #define FOLDER_LOG_BYTES_MAX (256 * 1024)
 #define FOLDER_LOG_ROW_BYTES 256 /* that each row counts beside its value: the log has fewer than 1,024 */
@@ -48,7 +44,3 @@ MUST_CHECK enum err folder_log_walk_open(struct folder_log_walk *w, const struct
 /* Appends the packed event. ERR_NOTFOUND at the end. */
 MUST_CHECK enum err folder_log_walk_next(struct folder_log_walk *w, uint64_t *out_modseq, struct buf *out);
 void folder_log_walk_close(struct folder_log_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

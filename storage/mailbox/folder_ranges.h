@@ -4,10 +4,6 @@
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Without a range all is asked for. */
 struct folder_ranges {
     Pb__FolderRange *const *list;
@@ -25,7 +21,3 @@ size_t folder_ranges_depth(struct folder_ranges r, struct slice name);
 struct slice folder_ranges_after(struct folder_ranges r, struct slice name);
 /* As tree_scan_next on the whole tree, but passes over what the ranges do not reach. */
 MUST_CHECK enum err folder_ranges_next(struct folder_ranges r, struct tree_scan *w, struct tree_item *out);
-
-#ifdef __cplusplus
-}
-#endif

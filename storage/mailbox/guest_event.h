@@ -6,14 +6,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sets the actor's rights before and after the event, and takes out what is the owner's own matter. False: the event is
  * not for this actor. The caller has checked that the actor is of the owner's domain. */
 bool guest_event_mask(const Pb__Actor *actor, Pb__FolderEvent *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "storage/mailbox/access.h"
 #include "storage/mailbox/info.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sets the rights, and leaves out the counters without RIGHT_READ. It always leaves out what is the owner's own matter:
  * the special use, the subscription, and whether there are children. */
 void guest_info_mask(uint32_t rights, Pb__MailboxInfo *io);
@@ -15,7 +11,3 @@ void guest_info_mask(uint32_t rights, Pb__MailboxInfo *io);
  * as children. ERR_INVAL: `after` is no place, or `skip` is not 0. */
 MUST_CHECK enum err guest_info_list(const struct store *s, const struct guest *g, const struct account_row *acct,
                                     struct arena *arena, struct info_page *page);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMPORTED_KEY_BYTES 10
 #define IMPORTED_HEAD_BYTES 5
 #define IMPORTED_ROW_BYTES_MAX (IMPORTED_HEAD_BYTES + IMPORT_STAMP_BYTES_MAX + NAME_BYTES_MAX)
@@ -44,7 +40,3 @@ MUST_CHECK enum err imported_del(const struct store *s, struct account_id a, str
 MUST_CHECK enum err imported_next(const struct store *s, struct account_id a, struct imported_id *io);
 /* Whether a folder has this UIDVALIDITY. */
 MUST_CHECK enum err imported_has(const struct store *s, struct account_id a, uint32_t uidvalidity, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

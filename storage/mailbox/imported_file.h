@@ -6,10 +6,6 @@
 #include "proto/rpc/migration.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMPORTED_FILE_VALUE_BYTES (IMPORT_FILE_BYTES - IMPORT_FILE_KEY_BYTES)
 
 /* Whether an entry has the key of this one. */
@@ -20,7 +16,3 @@ MUST_CHECK enum err imported_file_del(const struct store *s, struct account_id a
 /* Appends up to n_max entries, in the order of their keys, from behind the key `after`, which may be empty. */
 MUST_CHECK enum err imported_file_list(const struct store *s, struct account_id a, struct slice after, size_t n_max,
                                        struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

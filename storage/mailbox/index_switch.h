@@ -4,13 +4,5 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 MUST_CHECK enum err index_switch_get(const struct store *s, struct account_id a, bool *out_off);
 MUST_CHECK enum err index_switch_put(const struct store *s, struct account_id a, bool off);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Counters and ids; row must outlive the message (objectid points into it). Name, tree and subscription are not set. */
 void info_from_row(uint32_t mailbox, const struct mailbox_row *row, Pb__MailboxInfo *out);
 /* Everything; row as above, the name in the arena. */
@@ -36,7 +32,3 @@ struct info_page {
 /* ERR_INVAL: `after` is no place. */
 MUST_CHECK enum err info_list(const struct store *s, struct account_id a, const struct account_row *acct,
                               struct arena *arena, struct info_page *page);
-
-#ifdef __cplusplus
-}
-#endif

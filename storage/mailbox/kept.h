@@ -7,11 +7,9 @@
  * unless they are zero. */
 #pragma once
 
-#include "storage/mailbox/keyword.h"
+#include <assert.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "storage/mailbox/keyword.h"
 
 struct kept_key {
     uint64_t ms; /* time of the entry that expunged it */
@@ -29,11 +27,7 @@ struct kept_row {
     uint32_t keyword_bytes;
 };
 
-#ifdef __cplusplus
 static_assert(sizeof(struct kept_row) == 40, "rows are on disk");
-#else
-_Static_assert(sizeof(struct kept_row) == 40, "rows are on disk");
-#endif
 
 /* A whole one: a view into its value. */
 struct kept {
@@ -84,7 +78,3 @@ MUST_CHECK enum err kept_walk_open(struct kept_walk *w, const struct store *s, s
 /* ERR_NOTFOUND at the end. */
 MUST_CHECK enum err kept_walk_next(struct kept_walk *w, struct kept_key *out_at, struct kept_row *out);
 void kept_walk_close(struct kept_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define STORE_PREFIX_BYTES 5
 
 struct store {
@@ -244,7 +240,3 @@ MUST_CHECK enum err store_put_long(const struct store *s, const struct key *k, s
 /* Appends the whole value. ERR_NOTFOUND when there is no piece. */
 MUST_CHECK enum err store_get_long(const struct store *s, const struct key *k, struct buf *out);
 MUST_CHECK enum err store_del_long(const struct store *s, const struct key *k);
-
-#ifdef __cplusplus
-}
-#endif

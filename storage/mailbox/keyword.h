@@ -10,10 +10,6 @@
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define KEYWORDS_MAX 1024
 #define KEYWORDS_UNCOUNTED 200 /* all that a mailbox takes from entries below level 3 */
 #define KEYWORD_BYTES_MAX 255
@@ -68,7 +64,3 @@ MUST_CHECK enum err keyword_uses_change(const struct store *s, struct account_id
 MUST_CHECK enum err keyword_uses_get(const struct store *s, struct account_id a, uint32_t mailbox, struct flagset *out);
 /* Counts all messages. */
 MUST_CHECK enum err keyword_uses_make(const struct store *s, struct account_id a, uint32_t mailbox);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/summary.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Rows of expunge history that a mailbox keeps; older ones go, and the floor rises. */
 #define HISTORY_ROWS_MAX 4096
 
@@ -74,7 +70,3 @@ MUST_CHECK enum err message_walk_open(struct message_walk *w, const struct store
 /* ERR_NOTFOUND at the end. */
 MUST_CHECK enum err message_walk_next(struct message_walk *w, uint32_t *out_uid, struct message_row *out);
 void message_walk_close(struct message_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

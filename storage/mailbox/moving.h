@@ -2,11 +2,9 @@
  * the destination's row of what arrives. Little-endian structs, as in row.h. */
 #pragma once
 
-#include "storage/mailbox/row.h"
+#include <assert.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "storage/mailbox/row.h"
 
 #define MOVE_ID_BYTES 16
 #define MOVES_MAX 64 /* accounts that leave a shard at a time */
@@ -104,13 +102,5 @@ MUST_CHECK enum err moving_walk_open(struct moving_walk *w, const struct store *
 MUST_CHECK enum err moving_walk_next(struct moving_walk *w, struct moving_row *out);
 void moving_walk_close(struct moving_walk *w);
 
-#ifdef __cplusplus
 static_assert(sizeof(struct move_row) == 48, "rows are on disk");
-#else
-_Static_assert(sizeof(struct move_row) == 48, "rows are on disk");
-_Static_assert(offsetof(struct arrival_row, cursor) == ARRIVAL_HEAD_BYTES, "rows are on disk");
-#endif
-
-#ifdef __cplusplus
-}
-#endif
+static_assert(offsetof(struct arrival_row, cursor) == ARRIVAL_HEAD_BYTES, "rows are on disk");

@@ -8,10 +8,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define NAME_COMPONENT_BYTES_MAX 255
 #define NAME_DEPTH_MAX 16
 #define NAME_BYTES_MAX (NAME_DEPTH_MAX * (NAME_COMPONENT_BYTES_MAX + 1) - 1)
@@ -32,7 +28,3 @@ MUST_CHECK enum err name_canonical(struct arena *a, struct slice full, struct sl
 MUST_CHECK enum err name_casefold(struct arena *a, struct slice in, struct slice *out);
 /* Whether both fold to one text. Those that cannot be folded count as they are. ERR_NOMEM. */
 MUST_CHECK enum err name_casefold_same(struct arena *a, struct slice x, struct slice y, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

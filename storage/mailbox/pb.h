@@ -6,10 +6,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* ERR_INVAL for what is no such message. Strings and bytes are copies in the arena. ERR_NOMEM. */
 MUST_CHECK enum err pb_unpack(const ProtobufCMessageDescriptor *type, struct slice in, struct arena *arena,
                               ProtobufCMessage **out);
@@ -33,7 +29,3 @@ static inline struct slice pb_slice(ProtobufCBinaryData b)
 {
     return slice_make(b.data, b.len);
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define POP3_ENTRY_HEAD_BYTES 4
 
 /* Without a place and a UIDL it has no row. */
@@ -32,7 +28,3 @@ MUST_CHECK enum err pop3_entry_get(const struct store *s, struct account_id a, u
 /* An empty entry deletes the row. The UIDL is valid, and does not lie in the store. */
 MUST_CHECK enum err pop3_entry_put(const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uid,
                                    struct pop3_entry entry);
-
-#ifdef __cplusplus
-}
-#endif

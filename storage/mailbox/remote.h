@@ -6,10 +6,6 @@
 #include "proto/schema/migration.pb-c.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* *out is in the arena, with `held` as it is at now_ms. It is NULL if the account has no row. */
 MUST_CHECK enum err remote_get(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena,
                                Pb__Remote **out);
@@ -28,7 +24,3 @@ static inline bool remote_has_copy(const Pb__Remote *r, const struct mailbox_row
 {
     return r != NULL && r->remote && mailbox->imported == r->period;
 }
-
-#ifdef __cplusplus
-}
-#endif

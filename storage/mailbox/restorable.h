@@ -8,10 +8,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Room for the largest forward and the largest settings of one user. */
 #define RESTORABLE_DIRECTORY_BYTES_MAX (128 * 1024)
 
@@ -39,7 +35,3 @@ MUST_CHECK enum err restorable_del(const struct store *s, struct account_id a);
 void restorable_time_key(struct key *k, const struct store *s, const struct restorable *r);
 /* For the check. ERR_NOTFOUND: the index should have the account, and does not. out_hash: 0 if it need not. */
 MUST_CHECK enum err restorable_index_verify(const struct store *s, const struct restorable *r, uint64_t *out_hash);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/rpc/rights.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RIGHTS_KEY_BYTES 12 /* node and grantee */
 #define RIGHTS_VALUE_BYTES 4
 #define GRANTEE_HEAD_BYTES 4
@@ -73,7 +69,3 @@ MUST_CHECK enum err rights_drop_all(struct rights_place at, struct arena *arena)
 MUST_CHECK enum err rights_copy_all(struct rights_place from, uint32_t to_node, struct arena *arena);
 /* Adds the rows of so many copies to *io_rows. ERR_LIMIT: the account has no room for the sum. */
 MUST_CHECK enum err rights_copy_check(struct rights_place from, size_t copies, struct arena *arena, size_t *io_rows);
-
-#ifdef __cplusplus
-}
-#endif

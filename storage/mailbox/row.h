@@ -2,11 +2,9 @@
  * ERR_NOTFOUND, ERR_CORRUPT (wrong size or version). */
 #pragma once
 
-#include "storage/mailbox/key.h"
+#include <assert.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
+#include "storage/mailbox/key.h"
 
 #define ROW_VERSION 1
 
@@ -123,15 +121,9 @@ static inline struct body_ref email_body(const struct email_row *row)
     return body;
 }
 
-#ifdef __cplusplus
 static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
                   sizeof(struct message_row) == 56 && sizeof(struct email_row) == 80,
               "rows are on disk");
-#else
-_Static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
-                   sizeof(struct message_row) == 56 && sizeof(struct email_row) == 80,
-               "rows are on disk");
-#endif
 
 /* An account in any state. */
 MUST_CHECK enum err account_get(const struct store *s, struct account_id a, struct account_row *out);
@@ -163,7 +155,3 @@ MUST_CHECK enum err message_put(const struct store *s, struct account_id a, uint
                                 const struct message_row *row);
 /* A row met in a scan of ACCOUNT_MESSAGES: key rest is the UID. */
 MUST_CHECK enum err message_decode(struct slice rest, struct slice value, uint32_t *out_uid, struct message_row *out);
-
-#ifdef __cplusplus
-}
-#endif

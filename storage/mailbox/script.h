@@ -7,10 +7,6 @@
 #include "proto/schema/script.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCRIPT_DATA_BYTES 4000
 #define SCRIPT_HEAD_BYTES 20 /* of a script's row, before its name */
 
@@ -67,7 +63,3 @@ MUST_CHECK enum err script_content_read(const struct store *s, struct account_id
 /* Version 0: none is active. */
 MUST_CHECK enum err script_active_get(const struct store *s, struct account_id a, uint64_t *out_version);
 MUST_CHECK enum err script_active_put(const struct store *s, struct account_id a, uint64_t version);
-
-#ifdef __cplusplus
-}
-#endif

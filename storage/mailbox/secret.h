@@ -5,10 +5,6 @@
 #include "proto/rpc/namespace.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SECRET_NAME_BYTES_MAX 320
 #define SECRET_PLAIN_BYTES_MAX 2048 /* of credentials without application passwords */
 #define SECRET_BYTES_MAX 3700       /* of any; the row fits into KV_CHUNK_BYTES */
@@ -25,7 +21,3 @@ MUST_CHECK enum err secret_get(const struct store *s, struct account_id a, struc
 MUST_CHECK enum err secret_put(const struct store *s, struct account_id a, const struct secret *v);
 /* ERR_NOTFOUND: there is no such account. */
 MUST_CHECK enum err secret_namespace(const struct store *s, struct account_id a, struct folder_namespace *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct shard_size {
     uint64_t bytes;
     uint64_t accounts;
@@ -26,7 +22,3 @@ MUST_CHECK enum err shard_size_cut(const struct store *s, struct account_id stay
                                    uint64_t *out_lasts);
 /* The first account of the shard with this number or a higher one. ERR_NOTFOUND. */
 MUST_CHECK enum err shard_size_next(const struct store *s, uint64_t from, struct account_id *out, uint64_t *out_bytes);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/schema/rights.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SHARE_POINTER_HEAD_BYTES 8 /* the generation, before the address */
 
 struct share_pointers {
@@ -28,7 +24,3 @@ MUST_CHECK enum err share_pointer_put(const struct store *s, struct account_id g
 MUST_CHECK enum err share_pointer_del(const struct store *s, struct account_id guest, uint64_t owner);
 /* rest: a row's key behind the table. */
 bool share_pointer_is_valid(struct slice rest, struct slice value);
-
-#ifdef __cplusplus
-}
-#endif

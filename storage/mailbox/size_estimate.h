@@ -5,10 +5,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SIZE_ESTIMATE_BYTES 4
 
 /* A message without a row gives 0. ERR_CORRUPT. */
@@ -17,7 +13,3 @@ MUST_CHECK enum err size_estimate_get(const struct store *s, struct account_id a
 /* 0 deletes the row. */
 MUST_CHECK enum err size_estimate_put(const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uid,
                                       uint32_t estimate);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/mailbox/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Looks each component up by its octets, then in NFC, then in NFD, and gives the name with the components that exist
  * as they are stored. The others stay, and so does what is no name. In an account with a prefix "INBOX/A" is a
  * spelling of "A". *out is a view of `name`, or lies in the arena. Every replica gives the same answer. */
@@ -15,7 +11,3 @@ MUST_CHECK enum err spelling_find(const struct store *s, struct account_id a, st
                                   struct slice *out);
 /* A form that all spellings of a name share, for comparing. *out is `name` itself, or lies in the arena. */
 MUST_CHECK enum err spelling_key(struct slice name, struct arena *arena, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

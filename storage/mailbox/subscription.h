@@ -4,10 +4,6 @@
 
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SUBSCRIPTIONS_MAX 24000       /* of an account */
 #define SUBSCRIPTIONS_FIRST_MAX 10000 /* below LEVEL_FOLDERS */
 #define SUBSCRIPTION_COLLISIONS_MAX 8
@@ -21,7 +17,3 @@ MUST_CHECK enum err subscription_remove(const struct store *s, struct account_id
                                         struct slice name);
 /* ERR_LIMIT when too many names have the same hash for this one to be added. */
 MUST_CHECK enum err subscription_check(const struct store *s, struct account_id a, struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

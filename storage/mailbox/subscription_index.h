@@ -6,10 +6,6 @@
 #include "proto/rpc/folder_range.h"
 #include "storage/mailbox/folder_ranges.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SUBSCRIPTION_ID_BYTES 9    /* the key of a subscription's own row, behind the table */
 #define SUBSCRIPTION_INDEX_FROM 64 /* subscriptions */
 /* A key behind the table: the beginning of a name, 0, the id. */
@@ -34,7 +30,3 @@ struct subscription_walk {
 /* Visits the names in the ranges whose places lie behind `after`, and one for each name of the last level that has more
  * below it. after: empty, or of at most SUBSCRIPTION_INDEX_KEY_BYTES_MAX. */
 MUST_CHECK enum err subscription_index_walk(const struct subscription_walk *w, struct slice after);
-
-#ifdef __cplusplus
-}
-#endif

@@ -15,10 +15,6 @@
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SUMMARY_WHOLE UINT32_MAX /* mailbox_row.summarized: above every UID */
 #define SUMMARY_RUN_BYTES 8
 #define SUMMARY_ROW_RUNS_MAX 32
@@ -76,7 +72,3 @@ void summary_edit_fini(struct summary_edit *e);
 MUST_CHECK enum err summary_edit_change(struct summary_edit *e, const struct mailbox_row *row, uint32_t first,
                                         uint32_t last, unsigned before, unsigned after);
 MUST_CHECK enum err summary_edit_flush(struct summary_edit *e);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/mailbox/key.h"
 #include "storage/mailbox/name.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TREE_NODES_MAX 12000      /* of an account */
 #define TREE_NODES_FIRST_MAX 5000 /* below LEVEL_FOLDERS */
 
@@ -76,7 +72,3 @@ void tree_scan_leave(struct tree_scan *w, size_t depth);
 /* Goes on with the first sibling of the last item, which had this depth, whose name is not before `from`. */
 MUST_CHECK enum err tree_scan_seek(struct tree_scan *w, size_t depth, struct slice from);
 void tree_scan_close(struct tree_scan *w);
-
-#ifdef __cplusplus
-}
-#endif

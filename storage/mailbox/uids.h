@@ -5,10 +5,6 @@
 #include "proto/base/uidset.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum uids_kind { UIDS_ALL, UIDS_UNSEEN, UIDS_DELETED };
 
 struct uids_query {
@@ -31,7 +27,3 @@ static inline size_t uids_runs_for(size_t bytes)
 uint32_t uids_count(const struct mailbox_row *row, enum uids_kind kind);
 /* out is empty before. out_next: from_uid of the next page, which may be empty; 0 when there is none. */
 MUST_CHECK enum err uids_read(const struct uids_query *q, struct uidset *out, uint32_t *out_next);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/base/err.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ABUSE_SUMS_ROW_SLOTS 64 /* so many frontends can have a count of one key */
 
 struct abuse_sums;
@@ -27,7 +23,3 @@ MUST_CHECK enum err abuse_sums_new(size_t rows, struct abuse_sums **out);
 void abuse_sums_free(struct abuse_sums *s);
 /* The count replaces its frontend's earlier one. Returns the sum of the other frontends' counts of the key. */
 uint32_t abuse_sums_update(struct abuse_sums *s, const struct guard_count *count, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,14 +3,6 @@
 
 #include "storage/method/read.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In the arena, and without the credentials if they have this version. Errors of account_get_live. */
 MUST_CHECK enum err account_answer(struct read_context *rc, struct account_id a, uint64_t have_version,
                                    Pb__ReadAccountResult *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/slice.h"
 #include "proto/schema/history.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ACTIVITY_STEP_MS 60000u
 #define ACTIVITY_STEPS 60u
 #define ACTIVITY_BUCKETS 20       /* the last also has all that took longer */
@@ -29,7 +25,3 @@ void activity_count_mail(struct activity *a, uint64_t wall_ms, unsigned method, 
 /* The samples lie in the arena. */
 MUST_CHECK enum err activity_report(struct activity *a, uint64_t wall_ms, struct arena *arena,
                                     Pb__ReadHistoryResult *out);
-
-#ifdef __cplusplus
-}
-#endif

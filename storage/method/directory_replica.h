@@ -4,15 +4,7 @@
 #include "replication/volume.h"
 #include "storage/method/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether the request asks for such a read: its hint is the index that the replica must have applied. */
 bool directory_replica_asked(const struct rpc_head *h);
 /* Sets the context's transaction, which the caller ends, its prefix and `unconfirmed`. ERR_STALE: ask the leader. */
 MUST_CHECK enum err directory_replica_begin(struct volume *v, uint64_t index, struct read_context *rc);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/rpc/frame.h"
 #include "proto/rpc/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct abuse_sums;
 struct activity;
 struct guest;
@@ -60,7 +56,3 @@ bool storage_method_volume(unsigned method);
  * the volume's thread answers. */
 MUST_CHECK enum err storage_method_run(struct read_context *rc, unsigned method, struct slice req_meta,
                                        struct buf *meta, struct buf *attach);
-
-#ifdef __cplusplus
-}
-#endif

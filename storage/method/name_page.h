@@ -3,10 +3,6 @@
 
 #include "storage/method/read.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define NAME_PAGE_MAX 500 /* names that are taken */
 
 struct name_page {
@@ -23,7 +19,3 @@ struct name_page {
 MUST_CHECK enum err name_page_walk(struct read_context *rc, const struct name_page *page, char **out_next);
 /* Whether the text has the word, in any case of ASCII letters. */
 bool name_page_matches(struct slice text, const char *word);
-
-#ifdef __cplusplus
-}
-#endif

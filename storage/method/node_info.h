@@ -8,10 +8,6 @@
 #include "proto/schema/damage.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct volume_damage;
 
 struct node_shard_info {
@@ -91,7 +87,3 @@ struct node_info {
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };
-
-#ifdef __cplusplus
-}
-#endif

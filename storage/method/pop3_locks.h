@@ -7,10 +7,6 @@
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define POP3_LEASE_MS 60000u
 #define POP3_LOCKS_MAX 100000u
 
@@ -31,7 +27,3 @@ MUST_CHECK enum err pop3_locks_take(struct pop3_locks *p, struct account_id a, s
                                     struct pop3_leader leader, uint64_t now_ms, struct u128 *out_token);
 /* Only the holder's token ends it; anything else is ignored. */
 void pop3_locks_release(struct pop3_locks *p, struct account_id a, struct slice token);
-
-#ifdef __cplusplus
-}
-#endif

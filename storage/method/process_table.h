@@ -8,10 +8,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/health.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PROCESS_TABLE_MAX 2048
 #define PROCESS_REPORT_BYTES_MAX 2048
 #define PROCESS_KEPT_MS (3600 * UINT64_C(1000))
@@ -29,7 +25,3 @@ void process_table_note_unreported(struct process_table *t, uint64_t now_ms);
 /* Sets `processes`, `next`, `unreported` and `table_full`, from the arena. ERR_NOMEM. */
 MUST_CHECK enum err process_table_page(struct process_table *t, uint32_t from, uint64_t now_ms, struct arena *arena,
                                        Pb__ReadHealthResult *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PROXY_TABLE_LEASES_MAX 1000000
 
 struct proxy_table;
@@ -35,7 +31,3 @@ MUST_CHECK enum err proxy_table_grant(struct proxy_table *t, struct proxy_accoun
 void proxy_table_release(struct proxy_table *t, struct account_id a, uint64_t lease);
 /* Whether a held account may have a lease. From now on no older snapshot gets one. */
 bool proxy_table_busy(struct proxy_table *t, struct shard_id shard, struct proxy_account a, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -13,10 +13,6 @@
 #include "storage/mailbox/pb.h"
 #include "storage/method/method.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Bound of a reply's meta and attachment together. The rest of the frame is for its head and protobuf's tags. */
 #define REPLY_BYTES_MAX (240 * 1024)
 
@@ -113,7 +109,3 @@ MUST_CHECK enum err overflow_alloc(struct overflow_columns *o, struct arena *a, 
 /* Adds the further keywords of a message; `flags` are its row's. Without FLAG_OVERFLOW it adds nothing. */
 MUST_CHECK enum err overflow_add(struct overflow_columns *o, const struct store *s, struct account_id a,
                                  uint32_t mailbox, uint32_t uid, uint64_t flags);
-
-#ifdef __cplusplus
-}
-#endif

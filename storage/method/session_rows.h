@@ -5,10 +5,6 @@
 #include "proto/base/id.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct session_row {
     uint32_t number;
     uint32_t text_bytes;
@@ -38,7 +34,3 @@ void session_rows_remove_range(struct session_rows *rows, uint64_t from, uint64_
 void session_rows_remove(struct session_rows *rows, const uint32_t *numbers, size_t n);
 /* Points into the row. */
 Pb__SessionRow session_row_show(const struct session_row *row, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/base/id.h"
 #include "proto/schema/session.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SESSION_LIST_MS 10000              /* a list that its frontend does not name again is forgotten */
 #define SESSION_PAGE_MAX 1000              /* sessions */
 #define SESSION_TABLE_BYTES_MAX (64 << 20) /* a list beyond is left out, and listings say so */
@@ -68,7 +64,3 @@ bool session_table_partial(struct session_table *t, uint64_t now_ms);
 MUST_CHECK enum err session_table_kick(struct session_table *t, struct account_id a, uint64_t before_ms,
                                        uint64_t now_ms);
 bool session_table_kicked(struct session_table *t, struct account_id a, uint64_t began_ms, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/base/id.h"
 #include "storage/node/node_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node;
 struct node_table;
 
@@ -40,7 +36,3 @@ void node_notes(const struct node *n, struct buf *out);
 bool node_leads_pending_domains(const struct node *n);
 /* The node table as this node has it (cluster/node_table.h): what tests look at. */
 struct node_table *node_members(struct node *n);
-
-#ifdef __cplusplus
-}
-#endif

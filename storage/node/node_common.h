@@ -7,10 +7,6 @@
 #include "replication/volume.h"
 #include "storage/apply/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct activity;
 struct proxy_table;
 
@@ -54,7 +50,3 @@ static inline void node_shards_grow(const struct node_common *n, uint32_t accoun
         __atomic_store_n(n->shard_count, account_shards + 1, __ATOMIC_RELEASE);
     }
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "storage/apply/entry.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rpc_tls; /* proto/rpc/tls.h */
 
 /* Asks Kubernetes about the pod of a relay. */
@@ -68,7 +64,3 @@ struct node_config {
     const struct rpc_tls *rpc_tls;  /* RPC and hints */
     const struct rpc_tls *peer_tls; /* between nodes */
 };
-
-#ifdef __cplusplus
-}
-#endif

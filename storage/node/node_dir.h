@@ -24,10 +24,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define NODE_DIR_FORMAT 1
 #define NODE_DIR_FORMAT_LEVEL 2 /* with a level */
 
@@ -92,7 +88,3 @@ bool node_dir_aside_is_unfinished(const char *path);
 uint64_t node_dir_start(const char *path, uint64_t wall_ms);
 /* Free bytes of the directory's file system for unprivileged users. */
 uint64_t node_dir_free_bytes(const char *path);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct cluster;
 struct node_config;
 
@@ -19,7 +15,3 @@ MUST_CHECK enum err node_store_volume(const struct node_common *n, const struct 
                                       struct volume **out);
 /* For a node that had all its replicas. ERR_CORRUPT: some are gone, and with them the votes that it gave. */
 MUST_CHECK enum err node_store_whole(const struct node_common *n, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

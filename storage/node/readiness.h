@@ -6,10 +6,6 @@
 
 #include "storage/node/requests/facts.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct readiness;
 
 /* The facts are copied. */
@@ -25,7 +21,3 @@ bool readiness_has_leaders(const struct cluster *c);
 void readiness_set_scaled_away(struct readiness *r, bool any);
 /* If it is not, a line for each reason is appended to why. */
 bool readiness_is_ready(struct readiness *r, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/method/node_info.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum ready_fault {
     READY_FINE,
     READY_NO_LEADER,
@@ -46,7 +42,3 @@ struct ready_shard {
 enum ready_fault ready_evaluate(const struct ready_shard *s, struct node_id *out_other);
 /* Whether the group would lose its majority if this node stopped. */
 bool ready_is_needed(const struct node_group_info *group, struct node_id self);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- the hook --- */
 
 struct stop_mark {
@@ -26,7 +22,3 @@ void stop_mark_close(struct stop_mark *m);
 void stop_mark_reset(const char *data_dir);
 bool stop_mark_is_set(const char *data_dir);
 bool stop_mark_is_delayed(const char *data_dir);
-
-#ifdef __cplusplus
-}
-#endif

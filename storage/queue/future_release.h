@@ -8,10 +8,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FUTURE_RELEASE_DAYS 32
 /* A shorter delay does not count: some clients delay all mail a little. */
 #define FUTURE_RELEASE_DELAY_MS_MIN (5 * 60 * UINT64_C(1000))
@@ -41,7 +37,3 @@ MUST_CHECK enum err future_release_del(const struct store *s, struct account_id 
  * if it left at once. */
 MUST_CHECK enum err future_release_take(struct future_release *scheduled, uint64_t release_ms,
                                         struct future_release_use message, const Pb__QueueLimits *limits);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct hold {
     bool on;
     uint64_t since_ms;
@@ -24,7 +20,3 @@ MUST_CHECK enum err hold_next(const struct store *s, uint64_t from, struct accou
 MUST_CHECK enum err hold_put(const struct store *s, struct account_id a, uint64_t since_ms, struct slice reason);
 /* Deletes it if it is there. */
 MUST_CHECK enum err hold_del(const struct store *s, struct account_id a);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct parcel_id {
     struct account_id account;
     uint64_t email;
@@ -110,7 +106,3 @@ MUST_CHECK enum err parcel_put_head(const struct store *s, const struct parcel *
 /* Whether this shard works on the parcels of an account in this state (enum account_state). ERR_UNAVAILABLE: not while
  * the account moves. ERR_MOVED, ERR_NOTFOUND: its rows here are a copy, or wait to be purged. */
 enum err queue_account_state(uint32_t state);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In the place of a site: any site may have work. A hold was released, the queue was started, an account's move has
  * ended, or there were more than QUEUE_EVENTS_MAX events. */
 #define QUEUE_EVENT_ANY_SITE UINT64_MAX
@@ -34,7 +30,3 @@ struct queue_events {
 void queue_events_fini(struct queue_events *l);
 /* An event for the site of the last one is merged into that. Only memory can fail. */
 MUST_CHECK enum err queue_events_push(struct queue_events *l, struct queue_event ev);
-
-#ifdef __cplusplus
-}
-#endif

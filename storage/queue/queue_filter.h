@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address);
 /* Whether the address is in the domain. */
 bool queue_filter_domain(struct arena *arena, const char *domain, const char *address);
@@ -20,7 +16,3 @@ bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const P
 bool queue_filter_parcel(struct arena *arena, const Pb__QueueFilter *f, Pb__QueueParcel *parcel);
 /* The sender as the message came. */
 const char *queue_filter_sender(const Pb__QueueMessage *message);
-
-#ifdef __cplusplus
-}
-#endif

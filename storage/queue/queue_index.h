@@ -4,10 +4,6 @@
 
 #include "storage/queue/parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The subqueues of a site. Those from 0 to PARCEL_PRIORITIES - 1 have the ready parcels of that priority. */
 #define SUBQUEUE_WAITING 8
 #define SUBQUEUE_LEASED 9
@@ -41,7 +37,3 @@ MUST_CHECK enum err queue_index_seek(struct scan *sc, const struct queue_index_e
 MUST_CHECK enum err queue_index_seek_before(struct scan *sc, const struct queue_index_entry *at,
                                             struct queue_index_entry *out);
 MUST_CHECK enum err queue_index_next(struct scan *sc, struct queue_index_entry *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 
 #include "proto/schema/queue_admin.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether the address was the customer's at that time, and still is. */
 bool queue_scope_has_address(const Pb__QueueScope *scope, const char *address, uint64_t accepted_ms);
 /* Whether the customer is responsible for the parcel, and has chosen its recipients. */
@@ -21,7 +17,3 @@ bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event
 
 /* The login or the alias that is responsible for the mail, or the account that the event is about. */
 char *queue_scope_responsible(const Pb__TraceEvent *event);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/queue/parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queue_totals {
     uint64_t messages;
     uint64_t bytes;
@@ -23,7 +19,3 @@ void queue_totals_add_message(struct queue_totals *totals, uint32_t bytes);
 void queue_totals_remove_message(struct queue_totals *totals, uint32_t bytes);
 void queue_totals_add(struct queue_totals *totals, const struct parcel_row *row);
 void queue_totals_remove(struct queue_totals *totals, const struct parcel_row *row);
-
-#ifdef __cplusplus
-}
-#endif

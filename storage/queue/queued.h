@@ -7,10 +7,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queued_row {
     uint32_t version;
     uint32_t flags;       /* of the QueueMessage */
@@ -47,7 +43,3 @@ MUST_CHECK enum err queued_del(const struct store *s, struct account_id a, uint6
  * account from filling the disk. Putting 0 deletes the row. */
 MUST_CHECK enum err queued_bytes_get(const struct store *s, struct account_id a, uint64_t *out);
 MUST_CHECK enum err queued_bytes_put(const struct store *s, struct account_id a, uint64_t bytes);
-
-#ifdef __cplusplus
-}
-#endif

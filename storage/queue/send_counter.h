@@ -9,10 +9,6 @@
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SEND_HOUR_BUCKETS 13
 #define SEND_DAY_BUCKETS 25
 /* Fewer recipients in a day say nothing about the share that fails. */
@@ -55,7 +51,3 @@ bool send_counter_fail(struct send_counter *c, uint64_t accepted_ms, uint32_t re
 void send_counter_reset(struct send_counter *c);
 /* The use of each limit. */
 Pb__QueueLimits send_counter_used(const struct send_counter *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/queue/parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct source_queue {
     uint64_t turn;        /* the email of the one message that may be tried; 0: none */
     uint64_t dated;       /* messages up to this email have the next two times */
@@ -33,7 +29,3 @@ MUST_CHECK enum err source_queue_del(const struct store *s, struct account_id a)
 MUST_CHECK enum err source_queue_next(const struct store *s, struct account_id a, uint64_t after, uint64_t *out_email);
 /* How many of the account's messages are leased to a relay: 0 or 1. */
 MUST_CHECK enum err source_queue_deliveries(const struct store *s, struct account_id a, uint32_t *out);
-
-#ifdef __cplusplus
-}
-#endif

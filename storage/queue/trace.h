@@ -7,10 +7,6 @@
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What happened to some recipients of a message, or to an account. Every pointer may be NULL. */
 struct trace {
     Pb__TraceEvent__Kind kind;
@@ -61,7 +57,3 @@ struct trace_row {
 /* Takes apart what a scan of SHARD_TRACES gives. Both: ERR_CORRUPT. */
 MUST_CHECK enum err trace_row_decode(struct slice rest, struct slice value, struct trace_row *out);
 MUST_CHECK enum err trace_row_event(const struct trace_row *row, struct arena *arena, Pb__TraceEvent **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/queue/queue_index.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One for each priority, and the last for retries. */
 #define PICK_SOURCES (PARCEL_PRIORITIES + 1)
 #define PICK_HELD_MAX 64
@@ -38,7 +34,3 @@ struct picked {
 
 MUST_CHECK enum err pick_parcels(const struct store *s, const struct pick_request *request, struct pick_state *state,
                                  struct picked *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/scheduler/scheduler.h"
 #include "storage/queue/queue_totals.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define QUEUE_STATS_SITES 10
 #define QUEUE_STATS_NAME_BYTES 64
 
@@ -33,7 +29,3 @@ struct queue_stats {
 MUST_CHECK enum err queue_stats_get(const struct scheduler *sched, struct queue_stats *out);
 /* Puts a site in its place among the largest, if it has one. */
 void queue_stats_rank(struct queue_stats_site largest[QUEUE_STATS_SITES], const struct queue_stats_site *site);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/queue/queue_index.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether a lies before b in the index. */
 bool rows_before(const struct queue_index_entry *a, const struct queue_index_entry *b);
 /* Whether the shard works on the account's parcels: it is not moving, gone or removed. */
@@ -14,7 +10,3 @@ MUST_CHECK enum err rows_account_live(const struct store *s, struct account_id a
 MUST_CHECK enum err rows_stopped(const struct store *s, bool *out);
 /* Names the parcel with its present attempt. */
 Pb__QueueRef rows_ref(const struct parcel *p);
-
-#ifdef __cplusplus
-}
-#endif

@@ -11,10 +11,6 @@
 #include "storage/mailbox/key.h"
 #include "storage/queue/queue_event.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCHEDULER_NEVER UINT64_MAX
 #define SCHEDULER_LEASE_MS_MIN 100
 #define SCHEDULER_RESULT_BYTES_MAX 512              /* scheduler_done needs no more of a result */
@@ -104,7 +100,3 @@ uint64_t scheduler_run(struct scheduler *sched, struct scheduler_time now);
 /* The node stops: from now on nothing is leased, and what no relay has got is released. True once dispatch_run has
  * proposed all of that. */
 bool scheduler_drain(struct scheduler *sched);
-
-#ifdef __cplusplus
-}
-#endif

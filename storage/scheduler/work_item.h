@@ -5,10 +5,6 @@
 #include "proto/base/list.h"
 #include "storage/queue/parcel.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct work_item {
     struct list link;
     uint64_t proposed_ms; /* monotonic: the lease is not older */
@@ -33,7 +29,3 @@ void work_item_free_all(struct list *items);
 void work_item_move(struct work_item *item, struct list *to);
 /* Whether the item and the one before it in the list are notices of one message, which should share a DSN. */
 bool work_item_follows_notice(const struct list *items, const struct work_item *item);
-
-#ifdef __cplusplus
-}
-#endif

@@ -22,10 +22,6 @@
 #include "storage/search/search_cache.h"
 #include "storage/text/text_query.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* IMAP lets a client nest 100 deep; what the frontend makes of a key (NOT, NEW, the AND around all) is a level more. */
 #define SEARCH_DEPTH_MAX 104
 #define SEARCH_KEYS_MAX 1000
@@ -108,7 +104,3 @@ MUST_CHECK enum err search_narrow(struct search *s, const struct uidset *set);
 MUST_CHECK enum err search_run(struct search *s, uint32_t from_uid, const struct search_budget *budget,
                                struct search_result *out);
 void search_fini(struct search *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SEARCH_CACHE_VALUE_BYTES_MAX 1000
 
 struct search_cache;
@@ -45,7 +41,3 @@ bool search_cache_get(struct search_cache_cursor *c, uint64_t email, struct slic
 void search_cache_put(struct search_cache_cursor *c, uint64_t email, struct slice value);
 /* Gives the cursor's block back. The cursor can be used again. */
 void search_cache_release(struct search_cache_cursor *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "storage/search/search.h"
 #include "storage/text/text_find.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In order of cost. search_scan works at SEARCH_BODY. At SEARCH_END a text that it has not found is not there. */
 enum search_level { SEARCH_ROW, SEARCH_RECORD, SEARCH_HEADER, SEARCH_BODY, SEARCH_END };
 enum search_answer { SEARCH_UNKNOWN, SEARCH_NO, SEARCH_YES };
@@ -159,7 +155,3 @@ MUST_CHECK enum err search_pass_run(struct search_pass *p, enum text_zone zone);
 /* One pass over the text of the message for all undecided text keys. Those that are found become YES. It stops as soon
  * as the program is decided. */
 MUST_CHECK enum err search_scan(struct search *s, struct search_message *m);
-
-#ifdef __cplusplus
-}
-#endif

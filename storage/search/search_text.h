@@ -4,10 +4,6 @@
 #include "storage/mailbox/row.h"
 #include "storage/text/text_zone.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Stands between two texts, such as two header fields. It is no UTF-8, so no needle is found across it. */
 #define SEARCH_TEXT_END 0xff
 
@@ -22,7 +18,3 @@ void search_source_free(struct search_source *source); /* NULL is allowed */
  * or takes as much work. ERR_CORRUPT, and the errors of fn. */
 MUST_CHECK enum err search_source_read(struct search_source *source, const struct email_row *email, struct slice record,
                                        enum text_zone zone, search_text_fn fn, void *ctx);
-
-#ifdef __cplusplus
-}
-#endif

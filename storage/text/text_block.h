@@ -7,10 +7,6 @@
 
 #include "storage/text/text_list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct text_block {
     struct slice words; /* from the zero before the next word on */
     struct reader postings;
@@ -39,7 +35,3 @@ static inline bool text_block_place(struct text_block *b, uint64_t *out)
     }
     return text_list_next(&b->places, out);
 }
-
-#ifdef __cplusplus
-}
-#endif

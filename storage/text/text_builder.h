@@ -5,10 +5,6 @@
 #include "storage/mailbox/email.h"
 #include "storage/text/text_segment.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A builder takes no more emails from here on, and no merge goes beyond. A posting takes 8 bytes while it is encoded.
  */
 #define TEXT_POSTINGS_FULL ((uint32_t)4 << 20)
@@ -83,7 +79,3 @@ MUST_CHECK enum err text_builder_take(struct text_builder *b, struct text_segmen
 /* --- text_encode.c --- */
 /* Sets the head's counts and appends the content. The builder is then only good for fini. */
 MUST_CHECK enum err text_builder_encode(struct text_builder *b, struct text_head *io_head, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

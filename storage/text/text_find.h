@@ -3,13 +3,5 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Where the needle, which is not empty, first begins in hay; hay.n when it is not there. */
 size_t text_find(struct slice hay, struct slice needle);
-
-#ifdef __cplusplus
-}
-#endif

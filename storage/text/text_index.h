@@ -10,10 +10,6 @@
 #include "proto/base/clock.h"
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Reading fewer emails than this takes a few milliseconds, and their index would be large beside them. */
 #define TEXT_ACCOUNT_EMAILS_MIN 500
 /* New emails are worth a segment from this number on. */
@@ -89,7 +85,3 @@ struct text_use {
     uint64_t excluded;  /* answers of the index that a message cannot have a key's text */
     bool unsound;       /* a segment was damaged or of other mail: the account needs text_index_check */
 };
-
-#ifdef __cplusplus
-}
-#endif

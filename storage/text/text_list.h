@@ -6,10 +6,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/bytes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TEXT_LIST_K_BITS 5
 
 /* Appends the list of n strictly ascending numbers. */
@@ -60,7 +56,3 @@ static inline bool text_list_next(struct text_list *l, uint64_t *out)
     l->next = *out + 1;
     return true;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "storage/text/text_index.h"
 #include "storage/text/text_zone.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TEXT_NEEDLES_MAX 32
 #define TEXT_ANYWHERE UINT64_MAX
 
@@ -37,7 +33,3 @@ static inline unsigned text_answer_zones(uint64_t answer, unsigned needle)
 {
     return (unsigned)(answer >> needle * TEXT_ZONES) & TEXT_IN_BOTH;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/text/text_index.h"
 #include "storage/text/text_zone.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* An email's place is its position among those of the segment. */
 #define TEXT_PLACE_BITS 14
 #define TEXT_EMAILS_MAX (UINT32_C(1) << TEXT_PLACE_BITS)
@@ -102,7 +98,3 @@ static inline uint32_t text_segment_number(const struct text_segment *s, uint32_
 {
     return get_le32(s->numbers.base + (size_t)place * sizeof(uint32_t));
 }
-
-#ifdef __cplusplus
-}
-#endif

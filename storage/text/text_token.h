@@ -11,10 +11,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TEXT_GRAM_BITS 18
 #define TEXT_GRAM_BYTES_MAX 16
 /* A longer word is known by its grams only. */
@@ -39,7 +35,3 @@ bool text_token_next(struct slice *io_rest, struct text_token *out);
 size_t text_token_grams(const struct text_token *t, uint32_t *out, size_t room);
 /* Whether words with joiners between them look like base64 or a hash. */
 bool text_looks_random(struct slice run);
-
-#ifdef __cplusplus
-}
-#endif

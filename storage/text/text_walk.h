@@ -3,10 +3,6 @@
 
 #include "storage/mailbox/key.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct text_walk {
     struct scan scan;
     uint32_t first;
@@ -18,7 +14,3 @@ MUST_CHECK enum err text_walk_open(struct text_walk *w, const struct store *shar
 /* ERR_NOTFOUND at the end. */
 MUST_CHECK enum err text_walk_next(struct text_walk *w, uint32_t *out_email);
 void text_walk_close(struct text_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

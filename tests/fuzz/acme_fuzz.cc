@@ -1,11 +1,13 @@
 /* ACME: any bytes as a request for a challenge, as a reply of the authority, and as each part of such a reply. */
 #include <cstdlib>
 
+extern "C" {
 #include "frontend/acme/acme_key.h"
 #include "frontend/acme/acme_parse.h"
 #include "frontend/http/http_response.h"
 #include "frontend/http/http_url.h"
 #include "frontend/net/tls_identity.h"
+}
 
 namespace
 {

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <string>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
@@ -14,6 +15,7 @@
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_set.h"
 #include "storage/kv/kv_mem.h"
+}
 
 namespace
 {

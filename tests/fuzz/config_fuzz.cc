@@ -6,10 +6,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+extern "C" {
 #include "deploy/program/config.h"
 #include "deploy/program/kubernetes.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

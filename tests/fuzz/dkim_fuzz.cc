@@ -1,6 +1,9 @@
 /* Any bytes as a message: however they are cut, the canonicaliser hashes what a verifier hashes. And as a key file:
  * they are refused with a reason, or the key can be published. */
+extern "C" {
 #include "frontend/sign/dkim_key.h"
+}
+
 #include "tests/unit/frontend/sign/dkim_model.hh"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

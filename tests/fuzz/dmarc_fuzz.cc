@@ -2,11 +2,14 @@
  * the only host that ENVELOPE finds, walks end, and texts are fit for a header field. */
 #include <string>
 
+extern "C" {
 #include "frontend/verify/dmarc.h"
 #include "frontend/verify/lexical.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/message.h"
+}
+
 #include "tests/fuzz/dns_answers.hh"
 
 namespace

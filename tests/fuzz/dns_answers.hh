@@ -2,11 +2,13 @@
  * An empty line says that there is no such name, and "!" that no answer came. */
 #pragma once
 
+extern "C" {
 #include "frontend/dns/dns_packet.h"
 #include "frontend/verify/resolver.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/message/domain_name.h"
+}
 
 struct Answers : resolver {
     explicit Answers(slice lines) : resolver{look_up, send_ahead}, all(slice_sub(lines, 0, 60000))

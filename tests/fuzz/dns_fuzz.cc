@@ -3,11 +3,13 @@
 #include <cstdlib>
 #include <initializer_list>
 
+extern "C" {
 #include "frontend/dns/dns_packet.h"
 #include "frontend/route/route_mx.h"
 #include "frontend/route/sts_policy.h"
 #include "proto/base/scope.h"
 #include "proto/message/domain_name.h"
+}
 
 namespace
 {

@@ -4,13 +4,12 @@
 #include <initializer_list>
 #include <memory>
 
+extern "C" {
 #include "deploy/program/verbs/health/evaluate.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/process_table.h"
-
-extern "C" {
 #include "deploy/program/verbs/text.h"
 }
 

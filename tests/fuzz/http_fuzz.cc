@@ -1,11 +1,13 @@
 /* Any bytes as a client's stream of HTTP requests, which reads the same however it is cut, and as Outlook's XML. */
 #include <string>
 
+extern "C" {
 #include "frontend/autoconfig/autoconfig_xml.h"
 #include "frontend/http/http_field.h"
 #include "frontend/http/http_request.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

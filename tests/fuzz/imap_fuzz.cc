@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string>
 
+extern "C" {
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/append/imap_url.h"
@@ -13,6 +14,7 @@
 #include "frontend/imap/imap_match.h"
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_utf7.h"
+}
 
 namespace
 {

@@ -2,9 +2,11 @@
  * the same from each format that can hold it. */
 #include <initializer_list>
 
+extern "C" {
 #include "deploy/program/import/export.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

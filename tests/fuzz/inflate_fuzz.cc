@@ -4,8 +4,10 @@
 #include <cstdlib>
 #include <string>
 
+extern "C" {
 #include "frontend/imap/imap_inflate.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

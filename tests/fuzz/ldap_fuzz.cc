@@ -1,11 +1,13 @@
 /* What pillarbox-ldap reads: a request, a user's name in the filter, and its configuration. */
 #include <string>
 
+extern "C" {
 #include "deploy/ldap/ldapd_config.h"
 #include "deploy/ldap/ldapd_filter.h"
 #include "deploy/ldap/ldapd_request.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 /* The value has nothing that a filter gives a meaning to, and reads back as the name. */
 static void filter_check(struct slice user)

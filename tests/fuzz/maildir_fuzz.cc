@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+extern "C" {
 #include "deploy/program/migration/count/file_kind.h"
 #include "deploy/program/migration/maildir/courier.h"
 #include "deploy/program/migration/maildir/disk_name.h"
@@ -12,6 +13,7 @@
 #include "deploy/program/migration/maildir/pattern.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
+}
 
 namespace
 {

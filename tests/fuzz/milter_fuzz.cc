@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cstdlib>
 
+extern "C" {
 #include "frontend/filter/milter_draft.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/filter/milter_wire.hh"
 
 namespace

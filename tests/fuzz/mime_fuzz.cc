@@ -8,6 +8,7 @@
 #include <initializer_list>
 #include <string>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/message/binary.h"
 #include "proto/message/canon.h"
@@ -17,6 +18,7 @@
 #include "proto/message/section_decoder.h"
 #include "proto/message/utf8.h"
 #include "proto/message/view.h"
+}
 
 namespace
 {

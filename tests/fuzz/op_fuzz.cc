@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <cstring>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/verified.h"
 #include "proto/rpc/flags.h"
@@ -20,6 +21,8 @@
 #include "storage/method/method.h"
 #include "storage/method/node_info.h"
 #include "storage/method/pop3_locks.h"
+}
+
 #include "tests/fuzz/proto_build.hh"
 #include "tests/fuzz/shard_build.hh"
 #include "tests/unit/storage/apply/import_requests.h"

@@ -1,9 +1,12 @@
 /* Any bytes as a blob, as a packed record, and as a mail that is compressed and must come back. */
 #include <cstdlib>
 
+extern "C" {
 #include "proto/message/record.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
+}
+
 #include "tests/unit/proto/pack/forge.hh"
 
 namespace

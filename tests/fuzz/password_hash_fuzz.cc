@@ -1,8 +1,10 @@
 /* A password hash of another server. One that is taken fits into Credentials, and its spelling for an export is the
  * same hash. */
+extern "C" {
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

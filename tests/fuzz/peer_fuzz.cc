@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "replication/log/body.h"
@@ -19,6 +20,7 @@
 #include "replication/volume_health.h"
 #include "replication/volume_peers.h"
 #include "storage/kv/kv_mem.h"
+}
 
 namespace
 {

@@ -2,12 +2,15 @@
  * small maildrop, the input cut into pieces by the first byte. */
 #include <cstdlib>
 
+extern "C" {
 #include "frontend/pop3/pop3.h"
 #include "frontend/pop3/pop3_session.h"
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "proto/rpc/flags.h"
+}
+
 #include "tests/unit/frontend/smtp/fake_frontend.hh"
 
 namespace

@@ -4,7 +4,9 @@
 #include <cstdlib>
 #include <vector>
 
+extern "C" {
 #include "frontend/net/proxy_header.h"
+}
 
 namespace
 {

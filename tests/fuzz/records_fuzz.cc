@@ -3,6 +3,7 @@
 #include <cstring>
 #include <string>
 
+extern "C" {
 #include "proto/base/b64.h"
 #include "proto/base/uidset.h"
 #include "proto/message/message.h"
@@ -12,6 +13,8 @@
 #include "replication/raft/raft_configuration.h"
 #include "storage/apply/entry.h"
 #include "storage/kv/kv_mem.h"
+}
+
 #include "tests/unit/proto/base/base64.hh"
 
 namespace

@@ -2,7 +2,10 @@
  * reply's text is one clean line of UTF-8. */
 #include <cstdlib>
 
+extern "C" {
 #include "proto/message/utf8.h"
+}
+
 #include "tests/unit/frontend/relay/relay_wire.hh"
 
 namespace

@@ -3,9 +3,11 @@
 #include <cstdlib>
 #include <string>
 
+extern "C" {
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -3,12 +3,14 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "deploy/program/migration/protocols/imap_response.h"
 #include "deploy/program/migration/protocols/pop3_match.h"
 #include "deploy/program/migration/protocols/sieve_client.h"
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

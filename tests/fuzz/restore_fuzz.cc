@@ -1,12 +1,15 @@
 /* The steps of a restore into a running shard, in any phase, with any rows, saved entries and lists. No assertion
  * fails, and no step stops the shard, unless rows or bodies of the input have come into it: those are taken as the
  * backup has them. */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/restoring.h"
 #include "storage/apply/restoring_settle.h"
+}
+
 #include "tests/fuzz/shard_build.hh"
 
 namespace

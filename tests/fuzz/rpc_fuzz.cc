@@ -13,12 +13,14 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+extern "C" {
 #include "proto/rpc/frame.h"
 #include "proto/rpc/hello.h"
 #include "proto/rpc/links.h"
 #include "proto/rpc/method.h"
 #include "proto/rpc/socket.h"
 #include "proto/rpc/stream.h"
+}
 
 namespace
 {

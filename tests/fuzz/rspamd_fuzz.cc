@@ -2,9 +2,11 @@
 #include <cstdlib>
 #include <string_view>
 
+extern "C" {
 #include "frontend/filter/rspamd.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+}
 
 namespace
 {

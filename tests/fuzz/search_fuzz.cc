@@ -3,9 +3,12 @@
 #include <cstdlib>
 #include <cstring>
 
+extern "C" {
 #include "proto/base/uidset.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/method/method.h"
+}
+
 #include "tests/fuzz/proto_build.hh"
 #include "tests/fuzz/shard_build.hh"
 

@@ -3,8 +3,11 @@
  * search fail, and what is written from it can be read. */
 #include <set>
 
+extern "C" {
 #include "storage/search/search.h"
 #include "storage/text/text_builder.h"
+}
+
 #include "tests/fuzz/shard_build.hh"
 
 namespace

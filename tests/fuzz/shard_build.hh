@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
@@ -21,6 +22,8 @@
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/method/node_info.h"
+}
+
 #include "tests/fuzz/proto_build.hh"
 #include "tests/support/packed_mail.hh"
 #include "tests/unit/storage/queue/queue_story.h"

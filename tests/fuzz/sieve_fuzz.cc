@@ -3,12 +3,14 @@
  * runs with some of its bytes changed. An input that begins as a program does is run as one. */
 #include <string>
 
+extern "C" {
 #include "frontend/sieve/sieve.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/sieve/syntax/syntax.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
+}
 
 namespace
 {

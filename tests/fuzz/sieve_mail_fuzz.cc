@@ -4,9 +4,11 @@
 #include <cstdlib>
 #include <string>
 
+extern "C" {
 #include "frontend/sieve/mail/mail_edit.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
+}
 
 namespace
 {

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 
+extern "C" {
 #include "frontend/limits/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "proto/message/author.h"
@@ -14,6 +15,8 @@
 #include "proto/base/log.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
+}
+
 #include "tests/unit/frontend/smtp/fake_frontend.hh"
 
 inline void must(bool x)

@@ -3,9 +3,11 @@
 #include <cstdlib>
 #include <vector>
 
+extern "C" {
 #include "frontend/imap/sort/thread_tree.h"
 #include "proto/message/field.h"
 #include "proto/message/sort_text.h"
+}
 
 namespace
 {

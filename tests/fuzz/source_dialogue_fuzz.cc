@@ -1,6 +1,9 @@
 /* A source's responses to a login. The first byte chooses protocol, TLS and password, the second the size of the
  * pieces. The pieces change nothing, and no login begins before the TLS that is required. */
+extern "C" {
 #include "proto/base/assert.h"
+}
+
 #include "tests/unit/frontend/source/dialogue_run.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -4,8 +4,10 @@
 #include <sstream>
 #include <string>
 
+extern "C" {
 #include "frontend/source/source_search.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

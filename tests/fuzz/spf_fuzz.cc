@@ -2,8 +2,11 @@
  * check keeps to its limits, has memory enough, and gives texts that are fit for a header field. */
 #include <initializer_list>
 
+extern "C" {
 #include "frontend/verify/spf.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/fuzz/dns_answers.hh"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,10 +2,12 @@
  * and that leads back to such a path: the sender's, unless another forwarder had rewritten it. */
 #include <string>
 
+extern "C" {
 #include "frontend/sign/srs_address.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 static bool parse(const std::string &address, struct smtp_path *out)
 {

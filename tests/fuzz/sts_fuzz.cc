@@ -1,9 +1,11 @@
 /* MTA-STS: any bytes as a policy, and as the HTTP response that brings one, which reads the same however it is cut. */
 #include <cstdlib>
 
+extern "C" {
 #include "frontend/http/http_response.h"
 #include "frontend/route/sts_policy.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

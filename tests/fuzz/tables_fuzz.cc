@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+extern "C" {
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
@@ -14,6 +15,7 @@
 #include "storage/node/cluster/table_content.h"
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/gossip/tables_file.h"
+}
 
 namespace
 {

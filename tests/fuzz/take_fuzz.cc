@@ -5,8 +5,11 @@
 #include <deque>
 #include <map>
 
+extern "C" {
 #include "proto/rpc/frame.h"
 #include "storage/scheduler/scheduler.h"
+}
+
 #include "tests/fuzz/shard_build.hh"
 
 namespace

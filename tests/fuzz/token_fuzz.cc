@@ -2,6 +2,7 @@
  * issuer's keys. The first line is also read as a token of the API, and as a TOTP code. */
 #include <initializer_list>
 
+extern "C" {
 #include "frontend/auth/credentials_token.h"
 #include "frontend/auth/sasl_token.h"
 #include "frontend/external/external.h"
@@ -10,6 +11,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+}
 
 static void claims_check(const json_t *claims, enum token_kind kind)
 {

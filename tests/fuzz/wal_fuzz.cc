@@ -7,9 +7,11 @@
 #include <fstream>
 #include <string>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
 #include "storage/kv/wal_internal.h"
+}
 
 namespace
 {

@@ -4,11 +4,13 @@
 #include <initializer_list>
 #include <string>
 
+extern "C" {
 #include "deploy/program/zone/zone_check.h"
 #include "deploy/program/zone/zone_public.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -1,7 +1,10 @@
 #include "tests/sieve/suite.h"
 
+extern "C" {
 #include "frontend/sieve/sieve_flags.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/sieve/world.h"
 
 namespace

@@ -3,11 +3,13 @@
 #include <cstdio>
 #include <ctime>
 
+extern "C" {
 #include "frontend/sieve/mail/mail_address.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+}
 
 // The limits that Pigeonhole's scripts count on.
 constexpr uint32_t ACTIONS_MAX = 32;

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/sieve/sieve_dialect.h"
+}
 
 std::string text_of(struct slice s);
 struct slice slice_of(const std::string &s);

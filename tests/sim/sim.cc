@@ -1,8 +1,10 @@
 #include "sim.h"
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "replication/offline/check.h"
+}
 
 namespace sim
 {

@@ -15,8 +15,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "replication/volume.h"
 #include "storage/kv/kv_mem.h"
+}
 
 namespace sim
 {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+extern "C" {
 #include "proto/base/assert.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
@@ -11,6 +12,7 @@
 #include "replication/log/body.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
+}
 
 namespace packed_mail
 {

@@ -3,15 +3,7 @@
 
 #include "bench/load/day/session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Appends the text of the session's step to its output, with values for the placeholders of scripts.h. */
 MUST_CHECK enum err command_write(struct session *s);
 /* line: one of an answer, with its end. */
 void command_learn(struct session *s, struct slice line);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "bench/load/options.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct day {
     const struct options *o;
     struct inputs inputs;
@@ -26,7 +22,3 @@ struct day {
 
 /* Prints one line of JSON with all steps, and its progress on stderr. */
 void day_run(const struct options *o);
-
-#ifdef __cplusplus
-}
-#endif

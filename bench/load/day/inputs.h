@@ -9,10 +9,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/rng.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct session;
 
 struct account {
@@ -44,7 +40,3 @@ void inputs_fini(struct inputs *in);
 /* An account with four times the messages is drawn twice as often. */
 struct account *inputs_account(const struct inputs *in, struct rng *rng);
 const struct pool_message *inputs_message(const struct inputs *in, struct rng *rng);
-
-#ifdef __cplusplus
-}
-#endif

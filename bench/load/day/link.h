@@ -6,10 +6,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct link {
     int epoll;
     int fd;
@@ -28,7 +24,3 @@ void link_start_tls(struct link *l);
 /* Neither waits. False: the connection has ended; what came before that is in `in`. */
 bool link_send(struct link *l);
 bool link_receive(struct link *l);
-
-#ifdef __cplusplus
-}
-#endif

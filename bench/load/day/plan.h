@@ -7,10 +7,6 @@
 #include "bench/load/hist.h"
 #include "proto/base/rng.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum kind {
     KIND_DELIVER,
     KIND_LIST,
@@ -74,7 +70,3 @@ bool climb_next(struct climb *c, bool held);
 /* The length of the next step. From the first miss on, a step at a low rate is longer than `seconds`: with fewer
  * operations of a kind, its p99 would be its slowest one, and the slower server would miss more often by chance. */
 uint64_t climb_seconds(const struct climb *c, uint64_t seconds);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "bench/load/day/plan.h"
 #include "bench/load/work.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCRIPT_STARTTLS "STARTTLS\r\n"
 
 struct script {
@@ -24,7 +20,3 @@ struct script {
 extern const struct script scripts[KINDS];
 /* A phone's first connection. */
 extern const struct script script_new_phone;
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "bench/load/day/scripts.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct day;
 
 enum session_state { SESSION_CLOSED, SESSION_BUSY, SESSION_LEAVING, SESSION_IDLE };
@@ -55,7 +51,3 @@ void session_on_event(struct session *s);
 void session_close(struct session *s);
 /* The same, and the operation counts as failed. */
 void session_fail(struct session *s, const char *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "deploy/program/verbs/tokens/bearer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define API_AUTH_COOKIE "pillarbox-session"
 #define API_AUTH_CONSOLE_FIELD "X-Pillarbox-Console" /* with any value; a change by cookie needs it */
 #define API_AUTH_SET_COOKIE_BYTES 256
@@ -66,7 +62,3 @@ MUST_CHECK enum err api_identity_take(struct api_identity *id, const Pb__TokenSt
 
 /* The verbs that only the API has: /v1/login, /v1/logout and /v1/me. Ends with NULL. */
 extern const struct verb_def *const api_auth_verbs[];
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "deploy/program/import/import.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A passwd-file has no aliases, and a virtual map no users. IMPORT_ALIASES has neither: it is only read. */
 bool export_has_users(enum import_format format);
 bool export_has_aliases(enum import_format format);
@@ -22,7 +18,3 @@ MUST_CHECK enum err export_head(struct export_layout layout, struct buf *out);
  * nothing was appended. */
 MUST_CHECK enum err export_user(struct export_layout layout, const struct import_entry *e, struct buf *out);
 MUST_CHECK enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/hmap.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMPORT_FILE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 /* The password of a user who has none, and cannot log in. */
 #define IMPORT_NO_PASSWORD "*"
@@ -148,7 +144,3 @@ MUST_CHECK enum err import_format_find(const char *name, enum import_format *out
 const char *import_format_name(enum import_format format);
 /* The bytes of "MB", "KiB", "g": powers of 1,024, as mail servers count. 0: it is no unit. */
 uint64_t import_unit(struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

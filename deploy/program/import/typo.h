@@ -3,14 +3,6 @@
 
 #include <stdbool.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Whether one letter more, less or other, or two that are swapped, make one name of the other. Digits do not count,
  * since domains are numbered on purpose, and neither do short names. */
 bool import_is_typo(const char *a, const char *b);
-
-#ifdef __cplusplus
-}
-#endif

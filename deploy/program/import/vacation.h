@@ -3,13 +3,5 @@
 
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What is wrong with it, or NULL. *out_member is the member at fault. */
 const char *import_vacation_problem(const Pb__Vacation *vacation, const char **out_member);
-
-#ifdef __cplusplus
-}
-#endif

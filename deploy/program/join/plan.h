@@ -6,10 +6,6 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define JOIN_ASKED_MAX 64
 #define JOIN_NOBODY SIZE_MAX
 /* Members ask their seeds every second. A node listens for so long before it founds, so that it hears of members that
@@ -154,7 +150,3 @@ struct join_server {
 MUST_CHECK enum err join_group_spare(const struct join_server *servers, size_t n, struct node_id node);
 /* ERR_EXISTS: the node is still in the group. */
 MUST_CHECK enum err join_group_left(const struct join_server *servers, size_t n, struct node_id node);
-
-#ifdef __cplusplus
-}
-#endif

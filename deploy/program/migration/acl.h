@@ -7,10 +7,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum acl_kind {
     ACL_USER,     /* of the owner's domain */
     ACL_ANYONE,   /* also "authenticated" */
@@ -38,7 +34,3 @@ struct acl_entry acl_entry_parse(const struct reader_right *line);
 bool acl_entry_gives(const struct acl_entry *e);
 /* Sets `granted`, and may be repeated. Of several entries for one grantee, each gets what all of them allow. */
 void acl_narrow(struct acl_entry *io_entries, size_t n);
-
-#ifdef __cplusplus
-}
-#endif

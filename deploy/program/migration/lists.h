@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sorts folders and subscriptions by the bytes of their names, which the next two functions rely on. */
 void lists_account_sort(struct reader_account *io_account);
 /* NULL: the account has no mailbox of this name. */
@@ -30,7 +26,3 @@ struct reader_message **lists_pop3_order(const struct reader_list *list, struct 
 /* Keeps that order with as few places as possible: 1, 2, 3 and so on, and none for the last messages as far as their
  * UIDs ascend. So new mail, and a maildrop in the order of its UIDs, change no place. ERR_NOMEM. */
 MUST_CHECK enum err lists_places_reduce(struct reader_list *io_list, struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define READER_STAMP_BYTES_MAX 48
 /* The range of `chosen_uidvalidity`. It lies above the times of day that servers take, and below 2^31. */
 #define READER_CHOSEN_UIDVALIDITY_MIN 2000000000U
@@ -198,7 +194,3 @@ static inline void mail_reader_close(struct mail_reader **r)
         (*r)->ops->close(*r);
     }
 }
-
-#ifdef __cplusplus
-}
-#endif

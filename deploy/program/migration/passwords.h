@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct passwords {
     struct buf text;    /* the caller reads the file into it */
     struct buf entries; /* which point into it, sorted */
@@ -20,7 +16,3 @@ void passwords_fini(struct passwords *p);
 MUST_CHECK enum err passwords_parse(struct passwords *p, struct buf *why);
 /* The name may have any case. Empty: there is none. */
 struct slice passwords_find(const struct passwords *p, const char *name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ZONE_MX_MAX 16
 #define ZONE_RECORDS_MAX 64
 #define ZONE_SMTP_PORT 25
@@ -97,7 +93,3 @@ MUST_CHECK enum err zone_claim_record(const char *domain, const char *token, str
 
 const char *zone_purpose_name(enum zone_purpose purpose);
 const char *zone_type_name(enum dns_type type);
-
-#ifdef __cplusplus
-}
-#endif

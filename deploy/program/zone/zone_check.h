@@ -5,10 +5,6 @@
 #include "deploy/program/zone/zone.h"
 #include "deploy/program/zone/zone_dns.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* From the best to the worst. */
 enum zone_status {
     ZONE_OK,
@@ -30,7 +26,3 @@ struct zone_verdict {
 /* Only MX, SPF and MTA-STS records need the facts. */
 struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_facts *facts, const struct zone_record *r);
 const char *zone_status_name(enum zone_status status);
-
-#ifdef __cplusplus
-}
-#endif

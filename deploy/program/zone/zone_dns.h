@@ -4,10 +4,6 @@
 #include "frontend/dns/dns_answer.h"
 #include "frontend/limits/networks.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct zone_dns {
     /* As dns_lookup. */
     enum err (*lookup)(void *user, const char *name, enum dns_type type, struct arena *arena, struct dns_answer *out);
@@ -30,7 +26,3 @@ MUST_CHECK enum err zone_dns_text(const struct zone_dns *dns, struct slice name,
                                   struct slice *out);
 /* Whether one of the name's TXT records is this text. */
 MUST_CHECK enum err zone_dns_has_text(const struct zone_dns *dns, const char *name, const char *text, bool *out);
-
-#ifdef __cplusplus
-}
-#endif

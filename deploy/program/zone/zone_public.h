@@ -6,10 +6,6 @@
 #include "frontend/route/sts_policy.h"
 #include "proto/rpc/public.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* In place of SPF terms: mail leaves from other addresses than the host name's, and nobody has named them. */
 #define ZONE_SPF_UNKNOWN "unknown"
 
@@ -42,7 +38,3 @@ MUST_CHECK enum err zone_public_check(const Pb__PublicProfile *p, struct buf *wh
 /* The same for a profile that is to be stored: it enforces MTA-STS only for MX hosts that it names. A host name may
  * change with a restart, and senders would then refuse to deliver. */
 MUST_CHECK enum err zone_public_check_whole(const Pb__PublicProfile *p, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

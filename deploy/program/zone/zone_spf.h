@@ -5,10 +5,6 @@
 #include "deploy/program/zone/zone_dns.h"
 #include "frontend/verify/spf_record.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct zone_spf_result {
     bool pass;
     bool unsure; /* a term that is not evaluated was taken for no match */
@@ -21,7 +17,3 @@ MUST_CHECK enum err zone_spf_evaluate(const struct zone_dns *dns, const char *do
                                       struct zone_spf_result *out, const char **out_why);
 /* The sender of one address. */
 struct spf_term zone_spf_sender(struct network_address address);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,15 +3,7 @@
 
 #include "deploy/program/zone/zone_check.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define ZONE_SUMMARY_BYTES 640
 
 /* What the record is for, or with a verdict what its state means. verdict may be NULL. Returns `out`. */
 const char *zone_summary(const struct zone_record *r, const struct zone_verdict *verdict, char out[ZONE_SUMMARY_BYTES]);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_LIMITS_APPEND                                                                                             \
     "A limit was exceeded: 1000 messages, 10000 parts, 512 MiB and 128 KiB of keywords a command; 1024 keywords a "    \
     "mailbox, 255 octets each, 64000 together"
@@ -27,7 +23,3 @@ struct imap_appended {
  * at the header of a literal that has not been read. */
 MUST_CHECK enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct imap_append_args *args,
                                 uint32_t replace_uid, struct imap_appended *out);
-
-#ifdef __cplusplus
-}
-#endif

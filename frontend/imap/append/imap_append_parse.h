@@ -4,10 +4,6 @@
 
 #include "frontend/imap/imap_parse.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum imap_append_step_kind {
     IMAP_APPEND_MESSAGE,     /* a message begins; the one before it is complete */
     IMAP_APPEND_TEXT,        /* a literal with octets of the message follows the line */
@@ -54,7 +50,3 @@ struct imap_append_args {
 bool imap_parse_append(struct imap_cursor *c, struct imap_append_args *io);
 /* The line behind a literal: with its line end if it ends in a literal's header, else without. It may have no step. */
 bool imap_parse_append_line(struct imap_cursor *c, struct imap_append_grammar *g, struct imap_append_step **out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "frontend/backend/upload.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_new_message {
     struct msg_binary *binary; /* NULL: nothing is encoded */
     struct msg_parser *parser;
@@ -30,7 +26,3 @@ MUST_CHECK enum err imap_new_message_send(struct imap_new_message *m, Pb__OpAppe
                                           struct backend_reply *out);
 /* Also drops what was uploaded and not sent. It leaves zeros. */
 void imap_new_message_fini(struct imap_new_message *m);
-
-#ifdef __cplusplus
-}
-#endif

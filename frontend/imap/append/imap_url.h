@@ -5,10 +5,6 @@
 
 #include "frontend/imap/imap_section.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_URL_BYTES_MAX ((size_t)16 * 1024)
 
 struct imap_url {
@@ -22,7 +18,3 @@ struct imap_url {
 MUST_CHECK enum err imap_url_parse(struct slice text, struct arena *arena, struct imap_url *out);
 /* "BADURL url", with what a response code cannot hold percent-encoded. */
 const char *imap_url_bad_code(struct slice text, struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,15 +5,7 @@
 #include "frontend/imap/imap_body.h"
 #include "frontend/imap/imap_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Gives them to fn, piece by piece. *out_bad: the error means that the URL is wrong or names nothing; it is not fn's,
  * and does not say that storage is in trouble. */
 MUST_CHECK enum err imap_url_read(struct imap_session *s, struct slice url, imap_chunk_fn fn, void *user,
                                   bool *out_bad);
-
-#ifdef __cplusplus
-}
-#endif

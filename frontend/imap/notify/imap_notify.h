@@ -7,10 +7,6 @@
 #include "frontend/net/loop.h"
 #include "proto/schema/folder_changes.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The session's own account, or that of an owner who shares with it. */
 struct imap_notify_source {
     struct imap_notify_source *next;
@@ -63,7 +59,3 @@ bool imap_notify_expunges_at_once(const struct imap_session *s);
 void imap_notify_unselect(struct imap_session *s);
 /* True: the client is not reading, so there is no report now. The session is woken again, or has overflowed. */
 bool imap_notify_postpone(struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

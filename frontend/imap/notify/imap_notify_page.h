@@ -3,10 +3,6 @@
 
 #include "frontend/imap/notify/imap_notify.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One report of one source. */
 struct imap_notify_pass {
     struct imap_session *s;
@@ -27,7 +23,3 @@ char *imap_notify_root(const struct imap_session *s, const char *owner, struct a
 /* All folders of the source have moved with its address, or with NULL they are gone. */
 MUST_CHECK enum err imap_notify_owner_changed(const struct imap_notify_pass *p, const char *address,
                                               struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "frontend/imap/notify/imap_notify_spec.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The work of the command. Accounts that stay watched keep their positions, so no event falls between two commands.
  * After an error the earlier NOTIFY still holds, unless it has overflowed. */
 MUST_CHECK enum err imap_notify_set(struct imap_session *s, const struct imap_notify_spec *spec);
@@ -20,7 +16,3 @@ enum imap_notify_when {
 void imap_notify_report(struct imap_session *s, enum imap_notify_when when);
 /* With a mailbox selected: fetches the attributes of MessageNew for the messages that have come into the view. */
 MUST_CHECK enum err imap_notify_fetch_new(struct imap_session *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/imap/imap_mailbox_filter.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_NOTIFY_NEW (1u << 0)
 #define IMAP_NOTIFY_EXPUNGE (1u << 1) /* always together with IMAP_NOTIFY_NEW */
 #define IMAP_NOTIFY_FLAGS (1u << 2)   /* only with these two */
@@ -51,7 +47,3 @@ bool imap_parse_notify(struct imap_cursor *c, struct imap_notify_spec *out);
 unsigned imap_notify_events(const struct imap_notify_spec *spec, const char *name, bool own, bool subscribed);
 /* The events of the groups that name a mailbox below this one, or that want those which are subscribed. */
 unsigned imap_notify_events_below(const struct imap_notify_spec *spec, const char *name, bool subscribed);
-
-#ifdef __cplusplus
-}
-#endif

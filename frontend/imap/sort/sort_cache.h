@@ -9,10 +9,6 @@
 #include "proto/base/hmap.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SORT_CACHE_ACCOUNT_TABLES_MAX 64
 
 struct sort_cache_key {
@@ -46,7 +42,3 @@ struct sort_entry *sort_cache_get(const struct sort_cache_key *key);
 bool sort_cache_put(struct sort_entry *e, size_t bytes_max);
 
 void sort_cache_metrics_register(void);
-
-#ifdef __cplusplus
-}
-#endif

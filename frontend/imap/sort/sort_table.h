@@ -5,10 +5,6 @@
 #include "proto/base/uidset.h"
 #include "proto/rpc/sort_row.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Zeroed, it is empty. */
 struct sort_table {
     struct uidset uids; /* that storage was asked for; one without a row had been expunged */
@@ -45,7 +41,3 @@ struct sort_walk {
 };
 /* NULL at the end. */
 const uint8_t *sort_walk_next(struct sort_walk *w);
-
-#ifdef __cplusplus
-}
-#endif

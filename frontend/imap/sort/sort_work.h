@@ -6,10 +6,6 @@
 #include "frontend/imap/imap_search.h"
 #include "frontend/imap/sort/sort_cache.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For imap_cmd.limits. */
 #define SORT_LIMITS "A limit was exceeded: the memory for sorting, or the size of the search; select fewer messages"
 
@@ -47,7 +43,3 @@ void sort_work_keep_answer(const struct sort_work *w, uint8_t form);
 MUST_CHECK enum err sort_work_find_answer(struct sort_work *w, uint8_t form);
 
 void sort_work_fini(struct sort_work *w);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "frontend/imap/sort/sort_table.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum thread_algorithm { THREAD_ORDEREDSUBJECT, THREAD_REFERENCES, THREAD_REFS };
 
 struct thread_request {
@@ -23,7 +19,3 @@ struct thread_request {
 size_t thread_bytes(const struct thread_request *r);
 /* Appends *thread-list, such as "(2)(3 6 (4 23)(44 7 96))". ERR_FULL: nodes_max is too small. ERR_NOMEM. */
 MUST_CHECK enum err thread_write(const struct thread_request *r, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

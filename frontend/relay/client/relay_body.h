@@ -5,15 +5,7 @@
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/client/relay_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After 354: sends the message and the final dot, and reads the reply. Fails as the calls of relay_session.h do.
  * ERR_STALE, at most once for a message: the server has refused it with long lines, and may take it downgraded. */
 MUST_CHECK enum err relay_body_send(struct relay_session *session, const struct relay_delivery *d,
                                     const struct relay_envelope *envelope);
-
-#ifdef __cplusplus
-}
-#endif

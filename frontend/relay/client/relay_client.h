@@ -5,10 +5,6 @@
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/client/relay_session.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How far the best of the servers let us come. */
 enum relay_reach {
     RELAY_REACH_UNKNOWN, /* some servers were skipped, or not waited for */
@@ -22,7 +18,3 @@ enum relay_reach {
 enum relay_reach relay_client_deliver(struct relay_session *session, const struct relay_delivery *d);
 /* The hop that a session with this route_hop.reuse can serve; NULL: none. */
 const struct route_hop *relay_client_hop_for(const struct route *route, uint64_t reuse);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/relay/client/relay_status.h"
 #include "frontend/route/route.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 typedef enum err (*relay_write_fn)(void *to, struct slice bytes);
 
 /* All of these run on the client's fiber, and get relay_delivery.user. */
@@ -36,7 +32,3 @@ struct relay_delivery {
     void *user;
     struct relay_statuses *statuses; /* the output; one for each recipient of the message */
 };
-
-#ifdef __cplusplus
-}
-#endif

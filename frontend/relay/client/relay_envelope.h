@@ -5,10 +5,6 @@
 #include "proto/base/buf.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What is sent is info->prefix, then the body. */
 struct relay_message {
     const Pb__QueueMessage *info; /* the reverse-path and the parameters of MAIL */
@@ -41,7 +37,3 @@ MUST_CHECK enum err relay_envelope_rcpt(const struct relay_envelope *e, const Pb
 
 /* The size of the message before dot-stuffing. */
 uint64_t relay_message_bytes(const struct relay_message *m);
-
-#ifdef __cplusplus
-}
-#endif

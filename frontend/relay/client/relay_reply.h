@@ -8,10 +8,6 @@
 #include "proto/base/slice.h"
 #include "proto/rpc/queue.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_REPLY_LINE_BYTES_MAX 8192 /* the RFC allows 512 */
 #define RELAY_REPLY_LINES_MAX 200
 
@@ -76,7 +72,3 @@ enum relay_signal relay_signal_of(const struct relay_reply *reply);
 
 /* Appends as many whole characters as fit. Control characters and bytes that are not UTF-8 become '?'. */
 void relay_text_append(char text[QUEUE_REPLY_BYTES_MAX + 1], struct slice more);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "frontend/relay/client/relay_reply.h"
 #include "frontend/route/route.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct spool_place;
 
 struct relay_session_config {
@@ -82,7 +78,3 @@ MUST_CHECK enum err relay_session_command(struct relay_session *s, const char *v
 __attribute__((format(printf, 3, 4))) enum err relay_session_fail(struct relay_session *s, const char *status,
                                                                   const char *format, ...);
 enum err relay_session_refused(struct relay_session *s);
-
-#ifdef __cplusplus
-}
-#endif

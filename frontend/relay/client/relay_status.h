@@ -6,10 +6,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/queue.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RELAY_DEFERRED PB__QUEUE_OUTCOME__RESULT__DEFERRED
 #define RELAY_DELIVERED PB__QUEUE_OUTCOME__RESULT__DELIVERED
 #define RELAY_FAILED PB__QUEUE_OUTCOME__RESULT__FAILED
@@ -44,7 +40,3 @@ void relay_status_set_all(struct relay_statuses *all, const char *status, const 
 size_t relay_status_count_final(const struct relay_statuses *all);
 /* Prepares for another attempt, after one that has delivered nothing. */
 void relay_status_clear(struct relay_statuses *all);
-
-#ifdef __cplusplus
-}
-#endif

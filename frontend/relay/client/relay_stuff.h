@@ -7,10 +7,6 @@
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Begins with write and user set, and the rest zeroed. */
 struct relay_stuff {
     enum err (*write)(void *user, struct slice bytes);
@@ -22,7 +18,3 @@ struct relay_stuff {
 MUST_CHECK enum err relay_stuff_write(struct relay_stuff *s, struct slice in);
 /* Ends the last line, and writes the final dot. */
 MUST_CHECK enum err relay_stuff_end(struct relay_stuff *s);
-
-#ifdef __cplusplus
-}
-#endif

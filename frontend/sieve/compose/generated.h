@@ -6,10 +6,6 @@
 #include "frontend/sieve/mail/mail_address.h"
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define GENERATED_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX)
 #define GENERATED_LINE_CHARACTERS_MAX 256 /* of a subject or a name */
 
@@ -59,7 +55,3 @@ MUST_CHECK enum err generated_send_to(const char *address, struct arena *arena, 
 /* The address with its domain as DNS spells it, where it has such a spelling. It is the argument, or lies in the arena.
  * ERR_NOMEM. */
 MUST_CHECK enum err generated_address_ascii(struct slice address, struct arena *arena, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/sieve/compose/generated.h"
 #include "frontend/sieve/sieve_command.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define GENERATED_STEPS_PER_BYTE 16 /* of text that is parsed or written */
 
 /* :from, and :fcc (RFC 8580). A command that has them also has sieve_tags_copy. */
@@ -28,7 +24,3 @@ bool generated_is_auto_submitted(struct slice header);
 /* Adds the action, with this text and the copy that :fcc asks for. */
 MUST_CHECK enum err generated_call_send(struct sieve_call *call, struct sieve_generated generated,
                                         const struct buf *text);
-
-#ifdef __cplusplus
-}
-#endif

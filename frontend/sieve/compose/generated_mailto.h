@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/mail/mail_address.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MAILTO_ADDRESSES_MAX 8 /* of all roles together */
 #define MAILTO_FIELDS_MAX 16
 #define MAILTO_STEPS(uri) (1000 + 16 * (uint64_t)(uri).n) /* of parsing one */
@@ -40,7 +36,3 @@ MUST_CHECK enum err mailto_parse(struct slice uri, struct arena *arena, struct m
 
 /* Whether mailto_parse takes it. ERR_NOMEM. */
 MUST_CHECK enum err mailto_is_valid(struct slice uri, bool *out_valid);
-
-#ifdef __cplusplus
-}
-#endif

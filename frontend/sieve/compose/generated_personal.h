@@ -4,10 +4,6 @@
 
 #include "frontend/sieve/compose/generated_call.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The host is asked about so many of a message's recipients, if none is known to be the owner without it. */
 #define GENERATED_RECIPIENTS_ASKED_MAX 8
 
@@ -19,7 +15,3 @@ const char *generated_why_impersonal(struct slice sender, struct slice header);
 MUST_CHECK enum err generated_is_from_owner(struct sieve_call *call, struct slice sender, bool *out_is);
 /* One that is in To, Cc, Bcc or their Resent- fields; empty if there is none. It lives as long as the call. */
 MUST_CHECK enum err generated_find_addressee(struct sieve_call *call, struct slice *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "frontend/sieve/match/match.h"
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* To open a converter of iconv, whose code may have to be loaded. */
 #define SIEVE_CONVERTER_STEPS 80000
 
@@ -74,7 +70,3 @@ MUST_CHECK enum err sieve_mail_prepend(struct sieve_mail *mail, struct slice fie
 MUST_CHECK enum err sieve_mail_append(struct sieve_mail *mail, struct slice field);
 /* The field must be one that the header has now. sieve_field_next still leads on from it. */
 MUST_CHECK enum err sieve_mail_delete(struct sieve_mail *mail, struct sieve_field *field);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct sieve_mail_address {
     struct slice all;    /* local part, "@" and domain, with quotes only if the local part needs them */
     struct slice local;  /* without quotes */
@@ -39,7 +35,3 @@ struct sieve_given_address {
 /* sieve-address = addr-spec / [phrase] "<" addr-spec ">" (RFC 5228, 2.4.2.3), with comments and white space, but no
  * route, group or second address. The texts lie in the arena. ERR_INVAL: it is no such address. ERR_NOMEM. */
 MUST_CHECK enum err sieve_given_address_parse(struct slice text, struct arena *arena, struct sieve_given_address *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "frontend/sieve/mail/mail.h"
 #include "proto/message/outline.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Takes a text in pieces. `put` may set `has_enough`, which ends the stream early. It must not ask the view. */
 struct sieve_sink {
     enum err (*put)(struct sieve_sink *sink, struct slice piece);
@@ -36,7 +32,3 @@ MUST_CHECK enum err sieve_mail_decode(struct sieve_mail *mail, const struct msg_
 /* Whether people read the part as text: it has a view, its type has no second slash, and its transfer encoding is known
  * (RFC 2045, 6.4). */
 bool sieve_part_is_readable(const struct msg_outline_part *part);
-
-#ifdef __cplusplus
-}
-#endif

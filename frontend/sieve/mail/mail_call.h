@@ -5,10 +5,6 @@
 #include "frontend/sieve/mail/mail.h"
 #include "frontend/sieve/sieve_command.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* :index and :last (RFC 5260, 6) */
 extern const struct sieve_tag sieve_tags_index[];
 /* :mime and :anychild (RFC 5703, 4) */
@@ -68,7 +64,3 @@ enum sieve_address_part sieve_call_address_part(const struct sieve_call *call);
 /* Hands the part to sieve_compare_value, if the address has it. One that is not valid has only SIEVE_ADDRESS_ALL. */
 MUST_CHECK enum err sieve_compare_address(struct sieve_call *call, enum sieve_address_part part,
                                           const struct sieve_mail_address *address);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/sieve/sieve_command.h"
 #include "proto/message/date.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For `check`: the date part and the call's :zone, as far as they are constant. */
 MUST_CHECK enum err sieve_date_check(struct sieve_call *call, const struct sieve_argument *part);
 /* Compares that part of the moment with the keys: in the call's :zone, with :originalzone in the moment's own, and else
@@ -15,7 +11,3 @@ MUST_CHECK enum err sieve_date_check(struct sieve_call *call, const struct sieve
 MUST_CHECK enum err sieve_date_compare(struct sieve_call *call, const struct msg_moment *moment,
                                        const struct sieve_argument *part, const struct sieve_argument *keys,
                                        bool *out_result);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/mail/mail_call.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SIEVE_HEADER_BYTES_MAX (1024 * 1024)
 #define SIEVE_FIELD_NAME_BYTES_MAX 255
 
@@ -20,7 +16,3 @@ bool sieve_edit_is_our_results(const struct sieve_call *call, struct slice name,
  * trimmed and its line ends become spaces; words that need it are encoded (RFC 2047), and the others stay as they are,
  * so that an address beside a name is still an address. Errors are those of the buf. */
 MUST_CHECK enum err sieve_edit_field_write(struct slice name, struct slice value, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "frontend/sieve/match/match.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What has been made of a field's value. A slice's `p` is NULL until somebody has asked. */
 struct sieve_field_forms {
     struct slice text;
@@ -48,7 +44,3 @@ MUST_CHECK enum err sieve_fields_find(struct sieve_fields *fields, struct slice 
 MUST_CHECK enum err sieve_fields_insert(struct sieve_fields *fields, struct sieve_field *above, struct slice line);
 MUST_CHECK enum err sieve_fields_append(struct sieve_fields *fields, struct slice line);
 MUST_CHECK enum err sieve_fields_remove(struct sieve_fields *fields, struct sieve_field *field);
-
-#ifdef __cplusplus
-}
-#endif

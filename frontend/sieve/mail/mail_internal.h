@@ -5,10 +5,6 @@
 #include "frontend/sieve/mail/mail_body.h"
 #include "frontend/sieve/mail/mail_fields.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* For a buffer whose size follows from what is in memory already, so that ERR_LIMIT always means the budget. */
 #define SIEVE_MAIL_NO_LIMIT (SIZE_MAX / 4)
 
@@ -75,7 +71,3 @@ MUST_CHECK static inline enum err sieve_mail_keep(struct arena *arena, struct sl
     *out = slice_make(copy, text.n);
     return OK;
 }
-
-#ifdef __cplusplus
-}
-#endif

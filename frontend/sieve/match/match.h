@@ -17,10 +17,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* --- the budget --- */
 
 /* A step is about a nanosecond of work. */
@@ -114,7 +110,3 @@ void sieve_matcher_want_captures(struct sieve_matcher *m);
 /* Of the first key that has matched the first value that matched. They are parts of that value, in the caller's memory:
  * copy them before it goes. If it has only matched as it is read, they are parts of that form, in the matcher's. */
 const struct sieve_captures *sieve_matcher_captures(const struct sieve_matcher *m);
-
-#ifdef __cplusplus
-}
-#endif

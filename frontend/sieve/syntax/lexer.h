@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum sieve_token_kind {
     SIEVE_TOKEN_END,
     SIEVE_TOKEN_IDENTIFIER,
@@ -42,7 +38,3 @@ MUST_CHECK enum err sieve_lexer_next(struct sieve_lexer *lexer);
 /* The length of the identifier or of the digits at the front, or 0. */
 size_t sieve_identifier_bytes(struct slice text);
 size_t sieve_digits_bytes(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

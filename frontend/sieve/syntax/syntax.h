@@ -3,10 +3,6 @@
 
 #include "frontend/sieve/sieve.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Blocks and tests, one inside the other. */
 #define SIEVE_NESTING_MAX 64
 #define SIEVE_IDENTIFIER_BYTES_MAX 64
@@ -56,7 +52,3 @@ MUST_CHECK enum err sieve_parse(struct slice script, void (*pause)(void), struct
 MUST_CHECK enum err sieve_print(const struct sieve_node *commands, struct buf *out);
 /* The same for one command or test, without its block or semicolon. */
 MUST_CHECK enum err sieve_print_call(const struct sieve_node *node, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

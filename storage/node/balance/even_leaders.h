@@ -4,15 +4,7 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* After model_leaders_count: for the shards that have none. */
 void even_leaders_fill(struct model *m);
 /* ERR_NOMEM. */
 MUST_CHECK enum err even_leaders(struct model *m);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,13 +5,5 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The model is complete, and has its leaders. ERR_NOMEM. */
 MUST_CHECK enum err even_load(struct model *m);
-
-#ifdef __cplusplus
-}
-#endif

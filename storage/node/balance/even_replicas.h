@@ -6,13 +6,5 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The model is complete. *io_active: the round before has not come to rest. ERR_NOMEM. */
 MUST_CHECK enum err even_replicas(struct model *m, bool *io_active);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/schema/placement.pb-c.h"
 #include "replication/volume.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Requests are counted for this long. Statistics that have hardly changed are sent again after the same time. */
 #define LOAD_STATS_WINDOW_MS 20000
 
@@ -18,7 +14,3 @@ Pb__ShardLoad *load_stats_shard(struct arena *a, struct shard_id shard, const st
 /* Whether `fresh` is worth sending, elapsed_ms after `sent` went to the same leader. Both list their shards in the same
  * order. */
 bool load_stats_is_due(const Pb__ReadLoadReport *sent, const Pb__ReadLoadReport *fresh, uint64_t elapsed_ms);
-
-#ifdef __cplusplus
-}
-#endif

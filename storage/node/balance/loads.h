@@ -5,10 +5,6 @@
 #include "proto/schema/placement.pb-c.h"
 #include "storage/node/writer/placement.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_load {
     struct node_id id;
     uint64_t used_bytes;
@@ -44,7 +40,3 @@ MUST_CHECK enum err loads_take(struct loads *l, const Pb__ReadLoadReport *load_s
 struct node_load *loads_node(struct loads *l, struct node_id id);
 /* Forgets the nodes that were removed, and brings the averages up to date. */
 void loads_age(struct loads *l, const struct placement_table *t, uint32_t n_shards, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/node/balance/loads.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define MODEL_MOVES_MAX 1024                 /* of replicas, in a round */
 #define MODEL_ROWS_MAX 1024                  /* changed in a round */
 #define MODEL_OBSTACLES_MAX 16               /* further ones are not told */
@@ -157,7 +153,3 @@ void model_obstacle(struct model *m, Pb__Obstacle what, uint64_t node, uint32_t 
 void model_leaders_count(struct model *m);
 /* Sets the leader of a shard whose row may change; NULL: none. */
 void model_lead(struct model_shard *s, struct model_node *to);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/node/balance/round.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct planner;
 
 /* A planner lasts as long as its node leads the directory in one term. ERR_NOMEM. */
@@ -24,7 +20,3 @@ MUST_CHECK enum err planner_run(struct planner *p, const struct model_input *in,
  * shard gets too few nodes, or none, if too few are up and have room. ERR_NOMEM. */
 MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_input *in, size_t n_new,
                                       struct node_table_plan *io, size_t n_founding);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void repair_shards(struct model *m);
 /* Gives an empty shard its nodes, of those that are ready. There may be too few. */
 void repair_place_new(struct model *m, struct model_shard *s);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct round {
     Pb__OpPlacementSet change; /* to be proposed if it has plans */
     size_t n_begun;
@@ -18,7 +14,3 @@ struct round {
 MUST_CHECK enum err round_finish(struct model *m, struct round *out);
 /* A view of the row. */
 Pb__ShardPlan round_plan_of(struct shard_id shard, struct node_table_plan *row);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/base/arena.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct shard_voters {
     const uint64_t *nodes;
     size_t n;
@@ -45,7 +41,3 @@ struct shards_at_risk {
 /* The result lies in the arena. ERR_NOMEM. */
 MUST_CHECK enum err shards_at_risk_count(const struct shards_at_risk_input *in, struct arena *a,
                                          struct shards_at_risk *out);
-
-#ifdef __cplusplus
-}
-#endif

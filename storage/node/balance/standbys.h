@@ -4,13 +4,5 @@
 
 #include "storage/node/balance/model.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* When the directory's row has its nodes. */
 void standbys_choose(struct model *m);
-
-#ifdef __cplusplus
-}
-#endif

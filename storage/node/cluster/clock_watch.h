@@ -7,10 +7,6 @@
 #include "proto/base/clock.h"
 #include "storage/node/gossip/gossip.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Dedupe records outlast the retries by so much (deploy/docs/adr/0005). */
 #define CLOCK_WATCH_AHEAD_MS_MAX 300000
 /* The other nodes' clocks are known within this time after a jump or a start. */
@@ -29,7 +25,3 @@ struct clock_watch {
 void clock_watch_tick(struct clock_watch *w, struct clock *clock, const struct condition *self, size_t members);
 /* Any thread; it takes no lock. A node without peers has no other time, and no other leader follows it. */
 bool clock_watch_is_doubted(const struct clock_watch *w, struct clock *clock);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_config;
 
 struct cluster {
@@ -34,7 +30,3 @@ void cluster_close(struct cluster *c);
 MUST_CHECK enum err cluster_start(struct cluster *c);
 /* Also when it was not started. */
 void cluster_stop(struct cluster *c);
-
-#ifdef __cplusplus
-}
-#endif

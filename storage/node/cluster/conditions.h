@@ -13,10 +13,6 @@
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct conditions;
 struct maps;
 struct peers;
@@ -38,7 +34,3 @@ void conditions_notes(struct conditions *c, struct buf *out);
 bool conditions_reaches(struct conditions *c, struct node_id node);
 /* Any thread; all false for a node that is not known. */
 struct condition conditions_get(struct conditions *c, struct node_id node);
-
-#ifdef __cplusplus
-}
-#endif

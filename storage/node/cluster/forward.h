@@ -5,10 +5,6 @@
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Sends to whoever leads the shard as far as this node knows. ERR_NOT_LEADER: nobody, or this node; otherwise as
  * rpc_client_send. */
 MUST_CHECK enum err forward_call(const struct cluster *c, struct shard_id shard, struct rpc_call *call);
@@ -19,7 +15,3 @@ bool forward_request(const struct cluster *c, struct rpc_request *r, struct node
 /* Takes a request that this node cannot serve. If it asks to be forwarded, the leader's answer becomes its reply. Else
  * it is refused with ERR_NOT_LEADER, and with the leader as hint if that is known. */
 void forward_or_refuse(const struct cluster *c, struct rpc_request *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct leaders;
 struct maps;
 
@@ -19,7 +15,3 @@ void leaders_free(struct leaders *l);
 struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *out_term);
 /* What another node's program knows, as it said within the last seconds; 0: not heard. */
 uint8_t leaders_level(struct leaders *l, struct node_id node);
-
-#ifdef __cplusplus
-}
-#endif

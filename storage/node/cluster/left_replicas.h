@@ -6,10 +6,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct leaders;
 struct left_replicas;
 struct node_rpc;
@@ -24,7 +20,3 @@ void left_replicas_tick(struct left_replicas *l);
 /* The volume's thread between turns: looks, twice a second, which replicas hear a leader, and deletes those of groups
  * that this node has left. */
 void left_replicas_run(struct left_replicas *l, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

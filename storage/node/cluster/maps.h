@@ -5,10 +5,6 @@
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct maps;
 struct node_rpc;
 struct node_table;
@@ -43,7 +39,3 @@ bool maps_say_removed(const struct maps *m);
 /* For a short look. No other lock is taken until maps_unlock. */
 const struct gossip *maps_lock(struct maps *m);
 void maps_unlock(struct maps *m);
-
-#ifdef __cplusplus
-}
-#endif

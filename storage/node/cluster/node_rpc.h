@@ -7,10 +7,6 @@
 #include "proto/rpc/client.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_config;
 struct node_rpc;
 struct node_table;
@@ -46,7 +42,3 @@ static inline MUST_CHECK enum err node_rpc_result(const struct rpc_call *call)
 {
     return call->status != OK ? call->status : call->reply.head.status;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/node/cluster/table_content.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_table;
 
 /* Reads the file and the replica. level: node.id's, below which node_table_level does not go. */
@@ -63,7 +59,3 @@ void node_table_plans(struct node_table *t, struct node_table_plan *out, struct 
 size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX]);
 /* Another number after each change. */
 uint64_t node_table_generation(struct node_table *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,17 +4,9 @@
 #include "proto/schema/map.pb-c.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 Pb__ReplicaHealth own_damage_of(const struct node_common *n, struct shard_id shard);
 /* The health of the worst replica. Unrepaired damage outside of all replicas counts as a damaged one. */
 Pb__ReplicaHealth own_damage_worst(const struct node_common *n);
 void own_damage_metrics_update(const struct node_common *n);
 /* Appends a line for each kind of damage that there is. */
 MUST_CHECK enum err own_damage_notes(const struct node_common *n, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/rpc/address.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_config;
 struct node_table;
 struct peers;
@@ -52,7 +48,3 @@ bool peers_is_down(struct peers *p, struct node_id id);
 struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id);
 void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip);
 struct rpc_ip peers_dialed_ip(struct peers *p, struct node_id id);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/node/cluster/stamps.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct rollback;
 
 /* Reads the file. One that is damaged is logged, and counts as missing. ERR_NOMEM. */
@@ -21,7 +17,3 @@ void rollback_head_take(struct rollback *r, struct node_id from, const uint8_t h
 
 /* One thread at a time. Writes the file with the next stamp, unless no peer has ever been heard. */
 void rollback_save(struct rollback *r);
-
-#ifdef __cplusplus
-}
-#endif

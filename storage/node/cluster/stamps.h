@@ -11,10 +11,6 @@
 #include "proto/base/id.h"
 #include "storage/directory/nodes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define STAMPS_HEAD_BYTES 16
 #define STAMPS_FILE_BYTES_MAX ((size_t)DIR_NODES_ROWS_MAX * 16 + 64)
 
@@ -47,7 +43,3 @@ void stamps_saved(struct stamps *s, uint64_t own, bool has_healed);
 MUST_CHECK enum err stamps_file_encode(const struct stamps *s, uint64_t own, struct buf *out);
 /* `out` is zeroed. ERR_CORRUPT leaves it so. */
 MUST_CHECK enum err stamps_file_decode(struct slice bytes, struct stamps *out);
-
-#ifdef __cplusplus
-}
-#endif

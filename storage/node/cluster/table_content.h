@@ -5,10 +5,6 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_table_row {
     struct node_id id;
     bool removed;
@@ -62,7 +58,3 @@ struct table_content {
 /* Only what is used takes memory. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err table_content_new(const struct tables *from, struct table_content **out);
 void table_content_free(struct table_content *c);
-
-#ifdef __cplusplus
-}
-#endif

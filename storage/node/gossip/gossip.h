@@ -8,10 +8,6 @@
 #include "proto/rpc/tables.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define GOSSIP_NEIGHBOURS 6 /* that answer; those that do not are asked besides */
 #define GOSSIP_ADDRESS_BYTES 256
 #define CONDITION_CLOCK_MS 5000
@@ -130,7 +126,3 @@ uint8_t gossip_level(const struct gossip *x, struct node_id node, uint64_t now_m
 /* ahead_ms has by how much each of n clocks is ahead of one of them, and gets sorted. *out_ms is the middle one, if
  * most clocks agree with it. False: they do not. */
 bool conditions_time(int64_t *ahead_ms, size_t n, int64_t *out_ms);
-
-#ifdef __cplusplus
-}
-#endif

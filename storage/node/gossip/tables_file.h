@@ -8,10 +8,6 @@
 #include "proto/base/id.h"
 #include "proto/rpc/tables.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TABLES_FILE_BYTES_MAX ((size_t)16 << 20)
 
 /* To an empty buffer; its errors. */
@@ -21,7 +17,3 @@ MUST_CHECK enum err tables_file_encode(const struct tables *t, uint64_t version,
  * cluster's; ERR_NOMEM. */
 MUST_CHECK enum err tables_file_decode(struct slice bytes, const struct u128 *cluster, struct tables *out,
                                        uint64_t *out_version);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "storage/node/indexer/index_host.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct index_file {
     const struct index_host *host;
     char path[1100];
@@ -36,7 +32,3 @@ MUST_CHECK enum err index_file_save(struct index_file *f);
 /* Any thread. NULL: there is no index now, and nothing is to be returned. */
 struct kv *index_file_borrow(struct index_file *f);
 void index_file_return(struct index_file *f);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/mailbox/key.h"
 #include "storage/node/indexer/throttle.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_common;
 struct node_config;
 
@@ -43,7 +39,3 @@ static inline uint32_t index_host_shards(const struct index_host *h)
 
 /* n outlives what is returned. */
 struct index_host index_host_of(const struct node_common *n, const struct node_config *cfg);
-
-#ifdef __cplusplus
-}
-#endif

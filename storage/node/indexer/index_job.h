@@ -6,10 +6,6 @@
 #include "storage/node/indexer/job_queue.h"
 #include "storage/text/text_index.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Shared by the steps of one snapshot. */
 struct index_round {
     const struct index_host *host;
@@ -34,7 +30,3 @@ MUST_CHECK enum err index_job_step(const struct index_round *r, struct index_job
                                    bool *out_more);
 /* Carries the write out and frees its change. ERR_FULL; other errors of the index. */
 MUST_CHECK enum err index_job_write(struct kv *index, struct index_job *io_job, struct index_write *w);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/node/indexer/index_host.h"
 #include "storage/text/text_index.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. */
 #define INDEXER_MARGIN_BYTES ((uint64_t)64 << 20)
 #define INDEXER_RETRY_MS 10000               /* between two attempts to open the file */
@@ -37,7 +33,3 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
 /* An operator wants the account checked and indexed now; with account 0, all of them. ERR_NOMEM. */
 MUST_CHECK enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account);
 void indexer_info(struct indexer *x, struct node_index_info *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/id.h"
 #include "proto/base/list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A changed account waits so long, so that one look at it serves many changes. */
 #define JOB_QUEUE_SETTLE_MS 10000
 /* A change is told before it is committed. If its account is taken sooner than this, it is looked at once more. */
@@ -66,7 +62,3 @@ void job_queue_done(struct job_queue *a);
 /* Whether work is left that an operator has asked for. */
 bool job_queue_asked(struct job_queue *a);
 size_t job_queue_count(struct job_queue *a);
-
-#ifdef __cplusplus
-}
-#endif

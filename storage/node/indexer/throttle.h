@@ -5,10 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The node is busy from either of these rates on, and until both have been lower for THROTTLE_QUIET_MS. */
 #define THROTTLE_BUSY_ENTRIES_PER_S 200
 #define THROTTLE_BUSY_CPU_MS_PER_S 500
@@ -37,7 +33,3 @@ bool throttle_rests(const struct throttle *p, uint64_t now_ms);
 uint64_t throttle_step_ms(const struct throttle *p, uint64_t now_ms);
 /* A step of it has ended. */
 void throttle_worked(struct throttle *p, uint64_t took_ms, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

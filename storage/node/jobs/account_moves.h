@@ -6,17 +6,9 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct account_moves;
 
 /* Starts the thread. The volume's runs. */
 MUST_CHECK enum err account_moves_start(const struct worker *w, struct account_moves **out);
 /* Ends it, while the volume's thread still runs. */
 void account_moves_stop(struct account_moves *m);
-
-#ifdef __cplusplus
-}
-#endif

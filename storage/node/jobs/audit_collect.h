@@ -4,10 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How far a shard's outbox has been sent. Zero at first. */
 struct audit_sent {
     uint64_t term;
@@ -16,7 +12,3 @@ struct audit_sent {
 
 /* sent: by shard. */
 void audit_collect_tick(const struct worker *by, struct audit_sent *sent, const bool *stop);
-
-#ifdef __cplusplus
-}
-#endif

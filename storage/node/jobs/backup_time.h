@@ -3,12 +3,4 @@
 
 #include "storage/node/cluster/node_table.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 void backup_time_tick(struct node_table *table);
-
-#ifdef __cplusplus
-}
-#endif

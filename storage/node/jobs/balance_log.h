@@ -3,10 +3,6 @@
 
 #include "storage/node/balance/round.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct balance_log {
     unsigned obstacles; /* a bit for each kind that was logged, and is still there */
     bool moves;         /* there were some */
@@ -18,7 +14,3 @@ void balance_log_reset(struct balance_log *l);
 void balance_log_moves(const struct round *r);
 /* After each round. */
 void balance_log_state(struct balance_log *l, const Pb__ReadBalanceResult *overview);
-
-#ifdef __cplusplus
-}
-#endif

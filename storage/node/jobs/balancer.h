@@ -5,10 +5,6 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define BALANCER_UNKNOWN UINT64_MAX
 
 struct balancer;
@@ -33,7 +29,3 @@ void balancer_take(struct balancer *b, struct rpc_request *r);
 MUST_CHECK enum err balancer_shard_bytes(struct balancer *b, uint64_t *out_by_shard, uint32_t n);
 /* As planner_place_new. */
 MUST_CHECK enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct cross_copies;
 
 MUST_CHECK enum err cross_copies_new(const struct worker *by, struct cross_copies **out);
@@ -18,7 +14,3 @@ void cross_copies_free(struct cross_copies *c);
 
 /* A cross copy was started. Any thread. */
 void cross_copies_wake(struct cross_copies *c);
-
-#ifdef __cplusplus
-}
-#endif

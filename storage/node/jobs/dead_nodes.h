@@ -4,10 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct dead_nodes;
 
 /* replace_after_ms 0: never. */
@@ -15,7 +11,3 @@ MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes 
 void dead_nodes_free(struct dead_nodes *d);
 /* Once a second, on the maintenance thread. */
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);
-
-#ifdef __cplusplus
-}
-#endif

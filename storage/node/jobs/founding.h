@@ -6,14 +6,6 @@
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct balancer;
 
 void founding_tick(const struct worker *by, struct balancer *balancer, const struct dir_cluster *c);
-
-#ifdef __cplusplus
-}
-#endif

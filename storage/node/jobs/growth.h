@@ -4,10 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct balancer;
 struct growth;
 
@@ -15,7 +11,3 @@ struct growth;
 MUST_CHECK enum err growth_open(const struct worker *by, struct balancer *balancer, struct growth **out);
 /* Ends it, while the volume's thread still runs. NULL is fine. */
 void growth_close(struct growth *g);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/propose_wait.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct handoff_delivery {
     const struct worker *by;
     struct shard_id from;
@@ -39,7 +35,3 @@ MUST_CHECK enum err handoff_delivery_prepare(struct handoff_delivery *d, bool *o
 void handoff_delivery_unstage(struct handoff_delivery *d);
 /* Whether the handoff is tried again after such a failure. */
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e);
-
-#ifdef __cplusplus
-}
-#endif

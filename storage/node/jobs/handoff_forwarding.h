@@ -6,14 +6,6 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* op: the handoff's packed request. After an error the handoff has to wait. ERR_UNSUPPORTED: a row is missing, and the
  * cluster's level is too low to put it back. */
 MUST_CHECK enum err handoff_forwarding_repair(const struct worker *by, const struct handoff_due *due, struct slice op);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Once a second, on the housekeeping thread. A count reads every handoff, so a long one is followed by a pause, until
  * *io_due_ms (monotonic; 0 at first). Ends early when *stop (atomic) is set. */
 void handoff_gauges_tick(const struct worker *by, uint64_t *io_due_ms, const bool *stop);
-
-#ifdef __cplusplus
-}
-#endif

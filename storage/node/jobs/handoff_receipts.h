@@ -6,10 +6,6 @@
 #include "storage/apply/handoff_receipt.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A shard's walk over its receipts. It begins as all zero. */
 struct handoff_receipts_walk {
     struct handoff_receipt_place at;
@@ -23,7 +19,3 @@ struct handoff_receipts_walk {
 MUST_CHECK enum err handoff_receipts_run(const struct worker *by, struct shard_id shard,
                                          struct handoff_receipts_walk *walk);
 void handoff_receipts_walk_fini(struct handoff_receipts_walk *walk);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/clock.h"
 #include "proto/rpc/server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define HANDOFF_REPLY_MS 2000
 
 struct handoff_replies;
@@ -25,7 +21,3 @@ void handoff_replies_free(struct handoff_replies *h);
 uint64_t handoff_replies_add(struct handoff_replies *h, struct rpc_request *r, struct slice result);
 /* Sends the replies up to this number. */
 void handoff_replies_send(struct handoff_replies *h, uint64_t last);
-
-#ifdef __cplusplus
-}
-#endif

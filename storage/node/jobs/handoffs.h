@@ -6,10 +6,6 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* One walk over a shard's handoffs. */
 struct handoffs_walk {
     struct shard_id from;
@@ -28,7 +24,3 @@ bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due,
  * pauses grow: they are an eighth of the copy's age at most. made_ms, last_ms: when the copy was made and last looked
  * at (0: never), wall time. */
 bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/housekeeping.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct handoff_outcome {
     struct shard_id from;
     const struct handoff_due *due;
@@ -20,7 +16,3 @@ struct handoff_outcome {
 /* Names each recipient that was refused for good, those whose copy had waited for room and is in their mailbox now, and
  * those who may have got it twice. */
 void handoffs_log(const struct handoff_outcome *c);
-
-#ifdef __cplusplus
-}
-#endif

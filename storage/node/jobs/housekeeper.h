@@ -4,17 +4,9 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct housekeeper;
 
 /* Starts the thread. The volume's thread runs. */
 MUST_CHECK enum err housekeeper_open(const struct worker *by, struct housekeeper **out);
 /* Finishes the step in hand. The volume's thread must still run. Takes NULL. */
 void housekeeper_close(struct housekeeper *h);
-
-#ifdef __cplusplus
-}
-#endif

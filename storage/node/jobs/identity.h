@@ -5,10 +5,6 @@
 #include "storage/node/node_common.h"
 #include "storage/node/node_dir.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Saves `made` once the first replicas are on disk: a store without them is a lost one from then on. False: they are
  * not there yet. What cannot be written is logged, and the next call tries again. */
 bool identity_save_made(const struct node_common *n, struct node_identity *io_id);
@@ -20,7 +16,3 @@ void identity_save_level(const struct node_common *n, uint8_t level, struct node
 /* Lets the volume write what an older program cannot read, if node.id keeps such programs out. identity_save_level does
  * so too. */
 void identity_follow_level(const struct node_common *n, const struct node_identity *id);
-
-#ifdef __cplusplus
-}
-#endif

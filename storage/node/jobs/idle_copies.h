@@ -5,13 +5,5 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Before each OpPurge, which has to wait after an error. Does nothing from LEVEL_COPY_STEPS on. */
 MUST_CHECK enum err idle_copies_complete(const struct worker *by, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

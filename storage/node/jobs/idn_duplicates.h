@@ -4,13 +4,5 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* At the start, once the replicas are open. */
 void idn_duplicates_log(const struct node_common *n);
-
-#ifdef __cplusplus
-}
-#endif

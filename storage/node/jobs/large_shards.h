@@ -5,10 +5,6 @@
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What is remembered of a shard; zero at first. */
 struct large_shard {
     uint64_t next_ms; /* its accounts are not read before then */
@@ -19,7 +15,3 @@ struct large_shard {
 
 /* by_shard has room for SHARDS_MAX + 1. */
 void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c);
-
-#ifdef __cplusplus
-}
-#endif

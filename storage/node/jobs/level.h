@@ -4,14 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Once a second, on the maintenance thread. Only a new cluster is at the first level: it gets first_replicas with its
  * first rise. */
 void level_tick(const struct worker *by, uint32_t first_replicas);
-
-#ifdef __cplusplus
-}
-#endif

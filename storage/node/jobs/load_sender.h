@@ -5,10 +5,6 @@
 #include "proto/schema/placement.pb-c.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct load_sender;
 
 /* `requests` has a counter for each shard, which other threads raise. */
@@ -18,7 +14,3 @@ void load_sender_free(struct load_sender *l);
 /* Sends the statistics if they are due, and waits for the answer. If this node leads the directory, it returns them
  * instead, valid until the next call. Otherwise NULL. */
 const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);
-
-#ifdef __cplusplus
-}
-#endif

@@ -10,10 +10,6 @@
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_dir.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct maintenance;
 struct own_location;
 
@@ -45,7 +41,3 @@ void maintenance_reply_after_handoffs(struct maintenance *c, struct rpc_request 
 
 /* Handoffs may wait in this shard. Any thread. */
 void maintenance_scan_handoffs(struct maintenance *c, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

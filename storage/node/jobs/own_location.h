@@ -4,10 +4,6 @@
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct own_location;
 
 /* An empty zone or host replaces the row's, since the node may have moved; but see zone_follows. ERR_LIMIT: a name is
@@ -22,7 +18,3 @@ void own_location_tick(struct own_location *l, const struct worker *by);
 /* Whether the node has just started, and its row does not yet say where it runs. Replicas that it got meanwhile might
  * have to move again. It is false after ten seconds in any case. */
 bool own_location_is_pending(struct own_location *l, const struct worker *by);
-
-#ifdef __cplusplus
-}
-#endif

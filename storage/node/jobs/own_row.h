@@ -4,10 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct own_row {
     /* Of the configuration; an empty one has nothing to say. */
     char *peer;
@@ -18,7 +14,3 @@ struct own_row {
 
 /* Once a second. */
 void own_row_tick(struct own_row *r, const struct worker *by);
-
-#ifdef __cplusplus
-}
-#endif

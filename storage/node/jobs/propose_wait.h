@@ -9,10 +9,6 @@
 #include "proto/base/job.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct propose_wait {
     pthread_mutex_t lock;
     pthread_cond_t done;
@@ -43,7 +39,3 @@ MUST_CHECK enum err propose_and_wait(const struct worker *by, struct proposal_sp
 /* The same with an operation that is to be packed, of at most 4 KiB, and whose result nobody needs. */
 MUST_CHECK enum err propose_op_and_wait(const struct worker *by, struct proposal_spec *spec,
                                         const ProtobufCMessage *op);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/apply/housekeeping.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A shard's walk over its accounts. It begins as all zero. */
 struct purge_walk {
     struct housekeeping at;
@@ -24,7 +20,3 @@ MUST_CHECK enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, c
 /* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
  * earlier calls have learned of the shard; zero at first. */
 MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk);
-
-#ifdef __cplusplus
-}
-#endif

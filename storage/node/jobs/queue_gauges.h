@@ -3,13 +3,5 @@
 
 #include "storage/scheduler/queue_stats.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* *io_stopped: whether a shard was stopped at the last call. */
 void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,13 +4,5 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Takes steps for a moment, if this node leads the directory. Blocks. */
 void referrers_fill_tick(const struct worker *by);
-
-#ifdef __cplusplus
-}
-#endif

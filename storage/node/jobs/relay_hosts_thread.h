@@ -7,10 +7,6 @@
 #include "storage/node/node_config.h"
 #include "storage/scheduler/scheduler.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct relay_hosts_thread {
     const char *data_dir; /* outlives it */
     struct node_pods pods;
@@ -32,7 +28,3 @@ void relay_hosts_thread_answer(struct relay_hosts_thread *t, struct scheduler *s
 MUST_CHECK enum err relay_hosts_thread_start(struct relay_hosts_thread *t);
 /* The scheduler's thread has ended. The last list is written first. */
 void relay_hosts_thread_stop(struct relay_hosts_thread *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,14 +4,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Once a second, on the housekeeping thread. Above the disk watermark it drops the oldest of what is kept. Ends early
  * when *stop (atomic) is set. */
 void retention_tick(const struct worker *by, const bool *stop);
-
-#ifdef __cplusplus
-}
-#endif

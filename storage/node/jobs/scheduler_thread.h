@@ -5,10 +5,6 @@
 #include "storage/node/jobs/worker.h"
 #include "storage/node/node_config.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct scheduler_thread;
 struct queue_event;
 struct rpc_request;
@@ -27,7 +23,3 @@ void scheduler_thread_take(struct scheduler_thread *t, struct rpc_request *r);
 void scheduler_thread_events(struct scheduler_thread *t, struct shard_id shard, const struct queue_event *events,
                              size_t n);
 void scheduler_thread_turned(struct scheduler_thread *t);
-
-#ifdef __cplusplus
-}
-#endif

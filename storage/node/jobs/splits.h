@@ -6,10 +6,6 @@
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Zero at first. */
 struct splits {
     size_t n;
@@ -21,7 +17,3 @@ struct splits {
 };
 
 void splits_tick(struct splits *s, const struct worker *by, const struct dir_cluster *c);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/apply/summarizing.h"
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A pass through one shard. All zero at first. */
 struct summaries_pass {
     uint64_t term;    /* in which this node leads the shard */
@@ -20,7 +16,3 @@ struct summaries_pass {
 
 /* Works for a small part of a second. passes: one for each shard. */
 void summaries_tick(const struct worker *by, struct summaries_pass *passes);
-
-#ifdef __cplusplus
-}
-#endif

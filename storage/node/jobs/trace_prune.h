@@ -3,13 +3,5 @@
 
 #include "storage/node/jobs/worker.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Once a second, on the housekeeping thread. Ends early when *stop (atomic) is set. */
 void trace_prune_tick(const struct worker *by, const bool *stop);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/requests/propose.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct worker {
     const struct node_common *node;
     const struct cluster *cluster;
@@ -27,7 +23,3 @@ MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id sh
  * It blocks for some seconds at most. The answer lies in the arena. */
 MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, enum method method,
                                 const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
-
-#ifdef __cplusplus
-}
-#endif

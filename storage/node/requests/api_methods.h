@@ -3,13 +3,5 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* request: the packed message, with or without words for the audit log in front. */
 bool api_may_call(unsigned method, struct slice request);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "proto/rpc/server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct audit;
 struct cluster;
 
@@ -22,7 +18,3 @@ void audit_free(struct audit *a);
  * ERR_LIMIT (the stamp does not fit into the frame), ERR_OVERLOAD (the log has no room for its lines now), ERR_NOMEM.
  */
 MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);
-
-#ifdef __cplusplus
-}
-#endif

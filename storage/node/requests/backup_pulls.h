@@ -5,13 +5,5 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/writer/writer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Any thread. The request is answered when the volume has the next rows; at once if it is not well-formed. */
 void backup_pulls_request(const struct cluster *c, struct writer *w, struct rpc_request *r);
-
-#ifdef __cplusplus
-}
-#endif

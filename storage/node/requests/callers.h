@@ -5,10 +5,6 @@
 #include "proto/rpc/server.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct callers {
     const struct node_common *node;
     bool operators;      /* they have a CA of their own, which frontends' certificates are not from */
@@ -23,7 +19,3 @@ bool callers_needs_check(const struct callers *c, const struct rpc_request *r);
 /* A frontend replaces credentials only where they are an imported hash, which it has just seen the password of. OK,
  * ERR_PERM, and the errors of reading. */
 MUST_CHECK enum err callers_check(struct callers *c, const struct rpc_request *r, struct kv_txn *t);
-
-#ifdef __cplusplus
-}
-#endif

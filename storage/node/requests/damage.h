@@ -6,10 +6,6 @@
 #include "proto/schema/damage.pb-c.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct scrub;
 struct writer;
 
@@ -25,7 +21,3 @@ enum err damage_status(const struct node_common *n, struct shard_id shard, enum 
 /* As node_info.scrub (storage/method/node_info.h). */
 MUST_CHECK enum err damage_answer(const struct damage_parts *p, const Pb__ReadScrub *req, struct arena *arena,
                                   Pb__ReadScrubResult *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/writer/writer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct indexer;
 struct log_holds;
 struct scrub;
@@ -24,7 +20,3 @@ struct facts {
 
 /* f must outlive what is returned. */
 struct node_info facts_info(struct facts *f);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct linear;
 struct readers;
 
@@ -24,7 +20,3 @@ void linear_frame(struct linear *l, struct node_id from, struct slice frame);
 uint64_t linear_tick(struct linear *l, uint64_t now_ms);
 /* Reads that wait. */
 uint32_t linear_waiting(const struct linear *l);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LOG_HOLD_MS_MAX 60000
 #define LOG_HOLDS_MAX 1024
 
@@ -30,7 +26,3 @@ void log_holds_init(struct log_holds *h, const struct node_common *n);
 void log_holds_fini(struct log_holds *h);
 /* The hold of this run lasts for hold_ms from now on; 0 ends it. ERR_INVAL: that is too long. ERR_LIMIT. */
 MUST_CHECK enum err log_holds_set(struct log_holds *h, uint64_t run, uint32_t hold_ms);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,13 +5,5 @@
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* True: it is such a request for another node, and has been passed on or answered with ERR_UNAVAILABLE. */
 bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r);
-
-#ifdef __cplusplus
-}
-#endif

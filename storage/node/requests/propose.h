@@ -9,10 +9,6 @@
 #include "storage/node/requests/callers.h"
 #include "storage/node/writer/writer.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct proposer;
 
 /* What a committed entry owes to other shards: handoffs and cross copies. On the volume's thread. */
@@ -63,7 +59,3 @@ struct proposal_spec {
 /* To a shard that this node leads. Any thread. ERR_UNSUPPORTED: some node of the cluster does not know the operation.
  * ERR_NOMEM. */
 MUST_CHECK enum err propose_own(struct proposer *p, const struct proposal_spec *spec);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "storage/node/requests/facts.h"
 #include "storage/node/requests/propose.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct readers;
 
 /* The facts are copied; their `holds` are the readers' own. */
@@ -18,7 +14,3 @@ MUST_CHECK enum err readers_open(const struct facts *own, struct proposer *p, ui
 void readers_close(struct readers *r);
 /* Any thread. Answers ERR_OVERLOAD when the queue is full. */
 void readers_submit(struct readers *r, struct rpc_request *request);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "storage/node/requests/propose.h"
 #include "storage/node/requests/readers.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Takes over calls that a thread of jobs/ answers. It must not block. */
 struct maintenance_calls {
     void *ctx;
@@ -52,7 +48,3 @@ void requests_take(void *requests, struct rpc_request *r);
 void requests_stop(struct requests *r);
 /* The volume's thread has ended, and no frame comes from other nodes. */
 void requests_close(struct requests *r);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "proto/base/list.h"
 #include "proto/rpc/server.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct searches {
     struct hmap accounts;
     struct list ready_accounts; /* accounts whose next search may begin */
@@ -24,7 +20,3 @@ MUST_CHECK enum err searches_add(struct searches *s, struct rpc_request *r);
 struct rpc_request *searches_take(struct searches *s);
 /* The search that runs for the account has ended. */
 void searches_done(struct searches *s, struct account_id a);
-
-#ifdef __cplusplus
-}
-#endif

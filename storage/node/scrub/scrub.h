@@ -8,10 +8,6 @@
 #include "storage/node/node_common.h"
 #include "storage/node/scrub/scrub_file.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_config;
 struct scrub;
 
@@ -32,7 +28,3 @@ void scrub_pass_abort(struct scrub *s);
 struct scrub_state scrub_state(struct scrub *s, uint64_t *out_next_ms);
 /* Whether the replica was damaged when the node last ran, and has not been read again since. */
 bool scrub_was_damaged(struct scrub *s, struct shard_id shard);
-
-#ifdef __cplusplus
-}
-#endif

@@ -12,10 +12,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define SCRUB_FILE_BYTES_MAX ((size_t)(SHARDS_MAX + 1) * 16 + 1024)
 
 /* One reading of all replicas. */
@@ -39,7 +35,3 @@ struct scrub_state {
 MUST_CHECK enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged, struct buf *out);
 /* ERR_CORRUPT: `out` is untouched, but some of `out_damaged` may be set. */
 MUST_CHECK enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out_damaged);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All zero at first. */
 struct gather {
     uint32_t arrived;  /* atomic: writes since the last batch was taken */
@@ -34,7 +30,3 @@ bool gather_is_complete(const struct gather *g);
 void gather_end(struct gather *g, bool has_waited);
 /* After the turn, before its answers leave. commit_us_total: as in volume_stats. */
 void gather_turned(struct gather *g, uint64_t commit_us_total, uint64_t now_us);
-
-#ifdef __cplusplus
-}
-#endif

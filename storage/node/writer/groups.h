@@ -4,10 +4,6 @@
 
 #include "storage/node/cluster/cluster.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct groups;
 
 MUST_CHECK enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out);
@@ -22,7 +18,3 @@ bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *
 /* Any thread: as writer_planner_rests and writer_planning. */
 void groups_planner_rests(struct groups *g, uint64_t generation);
 bool groups_planning(struct groups *g);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "proto/rpc/server.h"
 #include "storage/node/writer/shards.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct hints;
 
 /* leads is called for each shard that the node comes to lead. */
@@ -19,7 +15,3 @@ void hints_free(struct hints *h);
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms);
 /* Milliseconds until there is something to send. */
 uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms);
-
-#ifdef __cplusplus
-}
-#endif

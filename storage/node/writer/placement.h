@@ -5,10 +5,6 @@
 #include "replication/volume.h"
 #include "storage/node/cluster/node_table.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PLACEMENT_VOTERS_MAX DIR_REPLICAS_MAX
 /* A standby, or a preferred leader, that lacks no more entries than this has caught up: the rest is on its way. */
 #define PLACEMENT_BEHIND_MAX 256
@@ -85,7 +81,3 @@ struct node_id placement_successor(const struct volume_status *st, struct node_i
                                    const struct placement_table *t);
 /* Whether two of the group's replicas are on one host. The directory's standbys do not count. */
 bool placement_shares_host(const struct volume_status *st, struct shard_id shard, const struct placement_table *t);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "storage/node/writer/placement.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* All zero at first. It is large, and mostly unused: its memory comes from mem_sparse. */
 struct placement_source {
     struct placement_table table; /* points to what follows */
@@ -20,7 +16,3 @@ struct placement_source {
 
 /* Copies the tables if they have changed, and says whether they have. */
 bool placement_source_refresh(struct placement_source *s, struct node_table *from);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "proto/base/list.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct prefetcher;
 
 struct account_write {
@@ -37,7 +33,3 @@ void prefetcher_free(struct prefetcher *p);
 void prefetcher_submit(struct prefetcher *p, struct account_write *w);
 /* On the volume's thread, before each turn: counts that thread's misses, and says who runs the turn's jobs. */
 struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "storage/apply/fsm.h"
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct node_table;
 struct shards;
 
@@ -33,7 +29,3 @@ bool shards_take_queue_events(struct shards *s, struct shard_id *out, const stru
 /* True once after entries of the directory were committed, or its replica was replaced. */
 /* *out_tables: rows of nodes or shards may be among the changes. */
 bool shards_take_directory_change(struct shards *s, bool *out_tables);
-
-#ifdef __cplusplus
-}
-#endif

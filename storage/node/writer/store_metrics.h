@@ -3,10 +3,6 @@
 
 #include "storage/node/node_common.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The last check of the store's sizes. It begins zeroed. */
 struct store_metrics {
     uint64_t checked_ms;
@@ -17,7 +13,3 @@ struct store_metrics {
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m);
 /* What a store can still take, the reserve included, if its file system has disk_bytes free. Any thread. */
 uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes);
-
-#ifdef __cplusplus
-}
-#endif

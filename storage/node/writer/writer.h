@@ -6,10 +6,6 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/writer/prefetcher.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct queue_event;
 struct rpc_server;
 struct writer;
@@ -57,7 +53,3 @@ bool writer_group(struct writer *w, struct shard_id shard, struct volume_status 
 void writer_planner_rests(struct writer *w, uint64_t generation);
 /* Whether that has not been said of the table as it is now. The directory does not count as settled until then. */
 bool writer_planning(struct writer *w);
-
-#ifdef __cplusplus
-}
-#endif

@@ -1,9 +1,12 @@
 #include "backup.h"
 
+extern "C" {
+#include "replication/offline/restore.h"
+}
+
 #include "cluster.h"
 #include "disks.h"
 #include "node.h"
-#include "replication/offline/restore.h"
 
 namespace cluster
 {

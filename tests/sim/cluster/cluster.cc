@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <iostream>
 
-#include "disks.h"
-#include "node.h"
+extern "C" {
 #include "proto/base/bytes.h"
 #include "replication/volume_link.h"
 #include "replication/raft/message.h"
+}
+
+#include "disks.h"
+#include "node.h"
 
 namespace cluster
 {

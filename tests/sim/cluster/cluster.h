@@ -21,9 +21,12 @@
 #include <string>
 #include <vector>
 
-#include "backup.h"
+extern "C" {
 #include "replication/volume.h"
 #include "storage/kv/kv_mem.h"
+}
+
+#include "backup.h"
 #include "table.h"
 
 namespace cluster

@@ -4,9 +4,11 @@
 #include <cstring>
 #include <utility>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/kv_checked.h"
+}
 
 namespace cluster
 {

@@ -2,9 +2,12 @@
  * A node is damaged a few times, and then left alone until it has healed. At most a minority is damaged at a time. */
 #pragma once
 
-#include "node.h"
+extern "C" {
 #include "replication/raft/message.h"
 #include "replication/volume_health.h"
+}
+
+#include "node.h"
 
 namespace cluster
 {

@@ -1,7 +1,10 @@
 #include "toy.h"
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/sim/body.hh"
 
 namespace cluster

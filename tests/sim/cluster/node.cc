@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "disks.h"
+extern "C" {
 #include "proto/base/bytes.h"
 #include "replication/volume_link.h"
 #include "replication/log/kv_checked.h"
 #include "replication/offline/check.h"
 #include "replication/reads/reads_frame.h"
 #include "storage/kv/kv_dry_run.h"
+}
+
+#include "disks.h"
 
 namespace cluster
 {

@@ -1,8 +1,11 @@
 /* One simulated node: store, clock, volume. */
 #pragma once
 
-#include "cluster.h"
+extern "C" {
 #include "replication/reads/reads.h"
+}
+
+#include "cluster.h"
 
 namespace cluster
 {

@@ -4,11 +4,14 @@
  * has twice the disk. When the faults stop the planner must come to rest, with the nodes about equally full. */
 #include <algorithm>
 
-#include "cluster.h"
-#include "node.h"
+extern "C" {
 #include "storage/directory/plans.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/balance/load_stats.h"
+}
+
+#include "cluster.h"
+#include "node.h"
 
 namespace cluster
 {

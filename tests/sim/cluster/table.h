@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "storage/node/balance/planner.h"
+}
 
 namespace cluster
 {

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+extern "C" {
 #include "proto/base/bytes.h"
+}
+
 #include "tests/sim/body.hh"
 
 namespace cluster

@@ -1,10 +1,12 @@
 #include "names.h"
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/rpc/level.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/apply/entry.h"
 #include "storage/method/directory_replica.h"
+}
 
 namespace names
 {

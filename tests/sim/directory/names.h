@@ -5,9 +5,12 @@
  *     - an answer that names an account was true at some time since the leader's read that gave the index began */
 #pragma once
 
-#include "../cluster/node.h"
+extern "C" {
 #include "storage/apply/fsm.h"
 #include "storage/method/method.h"
+}
+
+#include "../cluster/node.h"
 
 namespace names
 {

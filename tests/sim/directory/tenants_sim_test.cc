@@ -3,10 +3,13 @@
  *
  *     - on every replica the counts are those of the rows, and no tenant is above a limit
  *     - at the end the tenants have as many users as the answers say */
-#include "names.h"
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/apply/entry.h"
 #include "storage/check/check.h"
+}
+
+#include "names.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 
 using namespace tenant_requests;

@@ -1,8 +1,11 @@
 /* PB_SIM_SEEDS: how many seeds the faults get. PB_SIM_NODES, PB_SIM_SHARDS: the size of the large cluster. */
 #include <gtest/gtest.h>
 
-#include "../env.hh"
+extern "C" {
 #include "proto/base/plant.h"
+}
+
+#include "../env.hh"
 #include "world.h"
 
 enum plant plant_active = PLANT_NONE;

@@ -1,8 +1,10 @@
 #include "world.h"
 
+extern "C" {
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 #include "storage/node/gossip/tables_file.h"
+}
 
 namespace exchanging
 {

@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "storage/node/gossip/gossip.h"
+}
 
 namespace exchanging
 {

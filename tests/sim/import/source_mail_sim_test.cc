@@ -8,9 +8,12 @@
  *     - one that is both there and queued is in doubt or leased
  *
  * PB_SIM_SEED and the other variables are those of sim_mail. */
+extern "C" {
+#include "proto/schema/queue_admin.pb-c.h"
+}
+
 #include "../mail/swarm.h"
 #include "../storage/wire.h"
-#include "proto/schema/queue_admin.pb-c.h"
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/outcome_requests.h"
 #include "tests/unit/storage/queue/source_mail_requests.h"

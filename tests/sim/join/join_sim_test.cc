@@ -1,7 +1,10 @@
 /* PB_SIM_SEEDS: how many seeds each mix of faults gets. */
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "proto/base/plant.h"
+}
+
 #include "world.h"
 
 enum plant plant_active = PLANT_NONE;

@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "deploy/program/join/plan.h"
+}
 
 namespace joining
 {

@@ -1,7 +1,10 @@
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs up to that one, from PB_SIM_FROM; PB_SIM_OUTAGES: of a seed;
  * PB_SIM_COUNTS=1 says what happened, PB_SIM_TRACE=1 when. */
-#include "combined.h"
+extern "C" {
 #include "proto/base/log.h"
+}
+
+#include "combined.h"
 
 namespace
 {

@@ -2,9 +2,12 @@
  * is learned. */
 #include <algorithm>
 
+extern "C" {
+#include "proto/rpc/flags.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "proto/rpc/flags.h"
 
 namespace post
 {

@@ -1,9 +1,12 @@
 /* COPY and MOVE between accounts: the frontends that ask for them (frontend/backend/copy.c), and the leaders that drive
  * them (storage/node/jobs/cross_copies.c). */
-#include "../storage/wire.h"
-#include "post.h"
+extern "C" {
 #include "proto/rpc/actor.h"
 #include "storage/apply/cross_driver.h"
+}
+
+#include "../storage/wire.h"
+#include "post.h"
 
 namespace post
 {

@@ -1,10 +1,13 @@
 /* What devices do with the mail: one call at a time, chosen from what the ledger knows. */
 #include <algorithm>
 
-#include "../storage/wire.h"
-#include "post.h"
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/flags.h"
+}
+
+#include "../storage/wire.h"
+#include "post.h"
 
 namespace post
 {

@@ -1,10 +1,13 @@
 /* A client that keeps a copy of a whole account and never lists it again. It learns of folders and of their counters as
  * NOTIFY does, and brings a mailbox whose MODSEQ has changed up to date as QRESYNC does. Each step is a call of its
  * own, so faults and other devices come between any two. In the end the copy must equal the server. */
-#include "../storage/wire.h"
-#include "post.h"
+extern "C" {
 #include "proto/rpc/flags.h"
 #include "proto/schema/folder_changes.pb-c.h"
+}
+
+#include "../storage/wire.h"
+#include "post.h"
 
 namespace post
 {

@@ -1,8 +1,11 @@
 /* A call of a frontend. It asks the node that it takes for the leader, again and again with the same id, until there is
  * an answer or the deadline has passed. Answers to earlier attempts still count. */
+extern "C" {
+#include "proto/rpc/level.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "proto/rpc/level.h"
 
 namespace post
 {

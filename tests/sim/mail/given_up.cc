@@ -1,7 +1,10 @@
 /* Mail for recipients in several shards, of whom some are full or gone, and how each of them has ended. */
+extern "C" {
+#include "storage/apply/queue_failure.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "storage/apply/queue_failure.h"
 #include "tests/unit/storage/apply/outcome_requests.h"
 
 namespace post

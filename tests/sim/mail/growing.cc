@@ -6,9 +6,12 @@
 #include <algorithm>
 #include <numeric>
 
+extern "C" {
+#include "proto/schema/growth.pb-c.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "proto/schema/growth.pb-c.h"
 
 namespace post
 {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+extern "C" {
 #include "proto/message/message.h"
+}
 
 namespace post
 {

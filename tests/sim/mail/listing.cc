@@ -1,7 +1,10 @@
 /* Lists the messages of a folder, with their dates. */
+extern "C" {
+#include "proto/rpc/flags.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "proto/rpc/flags.h"
 
 namespace post
 {

@@ -1,13 +1,16 @@
 /* What long time means for mail: requests and the frontends' caches expire, leaders drop what is old, and outages begin
  * between two steps of the work that takes several. */
-#include "../cluster/disks.h"
-#include "../storage/wire.h"
-#include "post.h"
+extern "C" {
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/handoff_receipt.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/trace_due.h"
+}
+
+#include "../cluster/disks.h"
+#include "../storage/wire.h"
+#include "post.h"
 
 namespace post
 {

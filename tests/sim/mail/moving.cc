@@ -1,10 +1,13 @@
 /* Accounts that move between shards: the operator who starts a move, the leaders that drive it
  * (storage/node/jobs/account_moves.c) and that carry what deliveries owe to other shards
  * (storage/node/jobs/handoffs.c). */
-#include "../storage/wire.h"
-#include "post.h"
+extern "C" {
 #include "storage/apply/handoff_driver.h"
 #include "storage/mailbox/content.h"
+}
+
+#include "../storage/wire.h"
+#include "post.h"
 
 namespace post
 {

@@ -1,11 +1,14 @@
 #include "post.h"
 
-#include "../storage/wire.h"
+extern "C" {
 #include "proto/base/hash.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
 #include "replication/log/log.h"
 #include "storage/check/check.h"
+}
+
+#include "../storage/wire.h"
 
 namespace post
 {

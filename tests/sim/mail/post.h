@@ -3,10 +3,7 @@
  * use the mail. The ledger (ledger.h) hears what the devices hear, and nothing else. */
 #pragma once
 
-#include "../cluster/cluster.h"
-#include "../cluster/node.h"
-#include "given_up.h"
-#include "ledger.h"
+extern "C" {
 #include "proto/rpc/method.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/housekeeping.h"
@@ -14,6 +11,12 @@
 #include "storage/apply/splitter.h"
 #include "storage/directory/cluster.h"
 #include "storage/queue/parcel.h"
+}
+
+#include "../cluster/cluster.h"
+#include "../cluster/node.h"
+#include "given_up.h"
+#include "ledger.h"
 #include "tests/support/packed_mail.hh"
 
 struct ProtobufCMessage;

@@ -1,8 +1,11 @@
 /* The senders that frontends keep in the directory for SRS (frontend/sign/srs_senders.c). They expire, are renewed, and
  * new ones remove their expired neighbours. */
+extern "C" {
+#include "proto/schema/setting.pb-c.h"
+}
+
 #include "../storage/wire.h"
 #include "post.h"
-#include "proto/schema/setting.pb-c.h"
 
 namespace post
 {

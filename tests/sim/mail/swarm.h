@@ -1,9 +1,12 @@
 /* Each seed has its own mix of faults, sizes and load. */
 #pragma once
 
+extern "C" {
+#include "proto/base/rng.h"
+}
+
 #include "../env.hh"
 #include "post.h"
-#include "proto/base/rng.h"
 
 namespace post
 {

@@ -7,6 +7,10 @@
 
 #include <functional>
 
+extern "C" {
+#include "proto/base/plant.h"
+}
+
 #include "../cluster/toy.h"
 #include "../directory/names.h"
 #include "../long_time/combined.h"
@@ -14,7 +18,6 @@
 #include "../queue/swarm.h"
 #include "../restore/restoring.h"
 #include "../shares/sharing.h"
-#include "proto/base/plant.h"
 
 enum plant plant_active = PLANT_NONE;
 

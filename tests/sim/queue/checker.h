@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/schema/queue.pb-c.h"
+}
 
 namespace sending
 {

@@ -3,8 +3,11 @@
 
 #include <memory>
 
-#include "../storage/wire.h"
+extern "C" {
 #include "proto/schema/queue_admin.pb-c.h"
+}
+
+#include "../storage/wire.h"
 
 namespace sending
 {

@@ -2,11 +2,14 @@
  * queue must become empty by itself. */
 #include <algorithm>
 
-#include "sending.h"
+extern "C" {
 #include "storage/apply/queue_failure.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/queue_index.h"
 #include "storage/queue/queue_totals.h"
+}
+
+#include "sending.h"
 
 namespace sending
 {

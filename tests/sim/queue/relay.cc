@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+extern "C" {
 #include "proto/base/minmax.h"
+}
 
 namespace sending
 {

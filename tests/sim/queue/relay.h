@@ -2,8 +2,11 @@
  * proto/rpc/queue_lease.h, and reports each result until it has a receipt. */
 #pragma once
 
+extern "C" {
 #include "proto/rpc/queue_lease.h"
 #include "proto/rpc/queue_orphans.h"
+}
+
 #include "sending.h"
 
 namespace sending

@@ -2,8 +2,11 @@
  * hangs. */
 #pragma once
 
-#include "sending.h"
+extern "C" {
 #include "storage/scheduler/scheduler.h"
+}
+
+#include "sending.h"
 
 namespace sending
 {

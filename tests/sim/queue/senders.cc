@@ -1,8 +1,11 @@
 /* Mail comes into the queue: users submit it, accounts and aliases forward it, and mailboxes refuse it. */
 #include <algorithm>
 
-#include "sending.h"
+extern "C" {
 #include "storage/apply/short_notice.h"
+}
+
+#include "sending.h"
 
 namespace sending
 {

@@ -2,10 +2,13 @@
  * the real code. Senders, relays, remote servers and the operator are simulated, and checker.h checks what they see. */
 #pragma once
 
+extern "C" {
+#include "storage/queue/parcel.h"
+}
+
 #include "../mail/post.h"
 #include "checker.h"
 #include "messages.h"
-#include "storage/queue/parcel.h"
 
 namespace sending
 {

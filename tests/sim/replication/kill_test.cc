@@ -6,8 +6,11 @@
 
 #include <filesystem>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "storage/kv/kv_lmdb.h"
+}
+
 #include "toy.h"
 
 namespace

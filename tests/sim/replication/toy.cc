@@ -1,6 +1,9 @@
 #include "toy.h"
 
+extern "C" {
 #include "proto/base/bytes.h"
+}
+
 #include "tests/sim/body.hh"
 
 /* Entry: kind(1) id(8) argument(8) filler.

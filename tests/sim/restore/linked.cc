@@ -2,8 +2,11 @@
 
 #include <optional>
 
-#include "../storage/wire.h"
+extern "C" {
 #include "proto/schema/restore.pb-c.h"
+}
+
+#include "../storage/wire.h"
 #include "restoring.h"
 
 namespace restoring

@@ -2,8 +2,11 @@
  * waits. */
 #pragma once
 
-#include "../mail/post.h"
+extern "C" {
 #include "storage/backup/backup_take.h"
+}
+
+#include "../mail/post.h"
 
 namespace restoring
 {

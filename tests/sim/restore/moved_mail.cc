@@ -1,8 +1,11 @@
 /* Two accounts of their own, between which a user moves the same messages back and forth while the backups are taken.
  */
+extern "C" {
+#include "storage/apply/cross_receipt.h"
+}
+
 #include "../storage/wire.h"
 #include "restoring.h"
-#include "storage/apply/cross_receipt.h"
 
 namespace restoring
 {

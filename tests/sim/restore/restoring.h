@@ -9,8 +9,11 @@
  *     - none of its shards serves while another is not ready */
 #pragma once
 
-#include "linked.h"
+extern "C" {
 #include "storage/backup/backup_load.h"
+}
+
+#include "linked.h"
 
 namespace restoring
 {

@@ -1,14 +1,17 @@
-#include "../mail/swarm.h"
+extern "C" {
 #include "proto/base/arena.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "replication/log/body.h"
 #include "replication/offline/check.h"
-#include "restoring.h"
 #include "storage/backup/backup_account.h"
 #include "storage/backup/backup_cuts.h"
 #include "storage/check/check.h"
 #include "storage/mailbox/moving.h"
+}
+
+#include "../mail/swarm.h"
+#include "restoring.h"
 
 namespace restoring
 {

@@ -1,6 +1,9 @@
 /* The empty cluster that is restored into. */
-#include "../storage/wire.h"
+extern "C" {
 #include "proto/schema/restore.pb-c.h"
+}
+
+#include "../storage/wire.h"
 #include "restoring.h"
 
 namespace restoring

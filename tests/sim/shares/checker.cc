@@ -1,7 +1,10 @@
 /* What the accounts hold at the end, against what the devices were told. */
+extern "C" {
+#include "storage/apply/cross_receipt.h"
+}
+
 #include "../storage/wire.h"
 #include "sharing.h"
-#include "storage/apply/cross_receipt.h"
 
 namespace sharing
 {

@@ -3,9 +3,12 @@
 
 #include <algorithm>
 
-#include "../storage/wire.h"
+extern "C" {
 #include "proto/rpc/rights.h"
 #include "proto/schema/rights.pb-c.h"
+}
+
+#include "../storage/wire.h"
 
 namespace sharing
 {

@@ -1,7 +1,10 @@
 /* What clients ask for, drawn from the seed and the committed state. */
+extern "C" {
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
+}
+
 #include "world.h"
 
 namespace mail

@@ -1,12 +1,15 @@
 /* What clients ask for besides mail: folders, quota, accounts, the directory. */
 #include <algorithm>
 
+extern "C" {
 #include "proto/rpc/abuse.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/report.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/report.pb-c.h"
+}
+
 #include "tests/unit/storage/operate/audit_requests.hh"
 #include "world.h"
 #include "tests/unit/storage/directory/token_op.hh"

@@ -1,12 +1,15 @@
 /* What the node does by itself (storage/node/jobs/handoffs.c): handoffs and housekeeping; and the checks of the whole
  * store.
  */
+extern "C" {
 #include "replication/offline/check.h"
 #include "proto/rpc/level.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/summarizing.h"
 #include "storage/check/check.h"
 #include "storage/mailbox/content.h"
+}
+
 #include "world.h"
 
 namespace mail

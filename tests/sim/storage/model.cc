@@ -1,6 +1,8 @@
 #include "model.h"
 
+extern "C" {
 #include "proto/rpc/flags.h"
+}
 
 namespace mail
 {

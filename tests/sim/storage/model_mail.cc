@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace mail
 {

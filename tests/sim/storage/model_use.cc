@@ -1,7 +1,10 @@
 /* The model of special uses: they follow the known names, and end below Trash. */
-#include "model.h"
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/special_use.h"
+}
+
+#include "model.h"
 
 namespace mail
 {

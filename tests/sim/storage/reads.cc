@@ -1,7 +1,10 @@
 #include "reads.h"
 
+extern "C" {
 #include "proto/base/rng.h"
 #include "proto/rpc/flags.h"
+}
+
 #include "world.h"
 
 namespace mail

@@ -3,9 +3,12 @@
 
 #include <functional>
 
-#include "model.h"
+extern "C" {
 #include "proto/base/rng.h"
 #include "storage/method/method.h"
+}
+
+#include "model.h"
 
 namespace mail
 {

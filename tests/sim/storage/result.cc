@@ -1,7 +1,10 @@
+extern "C" {
 #include "proto/rpc/flags.h"
-#include "reads.h"
 #include "storage/apply/fsm.h"
 #include "storage/mailbox/keyword.h"
+}
+
+#include "reads.h"
 
 namespace mail
 {

@@ -2,7 +2,10 @@
  * grantees are made-up ids, since an owner's shard knows no more of them. */
 #include <algorithm>
 
+extern "C" {
 #include "proto/rpc/rights.h"
+}
+
 #include "world.h"
 
 namespace mail

@@ -1,6 +1,9 @@
 /* Sieve scripts: what clients ask for, what the model makes of it, and how the reads must agree. A large put is given
  * up after its first piece, which no reader may notice. */
+extern "C" {
 #include "proto/rpc/script.h"
+}
+
 #include "world.h"
 
 namespace mail

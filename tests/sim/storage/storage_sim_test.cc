@@ -1,5 +1,8 @@
-#include "../env.hh"
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
+#include "../env.hh"
 #include "world.h"
 
 namespace

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/uidset.h"
 #include "proto/rpc/method.h"
@@ -15,6 +16,7 @@
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
 #include "proto/schema/script.pb-c.h"
+}
 
 namespace mail
 {

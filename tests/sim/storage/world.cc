@@ -1,11 +1,13 @@
 #include "world.h"
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
 #include "replication/log/log.h"
 #include "storage/apply/packed_check.h"
+}
 
 namespace mail
 {

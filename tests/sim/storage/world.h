@@ -7,13 +7,16 @@
 #include <list>
 #include <set>
 
-#include "../sim.h"
-#include "model.h"
-#include "reads.h"
+extern "C" {
 #include "storage/apply/fsm.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/mailbox/row.h"
+}
+
+#include "../sim.h"
+#include "model.h"
+#include "reads.h"
 
 namespace mail
 {

@@ -1,6 +1,9 @@
 /* The last replica that is left of a group becomes a group of its own. */
-#include "peers_fixture.h"
+extern "C" {
 #include "replication/offline/restore.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

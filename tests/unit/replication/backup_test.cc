@@ -1,7 +1,10 @@
 /* Copies for backups, saved entries, and groups that are restored from both. */
+extern "C" {
 #include "proto/base/mem.h"
 #include "replication/offline/check.h"
 #include "replication/offline/restore.h"
+}
+
 #include "volume_fixture.h"
 
 namespace

@@ -1,6 +1,8 @@
+extern "C" {
 #include "replication/log/body.h"
-
 #include "replication/volume.h"
+}
+
 #include "store_fixture.h"
 
 namespace

@@ -1,4 +1,6 @@
+extern "C" {
 #include "replication/offline/check.h"
+}
 
 #include "volume_fixture.h"
 

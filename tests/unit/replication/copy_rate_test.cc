@@ -1,4 +1,6 @@
+extern "C" {
 #include "replication/copy/copy_rate.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,8 @@
+extern "C" {
 #include "replication/log/kv_tracker.h"
-
 #include "proto/base/mem.h"
+}
+
 #include "store_fixture.h"
 
 namespace

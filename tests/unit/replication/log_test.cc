@@ -1,8 +1,10 @@
+extern "C" {
 #include "replication/log/log.h"
-
 #include "proto/base/mem.h"
 #include "replication/group.h"
 #include "replication/raft/raft_configuration.h"
+}
+
 #include "store_fixture.h"
 
 namespace

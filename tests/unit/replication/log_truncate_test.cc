@@ -1,8 +1,11 @@
+extern "C" {
 #include "replication/log/body.h"
 #include "replication/log/key.h"
 #include "replication/log/log.h"
 #include "replication/offline/check.h"
 #include "replication/volume.h"
+}
+
 #include "store_fixture.h"
 
 namespace

@@ -1,4 +1,6 @@
+extern "C" {
 #include "replication/raft/message.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,8 +8,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "replication/raft/raft_configuration.h"
+}
 
 namespace
 {

@@ -5,8 +5,11 @@
 #include <memory>
 #include <set>
 
+extern "C" {
 #include "replication/offline/check.h"
 #include "replication/raft/message.h"
+}
+
 #include "volume_fixture.h"
 
 constexpr struct shard_id SHARD = {0};

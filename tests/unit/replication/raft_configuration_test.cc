@@ -1,6 +1,8 @@
+extern "C" {
 #include "replication/raft/raft_configuration.h"
-
 #include "proto/base/mem.h"
+}
+
 #include "sole_configuration.h"
 
 namespace

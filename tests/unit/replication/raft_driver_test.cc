@@ -1,13 +1,18 @@
+extern "C" {
 #include "replication/raft/raft_driver.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "replication/raft/lease.h"
 #include "replication/raft/message.h"
+}
+
 #include "sole_configuration.h"
 
 namespace

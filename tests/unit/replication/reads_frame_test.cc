@@ -1,11 +1,15 @@
+extern "C" {
 #include "replication/reads/reads_frame.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
+}
 
 namespace
 {

@@ -5,7 +5,9 @@
 
 #include <string>
 
+extern "C" {
 #include "replication/raft/raft_configuration.h"
+}
 
 constexpr struct node_id NODE = {7};
 

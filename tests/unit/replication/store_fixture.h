@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "storage/kv/kv_mem.h"
+}
 
 class Store : public testing::Test
 {

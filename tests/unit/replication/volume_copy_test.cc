@@ -1,6 +1,9 @@
 /* The order and the speed in which a node sends copies. volume_peers_test.cc tests their contents. */
-#include "peers_fixture.h"
+extern "C" {
 #include "replication/copy/copy_rate.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

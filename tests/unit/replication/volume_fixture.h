@@ -4,9 +4,12 @@
 #include <list>
 #include <map>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "replication/offline/load.h"
 #include "replication/volume.h"
+}
+
 #include "store_fixture.h"
 
 struct TestClock {

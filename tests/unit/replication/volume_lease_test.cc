@@ -1,6 +1,9 @@
 /* When a volume says that a leader needs to ask nobody (replication/raft/lease.h). */
-#include "peers_fixture.h"
+extern "C" {
 #include "replication/raft/lease.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

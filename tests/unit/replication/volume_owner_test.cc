@@ -1,6 +1,8 @@
+extern "C" {
 #include "replication/volume_owner.h"
-
 #include "replication/offline/check.h"
+}
+
 #include "store_fixture.h"
 
 namespace

@@ -2,8 +2,11 @@
 #include <atomic>
 #include <thread>
 
-#include "peers_fixture.h"
+extern "C" {
 #include "replication/log/body.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

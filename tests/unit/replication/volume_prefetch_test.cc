@@ -2,8 +2,11 @@
  */
 #include <utility>
 
-#include "peers_fixture.h"
+extern "C" {
 #include "storage/kv/kv_dry_run.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

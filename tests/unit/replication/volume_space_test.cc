@@ -1,9 +1,12 @@
 /* Long logs and large copies: what they take of the store, the memory and the links, and what gives way. */
 #include <list>
 
-#include "peers_fixture.h"
+extern "C" {
 #include "replication/log/key.h"
 #include "replication/volume_counted.h"
+}
+
+#include "peers_fixture.h"
 
 namespace
 {

@@ -4,9 +4,12 @@
 #include <filesystem>
 #include <thread>
 
+extern "C" {
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "storage/kv/kv_lmdb.h"
+}
+
 #include "volume_fixture.h"
 
 namespace

@@ -6,10 +6,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What the copy has from one place of the source. */
 struct count_copied {
     const char *origin; /* as in struct reader_folder */
@@ -67,7 +63,3 @@ MUST_CHECK __attribute__((format(printf, 3, 4))) enum err count_report(struct co
 /* Reports a place with more messages than the copy has from it. `copied` may be NULL. */
 MUST_CHECK enum err count_compare(struct count *c, struct count_place place, size_t messages,
                                   const struct count_copied *copied, const char *advice);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FILE_KIND_BYTES 16384 /* so many first bytes are enough */
 
 enum file_kind {
@@ -19,7 +15,3 @@ enum file_kind {
 };
 
 enum file_kind file_kind_of(const char *name, struct slice start);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "deploy/program/migration/count/count.h"
 #include "proto/base/scope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* NULL leaves errno. */
 DIR *message_files_open(int parent, const char *name);
 /* For SCOPED; *dir may be NULL. It keeps errno. */
@@ -22,7 +18,3 @@ MUST_CHECK enum err message_files_next(DIR *dir, const struct dirent **out);
  * may be too high. Above it, empty files are left out, and so is the second name of a file that is being renamed.
  * A link to a file counts only in a folder that is copied; elsewhere it is the result of a search, or a share. */
 MUST_CHECK enum err message_files_count(int folder, const struct count_copied *copied, size_t *out);
-
-#ifdef __cplusplus
-}
-#endif

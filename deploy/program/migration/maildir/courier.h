@@ -6,10 +6,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/file_list.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define COURIER_ACL "courierimapacl"
 #define COURIER_KEYWORDS "courierimapkeywords"
 #define COURIER_POP3 "courierpop3dsizelist"
@@ -27,7 +23,3 @@ bool courier_may_share(const struct tree_dir *folder);
 /* Their pure parts. They take the lines that are valid, and give the number of the first other one, or 0. */
 MUST_CHECK enum err courier_keywords_parse(struct slice text, struct file_list *s, size_t *out_bad_line);
 MUST_CHECK enum err courier_pop3_parse(struct slice text, struct file_list *s, size_t *out_bad_line);
-
-#ifdef __cplusplus
-}
-#endif

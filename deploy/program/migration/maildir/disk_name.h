@@ -4,10 +4,6 @@
 
 #include "proto/rpc/namespace.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define DISK_NAME_SUBSCRIPTIONS "subscriptions"
 #define DISK_NAME_SUBSCRIPTIONS_HEADER "V\t2"
 #define DISK_NAME_MARKER "pillarbox-export"
@@ -44,7 +40,3 @@ MUST_CHECK enum err disk_name_encode(const char *stored, struct disk_naming nami
                                      struct disk_name *out);
 /* Whether it is cur, new or tmp. */
 bool disk_name_holds_messages(struct slice name);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,10 +4,6 @@
 #include "deploy/program/migration/maildir/tree.h"
 #include "deploy/program/migration/maildir/uidlist.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FILE_LIST_ROUNDS_MAX 16
 
 /* The directories that hold a folder's messages. */
@@ -54,7 +50,3 @@ MUST_CHECK enum err file_list_refresh(struct file_list *s, const struct file_dir
 struct listed_file *file_list_find(const struct file_list *s, struct slice name);
 /* Whether a further change of this file or directory is sure to change its times. Clocks of file systems are coarse. */
 bool file_is_settled(const struct stat *st);
-
-#ifdef __cplusplus
-}
-#endif

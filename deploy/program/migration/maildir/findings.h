@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Calls the options' `report`. A long text is cut. */
 __attribute__((format(printf, 3, 4))) void findings_report(const struct reader_options *options,
                                                            enum reader_finding finding, const char *format, ...);
@@ -14,7 +10,3 @@ __attribute__((format(printf, 3, 4))) void findings_report(const struct reader_o
 void findings_problem(const struct reader_options *options, enum err e, struct buf *why);
 
 #define FINDINGS_BYTES_MAX 4096
-
-#ifdef __cplusplus
-}
-#endif

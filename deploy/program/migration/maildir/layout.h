@@ -4,10 +4,6 @@
 
 #include "deploy/program/migration/maildir/walk.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct layout {
     /* DIRNAME=: each folder has its messages in a directory of this name. Empty: there is none. */
     const char *dirname;
@@ -18,7 +14,3 @@ struct layout {
 
 /* The texts are the entries'. */
 struct layout layout_of(const struct tree_dir *root, const struct walk_entry *entries);
-
-#ifdef __cplusplus
-}
-#endif

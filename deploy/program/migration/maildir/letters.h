@@ -3,10 +3,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LETTERS_FILE "dovecot-keywords"
 #define LETTERS_KEYWORDS 26
 
@@ -30,7 +26,3 @@ MUST_CHECK enum err letters_table_write(const struct letters_table *table, struc
 
 /* Adds a keyword to a list with spaces, unless the list has it. ERR_INVAL: IMAP does not allow it. */
 MUST_CHECK enum err letters_keyword_add(struct slice keyword, struct buf *list);
-
-#ifdef __cplusplus
-}
-#endif

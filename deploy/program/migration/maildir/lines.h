@@ -4,10 +4,6 @@
 #include "proto/base/bom.h"
 #include "proto/base/piece.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 static inline struct slice lines_begin(struct slice text)
 {
     return bom_skip(text);
@@ -63,7 +59,3 @@ static inline bool lines_number(struct slice word, uint32_t *out)
     *out = (uint32_t)number;
     return true;
 }
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 
 #include "deploy/program/migration/maildir/disk_name.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define LISTESCAPE_USUAL '\\' /* the default of listescape_char */
 
 struct listescape_name {
@@ -25,7 +21,3 @@ struct listescape_name {
 /* `name` has "/" between its levels, and is UTF-8. `dirname` is Dovecot's DIRNAME, or empty. ERR_NOMEM. */
 MUST_CHECK enum err listescape_decode(const char *name, struct disk_naming naming, const char *dirname,
                                       struct arena *arena, struct listescape_name *out);
-
-#ifdef __cplusplus
-}
-#endif

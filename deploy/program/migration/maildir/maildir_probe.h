@@ -5,14 +5,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Of the options only `report` and `user` count. A note says what is seen, and a problem is an option that does not
  * fit. ERR_NOMEM. */
 MUST_CHECK enum err maildir_probe(const Pb__Source *source, const struct reader_options *options);
-
-#ifdef __cplusplus
-}
-#endif

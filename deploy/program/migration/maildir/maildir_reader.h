@@ -4,10 +4,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "proto/schema/setting.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The source outlasts the reader. ERR_NOTFOUND: the Maildir does not exist. Each failure has a reason. */
 MUST_CHECK enum err maildir_reader_open(const Pb__Source *source, const struct reader_options *options,
                                         struct mail_reader **out, struct buf *why);
@@ -21,7 +17,3 @@ MUST_CHECK enum err maildir_scripts_read(const Pb__Source *source, const struct 
 MUST_CHECK enum err maildir_source_check(const Pb__Source *source, struct buf *why);
 /* Whether a valid path lacks %n and %u, so that several accounts would get the same files. */
 bool maildir_path_is_shared(const char *pattern);
-
-#ifdef __cplusplus
-}
-#endif

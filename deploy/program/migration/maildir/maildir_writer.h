@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct maildir_export {
     const char *dir;               /* is made if it is missing. The scripts go to ../sieve */
     bool fs;                       /* the layout A/B; else .A.B */
@@ -31,7 +27,3 @@ struct maildir_export_counts {
  * file is written then. Each failure has a reason. A run that failed or was killed is simply repeated. */
 MUST_CHECK enum err maildir_export(struct mail_reader *from, const struct maildir_export *how,
                                    struct maildir_export_counts *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

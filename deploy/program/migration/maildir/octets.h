@@ -4,10 +4,6 @@
 
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Its buffers serve one message after the other. */
 struct octets {
     struct buf plain;
@@ -24,7 +20,3 @@ MUST_CHECK enum err octets_decode(struct octets *o, struct slice file, struct sl
 struct slice octets_gzip_start(struct slice start, uint8_t *out, size_t cap);
 /* How many LF have no CR before them. */
 size_t octets_bare_lfs(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

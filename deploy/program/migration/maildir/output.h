@@ -4,10 +4,6 @@
 
 #include "deploy/program/migration/maildir/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Opens a directory, and makes those on the way that are missing. */
 MUST_CHECK enum err output_directory(const struct tree_dir *parent, const char *path, struct tree_dir *out,
                                      struct buf *why);
@@ -27,7 +23,3 @@ MUST_CHECK enum err output_remove(const struct tree_dir *d, const char *name, st
 MUST_CHECK enum err output_sync(const struct tree_dir *d, struct buf *why);
 
 #define OUTPUT_TEMPORARY "dovecot-pillarbox.tmp" /* no folder gets a name that begins so */
-
-#ifdef __cplusplus
-}
-#endif

@@ -9,10 +9,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct pattern_path {
     const char *text;
     size_t fixed_bytes;    /* the components before the first code */
@@ -33,7 +29,3 @@ struct pattern_message {
 
 /* Appends the UIDL. */
 MUST_CHECK enum err pattern_uidl(const char *format, const struct pattern_message *m, struct buf *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define PATTERN_VALUE_BYTES_MAX 1024
 
 struct pattern_value {
@@ -35,7 +31,3 @@ MUST_CHECK enum err pattern_value_pad(struct pattern_value *v, int64_t width);
 
 /* Applies filters that have "|" between them. "%" needs none before it. */
 MUST_CHECK enum err pattern_filters_apply(struct slice filters, struct pattern_value *io);
-
-#ifdef __cplusplus
-}
-#endif

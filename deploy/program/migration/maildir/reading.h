@@ -5,10 +5,6 @@
 #include "deploy/program/migration/maildir/maildir_reader.h"
 #include "deploy/program/migration/maildir/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct reading {
     struct mail_reader base;
     const Pb__Source *source;
@@ -29,7 +25,3 @@ MUST_CHECK enum err maildir_read_list(struct mail_reader *reader, const struct r
 MUST_CHECK enum err maildir_read_bodies(struct mail_reader *reader, const struct reader_folder *folder,
                                         const struct reader_message *const *wanted, size_t n, reader_body_fn fn,
                                         void *user, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct side_file {
     const struct reader_options *options;
     const struct tree_dir *dir;
@@ -27,7 +23,3 @@ MUST_CHECK enum err side_file_read(struct side_file *f, struct buf *out);
 MUST_CHECK enum err side_file_fail(struct side_file *f, enum err e, const struct buf *why);
 /* Reports that the file is damaged from this line on. It does nothing for 0, or after `unreadable`. */
 void side_file_note_damage(const struct side_file *f, size_t line);
-
-#ifdef __cplusplus
-}
-#endif

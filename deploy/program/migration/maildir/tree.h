@@ -8,10 +8,6 @@
 
 #include "proto/base/scope.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define TREE_PATH_BYTES 1024
 
 struct tree_dir {
@@ -61,7 +57,3 @@ const char *tree_next(struct tree_names *names);
 
 /* Appends the reason for errno, and returns the error that stands for it. The name may be empty. */
 enum err tree_fail(const struct tree_dir *d, const char *name, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

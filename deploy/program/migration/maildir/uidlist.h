@@ -7,10 +7,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define UIDLIST_FILE "dovecot-uidlist"
 #define UIDLIST_COURIER_FILE "courierimapuiddb"
 
@@ -33,7 +29,3 @@ struct uidlist {
 
 /* Takes the lines that are valid. ERR_NOMEM. */
 MUST_CHECK enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/maildir/tree.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum walk_kind {
     WALK_FOLDER,    /* it has something of a mailbox, or cannot be opened */
     WALK_DIRECTORY, /* it has nothing of one */
@@ -25,7 +21,3 @@ struct walk_entry {
  * ends one level below the deepest folder that can be stored. */
 MUST_CHECK enum err walk_folders(const struct tree_dir *root, bool fs, struct arena *arena, struct walk_entry **out,
                                  struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

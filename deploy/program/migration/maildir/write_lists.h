@@ -4,10 +4,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/letters.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* Gives letters to the keywords that most messages have, in the order in which they first occur. Appends the others to
  * `left_out`, each behind a space. The names are views of the list. */
 MUST_CHECK enum err write_lists_keywords(const struct reader_list *list, struct letters_table *out,
@@ -18,7 +14,3 @@ struct letters write_lists_letters(const struct letters_table *table, const stru
  * place, and their UIDL if it is known. */
 MUST_CHECK enum err write_lists_uidlist(const struct reader_list *list, const char *const *bases, bool for_pop3,
                                         struct slice guid_seed, struct arena *arena, struct buf *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -5,10 +5,6 @@
 #include "deploy/program/migration/maildir/maildir_writer.h"
 #include "deploy/program/migration/maildir/output.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define WRITING_SCRIPTS "sieve"
 
 struct writing {
@@ -33,7 +29,3 @@ MUST_CHECK enum err maildir_write_scripts_check(const struct tree_dir *home, boo
 MUST_CHECK enum err maildir_write_scripts(struct writing *w, const struct tree_dir *home,
                                           const struct tree_dir *scripts, const struct reader_account *account,
                                           struct arena *arena);
-
-#ifdef __cplusplus
-}
-#endif

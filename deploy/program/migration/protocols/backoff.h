@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/protocols/server_link.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* How often commands have been sent again. It starts zeroed. */
 struct backoff_retries {
     unsigned losses; /* of the connection or of its mailbox */
@@ -19,7 +15,3 @@ bool backoff_after_loss(struct backoff_retries *io);
  * `io_waited_ms` is the sum of the account's pauses. */
 bool backoff_after_throttle(const struct source_account *account, uint64_t suggested_ms, uint64_t *io_waited_ms,
                             struct backoff_retries *io);
-
-#ifdef __cplusplus
-}
-#endif

@@ -7,10 +7,6 @@
 #include "deploy/program/migration/protocols/server_link.h"
 #include "frontend/source/source_busy.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define IMAP_CLIENT_PIPELINE_MAX 64
 
 enum {
@@ -79,7 +75,3 @@ MUST_CHECK enum err imap_client_run(struct imap_client *c, const char *command, 
 MUST_CHECK enum err imap_client_examine(struct imap_client *c, const char *quoted_name, struct buf *why);
 /* Opens that folder again if the connection was lost. ERR_STALE: it has another UIDVALIDITY now. */
 MUST_CHECK enum err imap_client_resume(struct imap_client *c, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

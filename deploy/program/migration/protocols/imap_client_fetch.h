@@ -4,10 +4,6 @@
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct imap_client_fetch {
     const char *items; /* "(BODY.PEEK[])" */
     unsigned needed;   /* FETCHED_* that a response must have */
@@ -24,7 +20,3 @@ struct imap_client_fetch {
 /* A connection that is lost is replaced. If it is lost over one message each time, that message is missed: so Dovecot
  * refuses one that it cannot read. It is an error if very many messages in a row cannot be read. */
 MUST_CHECK enum err imap_client_fetch(struct imap_client *c, const struct imap_client_fetch *fetch, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* What reader_folder.own points to. */
 struct imap_client_folder {
     const char *quoted_name; /* as the server has it */
@@ -20,7 +16,3 @@ MUST_CHECK enum err imap_client_folders(struct imap_client *c, struct arena *are
 /* As reader_ops.rights. */
 MUST_CHECK enum err imap_client_rights(struct imap_client *c, const struct reader_folder *folder, struct arena *arena,
                                        struct reader_right **out_rights, size_t *out_n, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -4,17 +4,9 @@
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* As reader_ops.measure, in the open folder. */
 MUST_CHECK enum err imap_client_measure(struct imap_client *c, struct reader_measure *io, size_t n, struct buf *why);
 /* Adds to the counts whether the last few messages of a folder end where their sizes say. A folder that the server
  * refuses adds nothing. The folder that is open is opened again; ERR_STALE: it has been replaced. */
 MUST_CHECK enum err imap_client_sample(struct imap_client *c, const char *quoted_name, struct reader_sizes *io,
                                        struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

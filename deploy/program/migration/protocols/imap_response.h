@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum imap_response_kind {
     IMAP_RESPONSE_OTHER, /* untagged, and of no interest */
     IMAP_RESPONSE_OK,
@@ -83,7 +79,3 @@ struct imap_response {
 
 /* The result points into the text and the arena. ERR_PROTOCOL, also if the arena is full. */
 MUST_CHECK enum err imap_response_parse(struct slice text, struct arena *arena, struct imap_response *out);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,14 +3,6 @@
 
 #include "deploy/program/migration/protocols/imap_client.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* As reader_ops.pop3. INBOX is the open folder of the IMAP client. */
 MUST_CHECK enum err pop3_client_uidls(struct imap_client *imap, struct reader_list *inbox, struct arena *arena,
                                       struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/mail_reader.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* A message as one of the two protocols shows it. */
 struct match_message {
     const char *uidl; /* NULL: not known */
@@ -37,7 +33,3 @@ void pop3_match_apply(const struct match_side *pop3, struct reader_list *inbox);
 /* Of the header at the start of the text. It leaves out what servers show differently in the two protocols: white
  * space, bytes outside of ASCII, and the fields in which mbox keeps its state. Never 0; only for this process. */
 uint64_t pop3_match_digest(struct slice text);
-
-#ifdef __cplusplus
-}
-#endif

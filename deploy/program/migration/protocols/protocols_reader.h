@@ -4,10 +4,6 @@
 #include "deploy/program/migration/mail_reader.h"
 #include "frontend/source/source.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It connects at its first call. The sources and the source outlast it. ERR_INVAL: there is neither a master user
  * nor the user's password. */
 MUST_CHECK enum err protocols_reader_open(struct sources *sources, const Pb__Source *source,
@@ -15,7 +11,3 @@ MUST_CHECK enum err protocols_reader_open(struct sources *sources, const Pb__Sou
                                           struct buf *why);
 /* The IMAP session of such a reader, which lasts as long as it does. */
 struct imap_client *protocols_reader_session(struct mail_reader *r);
-
-#ifdef __cplusplus
-}
-#endif

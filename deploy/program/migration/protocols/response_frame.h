@@ -4,10 +4,6 @@
 
 #include "frontend/imap/imap_frame.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define RESPONSE_LINES_BYTES_MAX (1024 * 1024) /* of one response, without its literals */
 
 enum response_syntax {
@@ -31,7 +27,3 @@ void response_frame_fini(struct response_frame *f);
 MUST_CHECK enum err response_frame_feed(struct response_frame *f, struct slice in, size_t *out_consumed);
 /* The complete response, without its last line end. */
 struct slice response_frame_text(const struct response_frame *f);
-
-#ifdef __cplusplus
-}
-#endif

@@ -8,10 +8,6 @@
 #include "deploy/program/migration/protocols/response_frame.h"
 #include "frontend/source/source.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It follows the reason why an INBOX cannot be opened. */
 #define MASTER_RIGHTS_HINT "; the master user may lack rights (see acl_user, for Dovecot)"
 
@@ -69,7 +65,3 @@ const char *server_link_quoted(struct slice text, struct arena *arena);
 MUST_CHECK enum err server_link_line(struct server_link *l, struct slice *out, struct buf *why);
 /* A response with its literals. */
 MUST_CHECK enum err server_link_response(struct server_link *l, struct slice *out, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

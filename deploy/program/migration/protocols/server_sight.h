@@ -4,10 +4,6 @@
 #include "deploy/program/migration/protocols/server_link.h"
 #include "deploy/program/migration/protocols/source_probe.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* It begins as zeros. */
 struct server_sight {
     const char *program; /* NULL: it has not named itself */
@@ -19,7 +15,3 @@ struct server_sight {
 /* Takes each line that the server sends. */
 void server_sight_take(struct server_sight *io, struct slice line);
 void server_sight_report(const struct server_sight *sight, const struct source_probe *probe);
-
-#ifdef __cplusplus
-}
-#endif

@@ -3,10 +3,6 @@
 
 #include "deploy/program/migration/protocols/server_link.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum sieve_line_kind { SIEVE_LINE_STRING, SIEVE_LINE_OK, SIEVE_LINE_NO, SIEVE_LINE_BYE };
 
 struct sieve_line {
@@ -22,7 +18,3 @@ MUST_CHECK enum err sieve_client_parse(struct slice text, struct arena *arena, s
 /* Sets the scripts of the account. A script that the server refuses is reported, and makes the account `partial`. */
 MUST_CHECK enum err sieve_client_scripts(const struct source_account *account, struct arena *arena,
                                          struct reader_account *io, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

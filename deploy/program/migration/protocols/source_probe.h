@@ -4,10 +4,6 @@
 
 #include "frontend/source/source.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum probe_finding {
     PROBE_FAULT,   /* the server cannot be used as the source describes it */
     PROBE_LACKING, /* customers may miss something after the switch */
@@ -31,7 +27,3 @@ enum probe_protocol { PROBE_SMTP, PROBE_IMAP, PROBE_POP3 };
  * waits a minute for each answer. The errors are those of a server_link, and ERR_PROTOCOL. */
 MUST_CHECK enum err source_probe_own(struct sources *sources, enum probe_protocol protocol,
                                      const Pb__SourceServer *server, struct buf *why);
-
-#ifdef __cplusplus
-}
-#endif

@@ -2,10 +2,6 @@
  */
 #pragma once
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum health_severity { HEALTH_CRITICAL, HEALTH_WARNING, HEALTH_NOTE };
 
 /* Findings of one severity are shown in this order. */
@@ -78,7 +74,3 @@ struct health_check {
 };
 
 extern const struct health_check health_checks[CHECKS];
-
-#ifdef __cplusplus
-}
-#endif

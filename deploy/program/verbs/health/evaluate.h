@@ -4,10 +4,6 @@
 #include "deploy/program/verbs/health/findings.h"
 #include "deploy/program/verbs/health/survey.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define EVALUATE_HOUR_S 3600
 
 /* Of a complete survey. The caller has zeroed the findings, and set their arena. ERR_NOMEM. */
@@ -21,7 +17,3 @@ void evaluate_processes(const struct health_survey *s, struct findings *f);
 void evaluate_certificates(const struct health_survey *s, struct findings *f);
 void evaluate_refusals(const struct health_survey *s, struct findings *f);
 void evaluate_queue(const struct health_survey *s, struct findings *f);
-
-#ifdef __cplusplus
-}
-#endif

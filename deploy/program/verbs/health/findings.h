@@ -5,10 +5,6 @@
 #include "deploy/program/verbs/health/checks.h"
 #include "proto/base/arena.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #define FINDINGS_A_CHECK 8 /* further ones are only counted, in the summary of the last */
 
 struct finding {
@@ -45,7 +41,3 @@ __attribute__((format(printf, 2, 3))) const char *findings_text(struct findings 
 const char *findings_count(struct findings *f, uint64_t n, const char *noun);
 /* "40 seconds", "3 hours"; at least "1 second" */
 const char *findings_duration(struct findings *f, uint64_t seconds);
-
-#ifdef __cplusplus
-}
-#endif

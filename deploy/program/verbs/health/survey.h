@@ -4,10 +4,6 @@
 #include "proto/rpc/figures.h"
 #include "proto/schema/read.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 struct health_node {
     uint64_t id;
     const Pb__NodeRow *row;             /* NULL, or empty once complete: a single server that is not in its table */
@@ -55,7 +51,3 @@ size_t health_rises(const Pb__Process *p, enum figure_id id, uint32_t within_s);
 /* Of the nodes that have answered. */
 uint64_t health_sum(const struct health_survey *s, enum figure_id id);
 uint64_t health_max(const struct health_survey *s, enum figure_id id);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "deploy/program/verbs/context.h"
 #include "proto/schema/token.pb-c.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 /* The `token` of a struct verb_principal. */
 struct verb_bearer {
     const Pb__Token *token; /* NULL: a stranger */
@@ -33,7 +29,3 @@ MUST_CHECK enum err verb_administrator_guard(struct verb *v, const char *param, 
 /* Requires that the PARAM_SECRET of this name is the user's password. Reports its failure: ERR_PERM with the code
  * wrong_password, or ERR_THROTTLED. Only the API can check it. */
 MUST_CHECK enum err verb_password_confirm(struct verb *v, const char *param, const char *address);
-
-#ifdef __cplusplus
-}
-#endif

@@ -6,10 +6,6 @@
 #include "deploy/program/verbs/verb.h"
 #include "frontend/auth/credentials_token.h"
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 enum verb_role verb_token_role(const Pb__Token *t);
 /* Who acts by it, for the audit log: "token:NAME", a mailbox, or "link:" and the link's maker. NULL without memory. */
 const char *verb_token_login(struct arena *a, const Pb__Token *t);
@@ -57,7 +53,3 @@ MUST_CHECK enum err verb_token_revoke(struct verb *v, Pb__TokenKind kind);
 
 /* Words for the audit log, which the token's scope may read. Either of the two may be NULL. */
 void verb_token_audit(struct verb *v, const char *subject, const Pb__Token *before, const Pb__Token *after);
-
-#ifdef __cplusplus
-}
-#endif

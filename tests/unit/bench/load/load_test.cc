@@ -10,12 +10,14 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "bench/load/day/plan.h"
 #include "bench/load/gap.h"
 #include "bench/load/hist.h"
 #include "bench/load/mail.h"
 #include "bench/load/reply.h"
 #include "bench/load/server_stat.h"
+}
 
 namespace
 {

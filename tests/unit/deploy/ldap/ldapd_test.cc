@@ -2,10 +2,12 @@
 
 #include <string>
 
+extern "C" {
 #include "deploy/ldap/ldapd_config.h"
 #include "deploy/ldap/ldapd_filter.h"
 #include "deploy/ldap/ldapd_request.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

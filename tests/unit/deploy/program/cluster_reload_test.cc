@@ -1,10 +1,15 @@
+extern "C" {
 #include "deploy/program/cluster_tls.h"
+}
 
 #include <sys/socket.h>
 #include <unistd.h>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/rpc/tls_session.h"
+}
+
 #include "tests/unit/proto/rpc/certs_fixture.h"
 
 namespace

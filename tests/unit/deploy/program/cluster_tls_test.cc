@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/cluster_tls.h"
+}
 
 #include <cstring>
 #include <string>

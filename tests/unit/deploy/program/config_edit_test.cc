@@ -1,10 +1,14 @@
+extern "C" {
 #include "deploy/program/config_edit.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

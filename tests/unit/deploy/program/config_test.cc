@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/config.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,7 +8,9 @@
 #include <cstdlib>
 #include <string>
 
+extern "C" {
 #include "deploy/program/config_keys.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/local_time.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/memory_limit.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/open_ports.h"
+}
 
 #include <gtest/gtest.h>
 

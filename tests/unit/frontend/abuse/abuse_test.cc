@@ -3,11 +3,13 @@
 
 #include <string>
 
+extern "C" {
 #include "frontend/abuse/abuse_internal.h"
 #include "frontend/dns/reverse.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+}
 
 /* The clock of records can be put forward. */
 static int64_t later_ms;

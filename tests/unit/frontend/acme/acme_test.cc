@@ -1,9 +1,11 @@
 /* The pure parts. Signatures and certificate requests are checked by Pebble, in tests/e2e/acme_e2e.py. */
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/acme/acme_parse.h"
 #include "frontend/acme/acme_plan.h"
 #include "proto/message/domain_name.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/auth/auth_limits.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,10 @@
 #include <fstream>
 
+extern "C" {
 #include "frontend/auth/credentials.h"
 #include "proto/base/verified.h"
+}
+
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
 namespace

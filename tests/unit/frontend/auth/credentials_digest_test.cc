@@ -1,13 +1,17 @@
+extern "C" {
 #include "frontend/auth/credentials_digest.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <set>
 #include <string>
 
+extern "C" {
 #include "frontend/auth/credentials_app.h"
 #include "frontend/auth/credentials_token.h"
 #include "proto/base/scope.h"
+}
 
 TEST(ImportDigest, TellsNothingWithoutItsKey)
 {

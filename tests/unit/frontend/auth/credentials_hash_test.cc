@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/auth/credentials_hash.h"
+}
 
 #include <crypt.h>
 #include <gtest/gtest.h>
@@ -7,8 +9,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/auth/auth.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

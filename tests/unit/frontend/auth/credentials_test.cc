@@ -1,11 +1,15 @@
+extern "C" {
 #include "frontend/auth/auth.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <ctime>
 #include <string>
 
+extern "C" {
 #include "proto/base/rng.h"
+}
 
 namespace
 {

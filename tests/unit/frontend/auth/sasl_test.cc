@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/auth/auth.h"
+}
 
 #include <gtest/gtest.h>
 

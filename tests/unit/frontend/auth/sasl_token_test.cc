@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <string>
 
+extern "C" {
 #include "frontend/auth/sasl.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -8,12 +8,15 @@
 #include <deque>
 #include <memory>
 
+extern "C" {
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
 #include "frontend/net/conn.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/server.h"
 #include "proto/base/metrics.h"
+}
+
 #include "tests/unit/storage/node/node_fixture.hh"
 
 /* One client connection and the session behind it. */

@@ -1,8 +1,10 @@
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
+extern "C" {
 #include "frontend/backend/watch_mute.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/level.h"
+}
 
 TEST_F(SessionTest, ACallReturnsTheUnpackedReply)
 {

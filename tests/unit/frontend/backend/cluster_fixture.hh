@@ -1,8 +1,11 @@
 /* A frontend over scripted storage nodes: RPC servers of this process that say of the cluster whatever a test wants. */
 #pragma once
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/rpc/server.h"
+}
+
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
 /* The node table of a test, as every node tells it. */

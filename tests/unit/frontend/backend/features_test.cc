@@ -1,9 +1,14 @@
+extern "C" {
 #include "frontend/backend/features.h"
+}
 
 #include <set>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "storage/apply/precheck.h"
+}
+
 #include "tests/unit/frontend/backend/cluster_fixture.hh"
 
 namespace

@@ -3,14 +3,16 @@
 
 #include <filesystem>
 
-#include "tests/unit/frontend/backend/cluster_fixture.hh"
-
+extern "C" {
 #include "frontend/backend/any_shard.h"
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/nodes_internal.h"
 #include "proto/rpc/level.h"
 #include "proto/schema/placement.pb-c.h"
 #include "proto/schema/session.pb-c.h"
+}
+
+#include "tests/unit/frontend/backend/cluster_fixture.hh"
 
 namespace
 {

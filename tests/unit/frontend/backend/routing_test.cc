@@ -1,7 +1,9 @@
 #include "tests/unit/frontend/backend/cluster_fixture.hh"
 
+extern "C" {
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/nodes_internal.h"
+}
 
 namespace
 {

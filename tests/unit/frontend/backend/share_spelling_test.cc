@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/backend/share_spelling.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,11 @@
+extern "C" {
 #include "frontend/backend/upload.h"
-
 #include "frontend/backend/body_step.h"
 #include "proto/base/mem.h"
 #include "proto/pack/blob.h"
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/frontend/backend/cluster_fixture.hh"
 
 namespace

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/dns/dns.h"
+}
 
 #include <arpa/inet.h>
 #include <future>
@@ -6,9 +8,11 @@
 #include <poll.h>
 #include <unistd.h>
 
+extern "C" {
 #include "frontend/dns/dns_packet.h"
 #include "frontend/dns/endpoint.h"
 #include "frontend/dns/lookup_cache.h"
+}
 
 using namespace std::string_literals;
 

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/filter/milter_packet.h"
+}
 
 inline std::string milter_words(const milter_packet &p)
 {

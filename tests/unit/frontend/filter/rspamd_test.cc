@@ -1,10 +1,14 @@
+extern "C" {
 #include "frontend/filter/rspamd.h"
+}
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/filter/filter_server.h"
 #include "frontend/filter/learn_queue.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/http/http_client.h"
+}
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -6,9 +8,11 @@
 
 #include <thread>
 
+extern "C" {
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

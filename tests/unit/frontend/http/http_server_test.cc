@@ -1,8 +1,13 @@
+extern "C" {
 #include "frontend/http/http_server.h"
+}
 
 #include <memory>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/net/net_fixture.h"
 
 using net_test::Client;

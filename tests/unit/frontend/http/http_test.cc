@@ -1,8 +1,10 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/http/http_response.h"
 #include "frontend/http/http_url.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

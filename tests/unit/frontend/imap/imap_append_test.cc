@@ -1,7 +1,9 @@
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/append/imap_url.h"
+}
 
 namespace
 {

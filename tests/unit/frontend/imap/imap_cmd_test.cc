@@ -1,11 +1,13 @@
 /* The parser of every command in every state, driven by the descriptors: a command without a sample fails.
  * imap_every_test.cc runs them. */
-#include "imap_fixture.h"
-#include "imap_samples.h"
-
+extern "C" {
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/imap/imap_status.h"
+}
+
+#include "imap_fixture.h"
+#include "imap_samples.h"
 
 namespace
 {

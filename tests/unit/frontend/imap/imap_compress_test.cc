@@ -6,10 +6,12 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
+extern "C" {
 #include "frontend/imap/imap_deflate.h"
 #include "frontend/imap/imap_inflate.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -1,9 +1,12 @@
 /* Every command runs in every state, over a connection to a frontend with a storage node behind it. */
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
+extern "C" {
 #include "frontend/auth/credentials.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_session.h"
+}
+
 #include "imap_samples.h"
 #include "tests/unit/frontend/net/net_fixture.h"
 

@@ -1,8 +1,10 @@
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_fetch.h"
 #include "proto/base/bytes.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace
 {

@@ -6,10 +6,12 @@
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
 #include "frontend/imap/imap_view.h"
 #include "proto/base/uidset.h"
+}
 
 inline slice S(const std::string &s)
 {

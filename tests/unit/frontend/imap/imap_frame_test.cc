@@ -1,6 +1,8 @@
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_frame.h"
+}
 
 namespace
 {

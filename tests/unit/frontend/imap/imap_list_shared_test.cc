@@ -8,9 +8,11 @@
 #include <set>
 #include <sstream>
 
+extern "C" {
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/imap_list_shared.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <deque>
 
+extern "C" {
 #include "frontend/imap/imap_list.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace
 {

@@ -2,7 +2,9 @@
 
 #include <random>
 
+extern "C" {
 #include "frontend/imap/imap_match.h"
+}
 
 namespace
 {

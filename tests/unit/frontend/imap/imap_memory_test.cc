@@ -1,11 +1,13 @@
 /* Every allocation that fails is an error for this client and nothing more. */
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_list.h"
 #include "frontend/imap/imap_view.h"
 #include "proto/base/mem.h"
+}
 
 namespace
 {

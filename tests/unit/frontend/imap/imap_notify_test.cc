@@ -1,8 +1,10 @@
 /* The arguments of NOTIFY and of QRESYNC. */
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_select.h"
 #include "frontend/imap/notify/imap_notify_spec.h"
+}
 
 namespace
 {

@@ -1,7 +1,9 @@
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_date.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace
 {

@@ -2,9 +2,11 @@
 
 #include <random>
 
+extern "C" {
 #include "frontend/imap/imap_esearch.h"
 #include "frontend/imap/imap_mailbox_filter.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace
 {

@@ -1,9 +1,11 @@
 /* A session over a real connection, as far as it goes without storage: nothing answers at the backend's address. */
 #include "tests/unit/frontend/net/net_fixture.h"
 
+extern "C" {
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
 #include "frontend/imap/imap.h"
+}
 
 namespace
 {

@@ -1,5 +1,8 @@
+extern "C" {
 #include "frontend/imap/imap_structure.h"
 #include "proto/message/message.h"
+}
+
 #include "tests/unit/frontend/imap/imap_fixture.h"
 
 namespace

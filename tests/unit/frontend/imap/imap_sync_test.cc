@@ -1,7 +1,9 @@
 /* How a mailbox's changes are reported, from the view on. */
 #include "imap_fixture.h"
 
+extern "C" {
 #include "frontend/imap/imap_sync.h"
+}
 
 namespace
 {

@@ -4,7 +4,9 @@
 #include <random>
 #include <set>
 
+extern "C" {
 #include "frontend/imap/imap_view.h"
+}
 
 namespace
 {

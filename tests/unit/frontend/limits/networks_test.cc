@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/limits/networks.h"
+}
 
 #include <gtest/gtest.h>
 

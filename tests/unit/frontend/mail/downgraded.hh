@@ -3,7 +3,9 @@
 
 #include <string>
 
+extern "C" {
 #include "frontend/mail/downgrade.h"
+}
 
 struct DowngradeOptions {
     bool utf8 = false;

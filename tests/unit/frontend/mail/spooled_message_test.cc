@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/mail/spooled_message.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/frontend/managesieve/transcript.hh"
 
 namespace

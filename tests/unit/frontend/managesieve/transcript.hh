@@ -4,9 +4,11 @@
 
 #include <string>
 
+extern "C" {
 #include "frontend/managesieve/managesieve_frame.h"
 #include "frontend/managesieve/managesieve_parse.h"
 #include "proto/base/assert.h"
+}
 
 class Transcript
 {

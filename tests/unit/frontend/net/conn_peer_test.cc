@@ -1,4 +1,7 @@
+extern "C" {
 #include "frontend/net/net_metrics.h"
+}
+
 #include "tls_fixture.h"
 
 using namespace net_test;

@@ -1,5 +1,8 @@
-#include "net_fixture.h"
+extern "C" {
 #include "proto/base/mem.h"
+}
+
+#include "net_fixture.h"
 
 using namespace net_test;
 

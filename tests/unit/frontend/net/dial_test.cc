@@ -1,9 +1,14 @@
+extern "C" {
 #include "frontend/net/dial.h"
+}
 
 #include <openssl/sha.h>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+}
+
 #include "tls_fixture.h"
 
 using namespace net_test;

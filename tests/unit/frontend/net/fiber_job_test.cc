@@ -1,11 +1,15 @@
+extern "C" {
 #include "frontend/net/fiber_job.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <functional>
 #include <future>
 
+extern "C" {
 #include "frontend/net/fiber.h"
+}
 
 namespace
 {

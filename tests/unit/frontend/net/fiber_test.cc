@@ -5,8 +5,11 @@
 #include <iterator>
 #include <utility>
 
-#include "net_fixture.h"
+extern "C" {
 #include "proto/base/mem.h"
+}
+
+#include "net_fixture.h"
 
 using namespace net_test;
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/net/ip_limit.h"
+}
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -6,7 +8,9 @@
 #include <thread>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 static struct sockaddr_storage addr(const char *text)
 {

@@ -19,7 +19,10 @@
  *   QUIT           says BYE and closes */
 #include <stdlib.h>
 
+extern "C" {
 #include "frontend/net/peer.h"
+}
+
 #include "net_fixture.h"
 
 namespace net_test

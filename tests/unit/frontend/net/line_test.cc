@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/net/line.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,10 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 
+extern "C" {
 #include "frontend/net/io_internal.h"
+}
+
 #include "net_fixture.h"
 
 using namespace net_test;

@@ -17,10 +17,12 @@
 #include <thread>
 #include <vector>
 
+extern "C" {
 #include "frontend/net/conn.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "frontend/net/server.h"
+}
 
 namespace net_test
 {

@@ -1,11 +1,15 @@
+extern "C" {
 #include "frontend/net/proxy_header.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/net/peer.h"
+}
 
 using namespace std::string_literals;
 

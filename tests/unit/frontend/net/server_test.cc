@@ -4,8 +4,11 @@
 #include <memory>
 #include <thread>
 
-#include "net_fixture.h"
+extern "C" {
 #include "proto/base/metrics.h"
+}
+
+#include "net_fixture.h"
 
 using namespace net_test;
 

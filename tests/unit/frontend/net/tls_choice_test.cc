@@ -1,8 +1,11 @@
 /* Which of several certificates a client gets. */
 #include <map>
 
+extern "C" {
 #include "frontend/net/tls_internal.h"
 #include "proto/base/scope.h"
+}
+
 #include "tls_fixture.h"
 
 using namespace net_test;

@@ -15,7 +15,10 @@
 
 #include <fstream>
 
+extern "C" {
 #include "frontend/net/tls.h"
+}
+
 #include "net_fixture.h"
 
 namespace net_test

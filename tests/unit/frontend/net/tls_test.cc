@@ -1,10 +1,13 @@
 #include <openssl/cipher.h>
 #include <openssl/hmac.h>
 
+extern "C" {
 #include "frontend/net/tls_client.h"
 #include "frontend/net/tls_ticket.h"
 #include "proto/base/bom.h"
 #include "proto/base/mem.h"
+}
+
 #include "tls_fixture.h"
 
 using namespace net_test;

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/net/wheel.h"
+}
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -8,7 +10,9 @@
 #include <random>
 #include <vector>
 
+extern "C" {
 #include "frontend/net/loop.h"
+}
 
 namespace
 {

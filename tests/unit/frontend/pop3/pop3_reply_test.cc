@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/pop3/pop3_reply.h"
+}
 
 #include <gtest/gtest.h>
 

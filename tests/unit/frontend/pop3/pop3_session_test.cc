@@ -4,12 +4,14 @@
 
 #include <algorithm>
 
+extern "C" {
 #include "frontend/pop3/pop3.h"
 #include "frontend/pop3/pop3_session.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "proto/base/uidset.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace
 {

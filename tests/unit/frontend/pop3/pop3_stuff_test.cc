@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/pop3/pop3_stuff.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/relay/relay_lock.h"
+}
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -1,8 +1,10 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/relay/relay_backoff.h"
 #include "frontend/relay/relay_concurrency.h"
 #include "frontend/relay/relay_rate.h"
+}
 
 namespace
 {

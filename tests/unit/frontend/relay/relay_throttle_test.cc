@@ -1,7 +1,10 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/relay/relay_concurrency.h"
 #include "frontend/relay/relay_throttle.h"
+}
+
 #include "tests/unit/frontend/relay/relay_wire.hh"
 
 namespace

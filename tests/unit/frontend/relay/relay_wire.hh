@@ -4,8 +4,10 @@
 #include <string>
 #include <tuple>
 
+extern "C" {
 #include "frontend/relay/client/relay_reply.h"
 #include "frontend/relay/client/relay_stuff.h"
+}
 
 struct ParsedReply {
     relay_reply reply{};

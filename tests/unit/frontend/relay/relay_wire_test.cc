@@ -2,10 +2,12 @@
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/relay/client/relay_envelope.h"
 #include "frontend/relay/relay_parcel.h"
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -1,10 +1,13 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/backend/report_counter.h"
 #include "frontend/report/dmarc_row.h"
 #include "frontend/report/report_mail.h"
 #include "frontend/report/report_to.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/verify/published.hh"
 
 namespace

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
+extern "C" {
 #include "frontend/backend/backend.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
@@ -8,6 +9,7 @@
 #include "frontend/route/router.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/queue.h"
+}
 
 namespace
 {

@@ -1,7 +1,9 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/route/sts_policy.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -3,10 +3,13 @@
 
 #include <random>
 
+extern "C" {
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+}
+
 #include "tests/unit/frontend/sieve/sieve_rig.h"
 
 namespace

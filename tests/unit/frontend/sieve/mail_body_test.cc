@@ -3,8 +3,11 @@
 
 #include <cstdio>
 
+extern "C" {
 #include "frontend/sieve/mail/mail_body.h"
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/frontend/sieve/mail_checks.h"
 
 static const char nested[] = R"(Content-Type: multipart/mixed; boundary=out

@@ -1,8 +1,11 @@
 // addheader and deleteheader.
 #include <random>
 
+extern "C" {
 #include "frontend/sieve/mail/mail_edit.h"
 #include "proto/message/message.h"
+}
+
 #include "tests/unit/frontend/sieve/mail_checks.h"
 
 // The header of the last action, or the run's problem.

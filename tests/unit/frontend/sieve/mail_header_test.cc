@@ -1,5 +1,8 @@
 // The tests that look at fields and at the envelope.
+extern "C" {
 #include "frontend/sieve/mail/mail_address.h"
+}
+
 #include "tests/unit/frontend/sieve/mail_checks.h"
 
 TEST(SieveHeader, ValuesAreUnfoldedDecodedAndTrimmed)

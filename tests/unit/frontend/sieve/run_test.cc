@@ -4,8 +4,11 @@
 
 #include <random>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/sieve/sieve_rig.h"
 
 namespace

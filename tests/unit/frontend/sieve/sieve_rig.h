@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/sieve/sieve.h"
+}
 
 struct SieveRig {
     struct Mailbox {

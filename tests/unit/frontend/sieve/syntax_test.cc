@@ -2,8 +2,11 @@
 
 #include <random>
 
+extern "C" {
 #include "frontend/sieve/syntax/syntax.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/sieve/sieve_rig.h"
 
 namespace

@@ -1,13 +1,15 @@
 /* The store of scripts against a real storage node. Through the hooks of its backend a test can step in between two
  * calls. */
+extern "C" {
 #include "frontend/sieve_host/script_store.h"
-
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/gateway.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/script.h"
+}
+
 #include "tests/unit/storage/node/node_fixture.hh"
 
 namespace

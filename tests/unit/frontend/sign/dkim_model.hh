@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/sign/dkim_canon.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 namespace dkim_model
 {

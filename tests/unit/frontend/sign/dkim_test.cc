@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/sign/dkim_ring.h"
+}
+
 #include "tests/unit/frontend/sign/dkim_model.hh"
 
 using namespace dkim_model;

@@ -1,4 +1,5 @@
 /* The signer, SRS and the settings that they read, over a real storage node. */
+extern "C" {
 #include "frontend/backend/reply_cache.h"
 #include "frontend/backend/settings.h"
 #include "frontend/sign/dkim.h"
@@ -8,6 +9,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
 namespace

@@ -1,10 +1,14 @@
+extern "C" {
 #include "frontend/sign/srs_address.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -4,6 +4,7 @@
  * program. */
 #pragma once
 
+extern "C" {
 #include "frontend/backend/backend_caches.h"
 #include "frontend/abuse/srs_rate.h"
 #include "frontend/backend/upload.h"
@@ -14,6 +15,8 @@
 #include "frontend/sieve_host/script_store.h"
 #include "frontend/smtp/smtp_refusals.h"
 #include "proto/base/clock.h"
+}
+
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
 extern "C" {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/auth/auth.h"
 #include "frontend/backend/any_shard.h"
 #include "frontend/backend/backend.h"
@@ -23,6 +24,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/schema/queue.pb-c.h"
+}
 
 struct conn {
     const struct conn_proto *proto = nullptr;

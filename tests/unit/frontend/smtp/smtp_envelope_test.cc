@@ -1,11 +1,15 @@
+extern "C" {
 #include "frontend/smtp/smtp_envelope.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

@@ -1,10 +1,14 @@
+extern "C" {
 #include "frontend/smtp/smtp_options.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "proto/rpc/queue.h"
+}
 
 namespace
 {

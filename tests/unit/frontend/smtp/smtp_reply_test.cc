@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/smtp/smtp_reply.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+extern "C" {
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/verdict.h"
@@ -12,6 +13,7 @@
 #include "proto/rpc/flags.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/smtp/smtp_sender_lists.h"
+}
 
 #include <gtest/gtest.h>
 

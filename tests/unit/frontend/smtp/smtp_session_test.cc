@@ -4,10 +4,12 @@
 
 #include <set>
 
+extern "C" {
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/base/log.h"
 #include "proto/message/message.h"
+}
 
 namespace
 {

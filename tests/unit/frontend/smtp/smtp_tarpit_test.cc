@@ -1,8 +1,13 @@
+extern "C" {
 #include "frontend/smtp/smtp_tarpit.h"
+}
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/smtp/smtp.h"
+}
+
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
 namespace

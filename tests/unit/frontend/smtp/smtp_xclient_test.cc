@@ -1,10 +1,14 @@
+extern "C" {
 #include "frontend/smtp/smtp_xclient.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "frontend/net/peer.h"
+}
 
 namespace
 {

@@ -5,8 +5,10 @@
 
 #include <string>
 
+extern "C" {
 #include "frontend/source/source_dialogue.h"
 #include "proto/base/scope.h"
+}
 
 namespace dialogue_test
 {

@@ -1,7 +1,10 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/source/source_name.h"
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/frontend/source/dialogue_run.h"
 
 namespace

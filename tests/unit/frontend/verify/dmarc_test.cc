@@ -1,11 +1,16 @@
+extern "C" {
 #include "frontend/verify/dmarc.h"
+}
 
 #include <gtest/gtest.h>
 #include <random>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
+}
+
 #include "tests/unit/frontend/verify/published.hh"
 
 using namespace std::string_literals;

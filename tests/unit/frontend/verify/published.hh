@@ -8,8 +8,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/dns/dns_packet.h"
 #include "frontend/verify/resolver.h"
+}
 
 class Published : public resolver
 {

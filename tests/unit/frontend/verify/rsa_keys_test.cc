@@ -1,4 +1,6 @@
+extern "C" {
 #include "frontend/verify/rsa_keys.h"
+}
 
 #include <gtest/gtest.h>
 

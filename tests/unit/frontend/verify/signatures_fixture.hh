@@ -5,10 +5,12 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/verify/dkim_body.h"
 #include "frontend/verify/signatures.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
+}
 
 namespace signed_mail
 {

@@ -12,9 +12,12 @@
 #include <random>
 #include <sstream>
 
+extern "C" {
 #include "frontend/verify/arc_sets.h"
 #include "proto/base/b64.h"
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/frontend/verify/signatures_fixture.hh"
 
 using namespace signed_mail;

@@ -1,10 +1,15 @@
+extern "C" {
 #include "frontend/verify/spf.h"
+}
 
 #include <gtest/gtest.h>
 #include <yaml.h>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/frontend/verify/published.hh"
 
 namespace

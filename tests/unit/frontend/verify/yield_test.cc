@@ -1,7 +1,10 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
+}
+
 #include "tests/unit/frontend/verify/signatures_fixture.hh"
 
 namespace

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/arena.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -8,7 +10,9 @@
 #include <utility>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/assert.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,16 @@
+extern "C" {
 #include "proto/base/b64.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <random>
 #include <string>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/proto/base/base64.hh"
 
 namespace

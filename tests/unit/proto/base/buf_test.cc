@@ -1,11 +1,15 @@
+extern "C" {
 #include "proto/base/buf.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <random>
 #include <string>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

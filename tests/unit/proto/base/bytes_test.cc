@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/bytes.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/calendar.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/clock.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/err.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/fault.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/file.h"
+}
 
 #include <gtest/gtest.h>
 #include <unistd.h>

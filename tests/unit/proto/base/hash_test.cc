@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/hash.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/hex.h"
+}
 
 #include <gtest/gtest.h>
 

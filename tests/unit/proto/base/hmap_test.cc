@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/hmap.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -7,7 +9,9 @@
 #include <random>
 #include <set>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

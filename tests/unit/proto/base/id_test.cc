@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/id.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/job.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,9 @@
 #include <gtest/gtest.h>
 #include <jansson.h>
 
+extern "C" {
 #include "proto/base/json_outline.h"
+}
 
 namespace
 {

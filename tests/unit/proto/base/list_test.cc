@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/list.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/liveness.h"
+}
 
 #include <gtest/gtest.h>
 #include <signal.h>

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/log.h"
+}
 
 #include <gtest/gtest.h>
 

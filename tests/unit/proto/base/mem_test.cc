@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 #include <gtest/gtest.h>
 

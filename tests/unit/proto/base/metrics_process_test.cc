@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/metrics_process.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,7 +8,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {

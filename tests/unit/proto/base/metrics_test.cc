@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/metrics.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,7 +8,9 @@
 #include <thread>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

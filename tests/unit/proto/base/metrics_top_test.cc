@@ -1,10 +1,14 @@
+extern "C" {
 #include "proto/base/metrics_top.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "proto/base/metrics.h"
+}
 
 namespace
 {

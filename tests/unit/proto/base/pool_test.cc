@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/pool.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/queue.h"
+}
 
 #include <gtest/gtest.h>
 

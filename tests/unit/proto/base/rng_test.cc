@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/rng.h"
+}
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/slice.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/uidset.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -8,8 +10,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+}
 
 namespace
 {

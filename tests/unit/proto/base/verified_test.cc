@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/base/verified.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/message/authres.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,13 @@
+extern "C" {
 #include "proto/message/binary.h"
+}
 
 #include <random>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/proto/message/parse.h"
 
 namespace

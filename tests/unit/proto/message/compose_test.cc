@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/message/compose.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,8 +8,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
+}
 
 namespace
 {

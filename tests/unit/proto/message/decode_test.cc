@@ -2,7 +2,10 @@
 
 #include <random>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/proto/base/base64.hh"
 
 namespace

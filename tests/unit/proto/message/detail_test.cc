@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/message/detail.h"
+}
 
 #include <gtest/gtest.h>
 

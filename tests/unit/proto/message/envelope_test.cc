@@ -2,7 +2,9 @@
 
 #include <memory>
 
+extern "C" {
 #include "proto/message/address.h"
+}
 
 namespace
 {

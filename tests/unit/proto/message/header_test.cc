@@ -1,7 +1,9 @@
 #include "tests/unit/proto/message/parse.h"
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/message/field.h"
+}
 
 namespace
 {

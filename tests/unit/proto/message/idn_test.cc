@@ -1,5 +1,7 @@
+extern "C" {
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
+}
 
 #include <gtest/gtest.h>
 

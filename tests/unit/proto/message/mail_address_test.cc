@@ -1,10 +1,14 @@
+extern "C" {
 #include "proto/message/mail_address.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <random>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {

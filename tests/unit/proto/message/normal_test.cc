@@ -1,10 +1,14 @@
+extern "C" {
 #include "proto/message/normal.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "proto/message/utf8.h"
+}
 
 static std::string stable(const std::string &text, enum normal_form form)
 {

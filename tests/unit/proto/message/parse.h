@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/message/message.h"
+}
 
 inline slice to_slice(const std::string &s)
 {

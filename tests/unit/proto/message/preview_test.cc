@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/message/preview.h"
+}
 
 #include "tests/unit/proto/message/parse.h"
 

@@ -2,7 +2,9 @@
 
 #include <random>
 
+extern "C" {
 #include "proto/base/hash.h"
+}
 
 namespace
 {

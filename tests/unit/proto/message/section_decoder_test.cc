@@ -1,6 +1,8 @@
+extern "C" {
 #include "proto/message/section_decoder.h"
-
 #include "proto/base/scope.h"
+}
+
 #include "tests/unit/proto/message/parse.h"
 
 namespace

@@ -1,11 +1,15 @@
+extern "C" {
 #include "proto/message/sort_text.h"
+}
 
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "proto/message/message.h"
+}
 
 namespace
 {

@@ -2,9 +2,11 @@
 
 #include <chrono>
 
+extern "C" {
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/message/thread.h"
+}
 
 namespace
 {

@@ -1,13 +1,18 @@
 // The text that SEARCH and Sieve see, and the form in which they compare it.
+extern "C" {
 #include "proto/message/view.h"
+}
 
 #include <random>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/message/canon.h"
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
+}
+
 #include "tests/unit/proto/message/parse.h"
 
 namespace

@@ -1,6 +1,8 @@
 #include "tests/unit/proto/message/parse.h"
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

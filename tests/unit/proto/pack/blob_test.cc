@@ -1,4 +1,7 @@
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/proto/pack/pack.hh"
 
 namespace

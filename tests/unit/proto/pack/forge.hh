@@ -4,8 +4,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
+}
 
 inline std::string varint(uint64_t v)
 {

@@ -3,8 +3,11 @@
 
 #include <set>
 
+extern "C" {
 #include "proto/message/record.h"
 #include "proto/pack/dictionary.h"
+}
+
 #include "tests/unit/proto/pack/pack.hh"
 
 namespace

@@ -3,9 +3,12 @@
 
 #include <random>
 
+extern "C" {
 #include "proto/base/b64.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
+}
+
 #include "tests/unit/proto/message/parse.h"
 #include "tests/unit/proto/pack/forge.hh"
 

@@ -1,7 +1,10 @@
 #include <utility>
 
+extern "C" {
 #include "proto/message/record.h"
 #include "proto/pack/dictionary.h"
+}
+
 #include "tests/unit/proto/pack/pack.hh"
 
 namespace

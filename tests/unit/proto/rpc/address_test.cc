@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/rpc/address.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -15,7 +15,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/rpc/tls.h"
+}
 
 namespace
 {

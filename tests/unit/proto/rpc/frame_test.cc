@@ -1,11 +1,15 @@
+extern "C" {
 #include "proto/rpc/frame.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <cstring>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
+}
 
 namespace
 {

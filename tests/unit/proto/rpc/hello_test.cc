@@ -2,9 +2,11 @@
 
 #include <string>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/rpc/hello.h"
 #include "proto/rpc/links.h"
+}
 
 namespace
 {

@@ -2,7 +2,9 @@
 
 #include <pthread.h>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 TEST(Inproc, AHandlerThatAnswersAtOnceCompletesTheCallOnTheCallersThread)
 {

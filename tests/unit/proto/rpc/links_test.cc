@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <filesystem>
 
+extern "C" {
 #include "proto/rpc/hello.h"
 #include "proto/rpc/links.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/rpc/method.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/rpc/namespace.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -9,9 +9,11 @@
 #include <fstream>
 #include <random>
 
+extern "C" {
 #include "proto/base/metrics.h"
 #include "proto/rpc/nng_conn.h"
 #include "proto/rpc/stream.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/rpc/queue_orphans.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,15 @@
+extern "C" {
 #include "proto/rpc/queue.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <map>
 #include <string>
 
+extern "C" {
 #include "proto/rpc/queue_lease.h"
+}
 
 namespace
 {

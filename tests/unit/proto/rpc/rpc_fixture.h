@@ -23,12 +23,14 @@
 #include <thread>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/client.h"
 #include "proto/rpc/method.h"
 #include "proto/rpc/server.h"
+}
 
 #include "certs_fixture.h"
 

@@ -8,8 +8,10 @@
 #include <nng/protocol/reqrep0/rep.h>
 #include <nng/protocol/reqrep0/req.h>
 
+extern "C" {
 #include "proto/base/metrics.h"
 #include "proto/rpc/wire.h"
+}
 
 using namespace std::string_literals;
 

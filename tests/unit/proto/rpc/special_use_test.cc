@@ -1,4 +1,6 @@
+extern "C" {
 #include "proto/rpc/special_use.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,9 @@
 
 #include <fcntl.h>
 
+extern "C" {
 #include "proto/rpc/tls_session.h"
+}
 
 namespace
 {

@@ -2,8 +2,10 @@
 
 #include <string>
 
+extern "C" {
 #include "proto/rpc/frame.h"
 #include "proto/rpc/wire.h"
+}
 
 using namespace std::string_literals;
 

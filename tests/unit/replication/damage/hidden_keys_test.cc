@@ -3,12 +3,15 @@
 #include <map>
 #include <thread>
 
-#include "../../storage/kv/kv_fixture.h"
-#include "../../storage/kv/page_file.h"
+extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/rng.h"
 #include "replication/log/kv_checked_run.h"
+}
+
+#include "../../storage/kv/kv_fixture.h"
+#include "../../storage/kv/page_file.h"
 
 namespace
 {

@@ -1,13 +1,18 @@
 /* kv_checked is a sorted map to its callers, whatever fails below it. */
+extern "C" {
 #include "replication/log/kv_checked.h"
+}
 
 #include <map>
 #include <utility>
 
-#include "../store_fixture.h"
+extern "C" {
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
+}
+
+#include "../store_fixture.h"
 
 namespace
 {

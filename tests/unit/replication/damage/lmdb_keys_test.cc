@@ -2,10 +2,13 @@
 #include <algorithm>
 #include <thread>
 
+extern "C" {
+#include "replication/log/row_checksum.h"
+}
+
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
 #include "repair_fixture.h"
-#include "replication/log/row_checksum.h"
 
 namespace
 {

@@ -1,12 +1,15 @@
 /* Volumes on kv_checked stores whose rows are damaged by hand. */
 #pragma once
 
-#include "../peers_fixture.h"
+extern "C" {
 #include "proto/base/kv_scope.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/key.h"
 #include "replication/log/kv_checked.h"
 #include "replication/volume_health.h"
+}
+
+#include "../peers_fixture.h"
 
 using Rows = std::map<std::string, std::string>;
 

@@ -1,7 +1,10 @@
+extern "C" {
 #include "proto/base/mem.h"
-#include "repair_fixture.h"
 #include "replication/log/row_checksum.h"
 #include "replication/volume_counted.h"
+}
+
+#include "repair_fixture.h"
 
 namespace
 {

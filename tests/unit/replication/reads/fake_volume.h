@@ -5,7 +5,9 @@
 #include <mutex>
 #include <vector>
 
+extern "C" {
 #include "replication/volume.h"
+}
 
 struct FakeShard {
     uint64_t leads_term = 0;

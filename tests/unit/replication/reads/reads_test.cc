@@ -1,4 +1,6 @@
+extern "C" {
 #include "replication/reads/reads.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,9 +8,12 @@
 #include <memory>
 #include <string>
 
-#include "fake_volume.h"
+extern "C" {
 #include "proto/base/mem.h"
 #include "replication/reads/reads_frame.h"
+}
+
+#include "fake_volume.h"
 
 namespace
 {

@@ -7,9 +7,12 @@
 #include <string>
 #include <thread>
 
-#include "fake_volume.h"
+extern "C" {
 #include "proto/base/clock.h"
 #include "replication/reads/reads.h"
+}
+
+#include "fake_volume.h"
 
 namespace
 {

@@ -1,7 +1,10 @@
 /* Every read and every operation, asked for by a guest. The requests are made from the names of their fields, so a new
  * descriptor is tried without anybody adding it here. */
+extern "C" {
 #include "storage/apply/op.h"
 #include "storage/method/read.h"
+}
+
 #include "tests/unit/storage/apply/rights_requests.h"
 
 using namespace rights_requests;

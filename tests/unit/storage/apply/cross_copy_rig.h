@@ -1,8 +1,11 @@
 /* A cross copy between two shards without Raft, which may be the same one: its frontend and its driver. */
 #pragma once
 
+extern "C" {
 #include "proto/rpc/actor.h"
 #include "storage/apply/cross_driver.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace cross_copy_test

@@ -1,6 +1,9 @@
 /* COPY and MOVE between accounts, with something happening between each two of their steps; and posts to shares. */
+extern "C" {
 #include "proto/schema/outcome.pb-c.h"
 #include "storage/apply/copy_record.h"
+}
+
 #include "tests/unit/storage/apply/cross_copy_rig.h"
 #include "tests/unit/storage/apply/import_requests.h"
 

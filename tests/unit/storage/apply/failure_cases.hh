@@ -1,7 +1,10 @@
 /* A case of every operation for failure_test.cc. */
 #pragma once
 
+extern "C" {
 #include "proto/schema/handoff_receipt.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/failure_states.hh"
 #include "tests/unit/storage/operate/audit_requests.hh"
 

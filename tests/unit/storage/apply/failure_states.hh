@@ -4,6 +4,7 @@
 #include <functional>
 #include <set>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/namespace.h"
 #include "proto/schema/growth.pb-c.h"
@@ -13,6 +14,8 @@
 #include "storage/apply/mover.h"
 #include "storage/apply/op.h"
 #include "storage/apply/pending.h"
+}
+
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/outcome_requests.h"
 #include "tests/unit/storage/apply/restoring_requests.h"

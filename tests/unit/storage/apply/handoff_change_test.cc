@@ -1,4 +1,7 @@
+extern "C" {
 #include "storage/apply/handoff_receipt.h"
+}
+
 #include "tests/unit/storage/apply/outcome_rig.h"
 
 namespace

@@ -1,8 +1,11 @@
 /* Handoffs that come late (deploy/docs/adr/0022). */
+extern "C" {
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/handoff_driver.h"
 #include "storage/apply/handoff_receipt.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace move_test;

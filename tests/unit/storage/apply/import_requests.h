@@ -5,10 +5,13 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/rpc/flags.h"
 #include "proto/rpc/method.h"
 #include "proto/rpc/migration.h"
 #include "proto/schema/migration.pb-c.h"
+}
+
 #include "tests/support/packed_mail.hh"
 
 namespace import_requests

@@ -3,9 +3,12 @@
 #include <random>
 #include <set>
 
+extern "C" {
 #include "storage/apply/packed_check.h"
 #include "storage/mailbox/ahead.h"
 #include "storage/mailbox/imported.h"
+}
+
 #include "tests/unit/storage/apply/cross_copy_rig.h"
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/metadata_op.hh"

@@ -1,5 +1,8 @@
 /* The switch of an account's full-text index. */
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace move_test;

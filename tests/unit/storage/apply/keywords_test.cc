@@ -1,7 +1,10 @@
 /* Many keywords in one mailbox, and the removal of unused ones, in entries of level 3. */
 #include <algorithm>
 
+extern "C" {
 #include "storage/mailbox/keyword.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace shard_test;

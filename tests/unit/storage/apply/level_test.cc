@@ -1,13 +1,17 @@
+extern "C" {
 #include "proto/rpc/level.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/entry.h"
 #include "storage/apply/precheck.h"
+}
 
 namespace
 {

@@ -3,8 +3,11 @@
 
 #include <optional>
 
+extern "C" {
 #include "proto/rpc/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace shard_test

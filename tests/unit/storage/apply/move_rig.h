@@ -3,8 +3,11 @@
 
 #include <functional>
 
+extern "C" {
 #include "storage/apply/mover.h"
 #include "storage/mailbox/moving.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace move_test

@@ -1,6 +1,9 @@
 /* An account's prefix and separator. */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/namespace.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace move_test;

@@ -3,8 +3,11 @@
 
 #include <optional>
 
+extern "C" {
 #include "proto/rpc/method.h"
 #include "proto/rpc/outcome.h"
+}
+
 #include "tests/unit/storage/queue/queue_requests.h"
 
 namespace outcome_requests

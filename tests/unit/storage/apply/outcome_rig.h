@@ -1,8 +1,11 @@
 /* The two shards of the queue's rig at LEVEL_SIEVE, for deliveries with outcomes and pending deliveries. */
 #pragma once
 
+extern "C" {
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
+}
+
 #include "tests/unit/storage/apply/outcome_requests.h"
 #include "tests/unit/storage/queue/queue_rig.h"
 

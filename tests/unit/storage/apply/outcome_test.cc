@@ -1,6 +1,9 @@
+extern "C" {
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/tree.h"
+}
+
 #include "tests/unit/storage/apply/outcome_rig.h"
 
 namespace

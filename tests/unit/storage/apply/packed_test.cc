@@ -5,8 +5,11 @@
 #include <random>
 #include <thread>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/apply/packed_check.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/queue/queue_requests.h"
 

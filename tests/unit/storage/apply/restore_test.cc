@@ -1,6 +1,9 @@
 /* A removed account is kept when the leader says so, comes back as it was, and is erased when its time is over. */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/mailbox/restorable.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

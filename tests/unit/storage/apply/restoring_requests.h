@@ -1,10 +1,13 @@
 /* The steps of OpRestore, each with the row that a shard has before it. */
 #pragma once
 
+extern "C" {
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
 #include "storage/apply/restoring.h"
 #include "storage/apply/restoring_settle.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace restoring_requests

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+extern "C" {
 #include "proto/rpc/rights.h"
 #include "proto/schema/rights.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace rights_requests

@@ -1,7 +1,10 @@
 /* Rights and pointers: how they follow folders and accounts, their bounds, and what a guest sees and may change. */
+extern "C" {
 #include "storage/apply/restoring_settle.h"
 #include "storage/apply/staging.h"
 #include "storage/mailbox/rights.h"
+}
+
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/apply/rights_requests.h"

@@ -1,8 +1,11 @@
 /* Packed requests about Sieve scripts. */
 #pragma once
 
+extern "C" {
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace script_requests

@@ -1,6 +1,9 @@
 /* An account's Sieve scripts: pieces, drafts, quotas, and how they follow the account. */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/mailbox/script.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/apply/script_requests.h"
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/base/uidset.h"
@@ -35,6 +36,8 @@
 #include "storage/method/pop3_locks.h"
 #include "storage/method/proxy_table.h"
 #include "storage/method/session_table.h"
+}
+
 #include "tests/support/packed_mail.hh"
 
 namespace shard_test

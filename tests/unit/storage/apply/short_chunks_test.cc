@@ -1,9 +1,11 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
 #include "storage/apply/fsm.h"
+}
 
 namespace
 {

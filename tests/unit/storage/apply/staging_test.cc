@@ -1,8 +1,13 @@
+extern "C" {
 #include "storage/apply/staging.h"
+}
 
 #include <functional>
 
+extern "C" {
 #include "storage/mailbox/row.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -1,9 +1,11 @@
 /* Accounts move, mail moves between them and handoffs wait, while backups are taken under clocks that differ. Whatever
  * time is restored, one shard has each account and one account has each message. */
+extern "C" {
 #include "storage/backup/backup_cuts.h"
+#include "proto/base/minmax.h"
+}
 
 #include "cluster.h"
-#include "proto/base/minmax.h"
 
 using namespace backup_test;
 

@@ -1,7 +1,9 @@
 #include "files.h"
 
+extern "C" {
 #include "proto/base/hash.h"
 #include "proto/base/rng.h"
+}
 
 using namespace backup_test;
 

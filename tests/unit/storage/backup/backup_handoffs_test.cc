@@ -1,5 +1,8 @@
 /* Mail that is on its way between shards while they are saved is there once after a restore. */
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "shards.h"
 
 using namespace backup_test;

@@ -1,12 +1,17 @@
 /* A shard with random contents goes into a backup and comes back, at every time that the backup reaches. */
+extern "C" {
 #include "storage/backup/backup_restore.h"
+}
 
 #include <algorithm>
 
-#include "shards.h"
+extern "C" {
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/ahead.h"
+}
+
+#include "shards.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 
 using namespace backup_test;

@@ -1,7 +1,9 @@
+extern "C" {
 #include "storage/backup/backup_set.h"
+#include "proto/base/mem.h"
+}
 
 #include "files.h"
-#include "proto/base/mem.h"
 
 using namespace backup_test;
 

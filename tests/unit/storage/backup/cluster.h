@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
+extern "C" {
 #include "proto/base/clock.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/restore.pb-c.h"
-#include "source.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_driver.h"
 #include "storage/apply/handoff_driver.h"
@@ -21,6 +21,9 @@
 #include "storage/backup/backup_load.h"
 #include "storage/backup/backup_take.h"
 #include "storage/mailbox/moving.h"
+}
+
+#include "source.h"
 
 namespace backup_test
 {

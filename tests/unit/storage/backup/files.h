@@ -10,10 +10,12 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/bytes.h"
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
+}
 
 namespace backup_test
 {

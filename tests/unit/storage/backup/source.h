@@ -1,8 +1,11 @@
 /* A shard without Raft that keeps its log, and writes the files of a backup. */
 #pragma once
 
-#include "files.h"
+extern "C" {
 #include "replication/log/saved.h"
+}
+
+#include "files.h"
 #include "tests/unit/storage/apply/shard.h"
 
 namespace backup_test

@@ -10,8 +10,10 @@
 #include <set>
 #include <vector>
 
+extern "C" {
 #include "storage/directory/plans.h"
 #include "storage/node/balance/planner.h"
+}
 
 constexpr uint64_t MIB = 1 << 20;
 constexpr uint64_t GIB = 1 << 30;

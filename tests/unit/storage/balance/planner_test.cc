@@ -1,8 +1,11 @@
 #include <time.h>
 
-#include "planned_cluster.hh"
+extern "C" {
 #include "proto/base/mem.h"
 #include "storage/node/balance/load_stats.h"
+}
+
+#include "planned_cluster.hh"
 
 namespace
 {

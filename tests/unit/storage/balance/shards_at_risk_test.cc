@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/balance/shards_at_risk.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -6,7 +8,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

@@ -1,6 +1,9 @@
 /* A check that finds nothing may be blind: here every kind of row is damaged, one at a time, and each damage must be
  * found. */
+extern "C" {
 #include "storage/apply/staging.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace move_test;

@@ -1,6 +1,8 @@
+extern "C" {
 #include "storage/directory/cluster.h"
 #include "storage/directory/plans.h"
 #include "storage/directory/tables.h"
+}
 
 #include "tests/unit/storage/apply/shard.h"
 

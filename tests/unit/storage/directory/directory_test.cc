@@ -1,6 +1,9 @@
 #include <algorithm>
 
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 

@@ -1,8 +1,11 @@
 #include <random>
 
+extern "C" {
 #include "proto/schema/growth.pb-c.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/counts.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -1,5 +1,8 @@
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/login.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 

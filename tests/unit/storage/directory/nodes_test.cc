@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/directory/nodes.h"
+}
 
 #include "tests/unit/storage/apply/shard.h"
 

@@ -1,5 +1,8 @@
 /* The states of a pending domain. Each test ends with a check of the rows. */
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 

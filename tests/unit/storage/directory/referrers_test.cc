@@ -1,11 +1,16 @@
 /* The index of referrers: it finds what the whole lists have, reads little, and stays exact while it is filled. */
+extern "C" {
 #include "storage/directory/referrers.h"
+}
 
 #include <random>
 #include <set>
 #include <utility>
 
+extern "C" {
 #include "storage/apply/restoring.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 

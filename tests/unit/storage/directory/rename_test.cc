@@ -1,7 +1,10 @@
 /* Names that change their account, and aliases that change only if they are as expected. */
 #include <set>
 
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 

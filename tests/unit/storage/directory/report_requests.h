@@ -3,8 +3,11 @@
 
 #include <deque>
 
+extern "C" {
 #include "proto/rpc/report.h"
 #include "proto/schema/report.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 /* Two messages. */

@@ -1,7 +1,9 @@
+extern "C" {
 #include "storage/directory/reports.h"
-
 #include "proto/rpc/level.h"
 #include "proto/schema/tls_report.pb-c.h"
+}
+
 #include "tests/unit/storage/directory/report_requests.h"
 
 using namespace shard_test;

@@ -3,7 +3,9 @@
 
 #include <string>
 
+extern "C" {
 #include "proto/schema/setting.pb-c.h"
+}
 
 struct SettingOp {
     /* padding: bytes more, in a route, in identities or in a certificate's entry. */

@@ -1,8 +1,13 @@
+extern "C" {
 #include "storage/directory/settings.h"
+}
 
 #include <functional>
 
+extern "C" {
 #include "proto/rpc/level.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 

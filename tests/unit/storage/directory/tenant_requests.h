@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/tenants.h"
+}
 
 namespace tenant_requests
 {

@@ -1,7 +1,10 @@
 /* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows.
  */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/directory/revocations.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 #include "tests/unit/storage/directory/token_op.hh"

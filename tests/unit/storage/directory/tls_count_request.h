@@ -1,8 +1,11 @@
 /* An OpTlsCount for the tests that let every step fail. */
 #pragma once
 
+extern "C" {
 #include "proto/rpc/report.h"
 #include "proto/schema/tls_report.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 /* It makes a row, adds to that row, and makes another that is too old to stay. */

@@ -1,9 +1,14 @@
+extern "C" {
 #include "storage/directory/tls_counts.h"
+}
 
 #include <set>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/report.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

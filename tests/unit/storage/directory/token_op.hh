@@ -1,7 +1,9 @@
 /* A request that adds a token. */
 #pragma once
 
+extern "C" {
 #include "proto/schema/token.pb-c.h"
+}
 
 struct TokenOp {
     TokenOp(uint64_t id, Pb__TokenKind kind, Pb__TokenRole role, const char *scope = "", const char *mailbox = "",

@@ -1,7 +1,9 @@
+extern "C" {
 #include "storage/directory/tokens.h"
-
 #include "proto/rpc/level.h"
 #include "proto/schema/replica.pb-c.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/token_op.hh"
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/kv/key_order.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,7 @@
 /* What is special about the store for rows that can be made again; kv_test.cc has what all stores promise. */
+extern "C" {
 #include "storage/kv/kv_cache.h"
+}
 
 #include <fcntl.h>
 #include <signal.h>
@@ -8,8 +10,11 @@
 #include <functional>
 #include <random>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "storage/kv/map_guard.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

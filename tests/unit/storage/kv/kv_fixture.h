@@ -9,9 +9,11 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "storage/kv/kv_cache.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_mem.h"
+}
 
 struct TempDir {
     std::string path;

@@ -9,8 +9,11 @@
 #include <thread>
 #include <vector>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/bytes.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

@@ -1,6 +1,9 @@
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

@@ -1,5 +1,7 @@
 /* The page verifier must find damage before LMDB does: LMDB would follow it out of the file. */
+extern "C" {
 #include "storage/kv/kv_pages.h"
+}
 
 #include <sys/stat.h>
 
@@ -8,8 +10,11 @@
 #include <random>
 #include <vector>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/bytes.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

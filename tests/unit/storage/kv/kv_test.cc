@@ -4,8 +4,11 @@
 #include <memory>
 #include <optional>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/rng.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

@@ -3,9 +3,12 @@
 #include <map>
 #include <thread>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/rng.h"
 #include "storage/kv/kv_dry_run.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

@@ -3,9 +3,12 @@
 
 #include <fstream>
 
-#include "kv_fixture.h"
+extern "C" {
 #include "proto/base/mem.h"
 #include "storage/kv/wal.h"
+}
+
+#include "kv_fixture.h"
 
 namespace
 {

@@ -1,12 +1,17 @@
 /* The list of an account's folders, in pages, and how many folders there may be. */
+extern "C" {
 #include "storage/mailbox/info.h"
+}
 
 #include <set>
 #include <utility>
 
+extern "C" {
 #include "proto/base/folder_list.h"
 #include "storage/mailbox/subscription.h"
 #include "storage/mailbox/subscription_index.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/apply/rights_requests.h"
 

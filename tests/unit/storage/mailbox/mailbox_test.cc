@@ -1,11 +1,14 @@
 #include <atomic>
 #include <thread>
 
+extern "C" {
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/tree.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

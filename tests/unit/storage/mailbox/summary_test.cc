@@ -1,12 +1,17 @@
 /* Summaries say what the message rows say, however they came to be, and reading them does not cost more in a larger
  * mailbox. */
+extern "C" {
 #include "storage/mailbox/summary.h"
+}
 
 #include <utility>
 
+extern "C" {
 #include "storage/apply/summarizing.h"
 #include "storage/mailbox/ahead.h"
 #include "storage/mailbox/message.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 
 using namespace move_test;

@@ -1,6 +1,9 @@
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/abuse/abuse_rows.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -1,6 +1,9 @@
-#include "log_rows.h"
+extern "C" {
 #include "replication/log/saved.h"
 #include "storage/method/node_info.h"
+}
+
+#include "log_rows.h"
 
 using namespace shard_test;
 

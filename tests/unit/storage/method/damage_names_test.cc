@@ -1,7 +1,10 @@
 /* Damaged bodies and rows get the names of their messages, and a scrub finds bodies that are not all there. */
+extern "C" {
 #include "proto/schema/damage.pb-c.h"
 #include "replication/log/kv_checked.h"
 #include "storage/apply/scrub_row.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -3,7 +3,7 @@
 #include <functional>
 #include <set>
 
-#include "log_rows.h"
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/sort_row.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
@@ -20,6 +20,9 @@
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
 #include "storage/method/process_table.h"
+}
+
+#include "log_rows.h"
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/rights_requests.h"

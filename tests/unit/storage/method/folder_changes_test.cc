@@ -1,9 +1,12 @@
 /* The folder log, and what ReadFolderChanges tells the owner and guests. */
+extern "C" {
 #include "proto/rpc/rights.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
 #include "storage/mailbox/ahead.h"
 #include "storage/mailbox/folder_log.h"
+}
+
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/move_rig.h"
 

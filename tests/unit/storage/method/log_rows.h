@@ -1,7 +1,10 @@
 /* A log in the store of a shard that has none (tests/unit/storage/apply/shard.h). */
 #pragma once
 
+extern "C" {
 #include "replication/log/log.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 struct LogRow {

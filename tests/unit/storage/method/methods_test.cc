@@ -2,7 +2,10 @@
 #include <map>
 #include <set>
 
+extern "C" {
 #include "storage/method/node_info.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

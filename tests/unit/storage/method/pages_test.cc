@@ -1,4 +1,7 @@
+extern "C" {
 #include "storage/method/read.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 /* Every second one of n messages. */

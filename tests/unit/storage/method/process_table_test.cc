@@ -1,12 +1,16 @@
+extern "C" {
 #include "storage/method/process_table.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <set>
 #include <string>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/rpc/figures.h"
+}
 
 namespace
 {

@@ -1,8 +1,10 @@
 #include "tests/unit/storage/apply/shard.h"
 
+extern "C" {
 #include "proto/rpc/proxy.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
+}
 
 namespace
 {

@@ -1,8 +1,10 @@
 #include "tests/unit/storage/apply/shard.h"
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/login.h"
 #include "storage/method/node_info.h"
+}
 
 namespace
 {

@@ -1,10 +1,13 @@
 /* Backups pull copies and logs from a node. What a copy holds: tests/unit/replication/backup_test.cc. */
 #include <future>
 
-#include "node_fixture.hh"
+extern "C" {
 #include "replication/log/saved.h"
 #include "replication/offline/restore.h"
 #include "storage/node/requests/log_holds.h"
+}
+
+#include "node_fixture.hh"
 
 namespace
 {

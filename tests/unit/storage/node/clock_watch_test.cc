@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/cluster/clock_watch.h"
+}
 
 #include <gtest/gtest.h>
 

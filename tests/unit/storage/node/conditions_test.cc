@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/cluster/conditions.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/writer/gather.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/jobs/handoffs.h"
+}
 
 #include <gtest/gtest.h>
 

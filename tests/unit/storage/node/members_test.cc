@@ -1,8 +1,11 @@
 /* A node of a cluster: the owner of its store, its answers when it does not lead, its copy of the node table. */
 #include <fstream>
 
+extern "C" {
 #include "storage/node/node_dir.h"
 #include "storage/node/cluster/node_table.h"
+}
+
 #include "tests/unit/storage/node/node_fixture.hh"
 
 namespace

@@ -1,6 +1,7 @@
+extern "C" {
 #include "storage/node/node_dir.h"
-
 #include "proto/rpc/level.h"
+}
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+extern "C" {
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/message/message.h"
@@ -25,6 +26,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/node/node.h"
+}
 
 inline bool eventually(const std::function<bool()> &f, int within_ms = 8000)
 {

@@ -1,6 +1,9 @@
 /* What the node does for compressed mail beside applying it: the level, the leader's check, and handoffs. */
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/apply/handoff_driver.h"
+}
+
 #include "tests/support/packed_mail.hh"
 #include "tests/unit/storage/node/node_fixture.hh"
 #include "tests/unit/storage/queue/queue_requests.h"

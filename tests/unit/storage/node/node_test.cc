@@ -1,7 +1,10 @@
 #include <thread>
 
+extern "C" {
 #include "storage/apply/precheck.h"
 #include "storage/node/cluster/node_table.h"
+}
+
 #include "tests/unit/storage/node/node_fixture.hh"
 
 TEST_F(NodeTest, AMessageIsDeliveredFetchedAndThereAfterARestart)

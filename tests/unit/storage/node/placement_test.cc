@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/writer/placement.h"
+}
 
 #include <gtest/gtest.h>
 

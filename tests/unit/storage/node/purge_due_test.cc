@@ -1,6 +1,8 @@
+extern "C" {
 #include "storage/node/jobs/purge_due.h"
-
 #include "storage/apply/dedupe.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/ready_rules.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/requests/searches.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,15 @@
+extern "C" {
 #include "storage/node/cluster/stamps.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <memory>
 #include <string>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -3,8 +3,10 @@
 
 #include <string>
 
+extern "C" {
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
+}
 
 namespace audit_requests
 {

@@ -1,6 +1,9 @@
 /* Stored audit lines, and a node's last hour. */
+extern "C" {
 #include "storage/audit/audit_outbox.h"
 #include "storage/method/activity.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
 

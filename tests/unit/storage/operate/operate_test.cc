@@ -3,10 +3,13 @@
 #include <random>
 #include <set>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "proto/rpc/queue.h"
 #include "storage/queue/send_counter.h"
 #include "storage/queue/trace.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 using namespace shard_test;

@@ -1,5 +1,8 @@
 /* Each place in storage that gives mail up (deploy/docs/NOTICES.md). */
+extern "C" {
 #include "storage/apply/short_notice.h"
+}
+
 #include "tests/unit/storage/queue/queue_rig.h"
 
 namespace

@@ -6,8 +6,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/rpc/queue.h"
 #include "proto/schema/queue.pb-c.h"
+}
 
 namespace queue_requests
 {

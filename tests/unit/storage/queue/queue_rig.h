@@ -3,10 +3,13 @@
 
 #include <tuple>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 #include "storage/queue/queue_index.h"
 #include "storage/queue/trace.h"
+}
+
 #include "tests/unit/storage/apply/move_rig.h"
 #include "tests/unit/storage/queue/queue_requests.h"
 

@@ -1,7 +1,10 @@
 /* Entries that take a queue through all that can happen to it, for tests that try something on every kind of entry. */
 #pragma once
 
+extern "C" {
 #include "proto/rpc/method.h"
+}
+
 #include "tests/unit/storage/queue/queue_requests.h"
 
 namespace queue_requests

@@ -1,5 +1,8 @@
 /* How mail comes into the queue, and how the queue follows its account. */
+extern "C" {
 #include "storage/mailbox/email.h"
+}
+
 #include "tests/unit/storage/queue/queue_rig.h"
 
 using namespace queue_rig;

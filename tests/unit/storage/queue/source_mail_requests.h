@@ -1,7 +1,10 @@
 /* Requests that make an account remote, held or local, and a relay's results for its mail. */
 #pragma once
 
+extern "C" {
 #include "proto/schema/migration.pb-c.h"
+}
+
 #include "tests/unit/storage/queue/queue_story.h"
 
 namespace queue_requests

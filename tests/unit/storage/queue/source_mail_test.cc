@@ -2,7 +2,10 @@
 #include <random>
 #include <set>
 
+extern "C" {
 #include "proto/rpc/migration.h"
+}
+
 #include "tests/unit/storage/apply/outcome_rig.h"
 #include "tests/unit/storage/queue/source_mail_requests.h"
 

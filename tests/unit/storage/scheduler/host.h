@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <set>
 
+extern "C" {
 #include "proto/rpc/level.h"
 #include "storage/scheduler/queue_stats.h"
 #include "storage/mailbox/moving.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace scheduler_test

@@ -1,4 +1,7 @@
+extern "C" {
 #include "storage/apply/restoring.h"
+}
+
 #include "tests/unit/storage/search/search_fixture.h"
 
 using namespace search_test;

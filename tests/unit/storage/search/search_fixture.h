@@ -3,7 +3,10 @@
 
 #include <deque>
 
+extern "C" {
 #include "storage/search/search.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 
 namespace search_test

@@ -7,9 +7,11 @@
 #include <set>
 #include <sstream>
 
+extern "C" {
 #include "proto/message/field.h"
 #include "proto/message/canon.h"
 #include "proto/message/view.h"
+}
 
 using namespace search_test;
 

@@ -3,7 +3,10 @@
 
 #include <random>
 
+extern "C" {
 #include "storage/text/text_index.h"
+}
+
 #include "tests/unit/storage/search/search_fixture.h"
 
 namespace text_test

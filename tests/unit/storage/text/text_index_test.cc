@@ -1,8 +1,11 @@
 #include <algorithm>
 
+extern "C" {
 #include "proto/base/hash.h"
 #include "storage/mailbox/email.h"
 #include "storage/text/text_segment.h"
+}
+
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/text/text_fixture.h"
 

@@ -1,6 +1,9 @@
 /* The small parts: lists of numbers, and finding a string. */
+extern "C" {
 #include "storage/text/text_find.h"
 #include "storage/text/text_list.h"
+}
+
 #include "tests/unit/storage/text/text_fixture.h"
 
 using namespace text_test;

@@ -3,11 +3,11 @@
 #include <random>
 #include <set>
 
-#include "tests/unit/deploy/program/verbs/test_caller.hh"
-
 extern "C" {
 #include "deploy/program/ctl/ctl_words.h"
 }
+
+#include "tests/unit/deploy/program/verbs/test_caller.hh"
 
 namespace
 {

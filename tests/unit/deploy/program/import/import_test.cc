@@ -1,13 +1,17 @@
+extern "C" {
 #include "deploy/program/import/import.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+extern "C" {
 #include "deploy/program/import/export.h"
 #include "deploy/program/import/typo.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+}
 
 using namespace std::string_literals;
 

@@ -1,8 +1,12 @@
+extern "C" {
 #include "deploy/program/migration/acl.h"
+}
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "proto/rpc/rights.h"
+}
 
 namespace
 {

@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/migration/lists.h"
+}
 
 #include <gtest/gtest.h>
 

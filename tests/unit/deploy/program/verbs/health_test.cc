@@ -1,5 +1,7 @@
 /* What real processes cannot be made to say, or not in a test's time. tests/e2e/health_e2e.py has the rest. */
+extern "C" {
 #include "deploy/program/verbs/health/evaluate.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -8,7 +10,9 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -1,9 +1,13 @@
+extern "C" {
 #include "deploy/program/zone/zone_check.h"
+}
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
+}
 
 namespace
 {

@@ -5,7 +5,9 @@
 
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "frontend/imap/sort/sort_table.h"
+}
 
 struct Set : uidset {
     Set() : uidset{}

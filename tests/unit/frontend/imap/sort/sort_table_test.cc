@@ -5,8 +5,10 @@
 #include <random>
 #include <vector>
 
+extern "C" {
 #include "frontend/imap/imap_budget.h"
 #include "frontend/imap/sort/sort_cache.h"
+}
 
 namespace
 {

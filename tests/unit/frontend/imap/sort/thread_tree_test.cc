@@ -6,8 +6,10 @@
 #include <random>
 #include <vector>
 
+extern "C" {
 #include "frontend/imap/sort/thread_tree.h"
 #include "proto/base/mem.h"
+}
 
 namespace
 {

@@ -6,8 +6,10 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "frontend/sieve/match/match.h"
 #include "frontend/sieve/sieve.h"
+}
 
 using Texts = std::vector<std::string>;
 

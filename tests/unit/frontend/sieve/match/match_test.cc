@@ -1,6 +1,9 @@
 #include <fnmatch.h>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/frontend/sieve/match/match_rig.h"
 
 namespace

@@ -1,15 +1,20 @@
 /* The indexer with a real file and real segments, over a shard in memory and a clock of the test's. */
+extern "C" {
 #include "storage/node/indexer/indexer.h"
+}
 
 #include <atomic>
 #include <fstream>
 #include <thread>
 
+extern "C" {
 #include "proto/base/scope.h"
 #include "proto/rpc/level.h"
 #include "storage/node/indexer/index_file.h"
 #include "storage/node/indexer/index_job.h"
 #include "storage/node/indexer/job_queue.h"
+}
+
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/kv/kv_fixture.h"
 

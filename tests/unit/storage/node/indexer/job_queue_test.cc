@@ -1,10 +1,14 @@
+extern "C" {
 #include "storage/node/indexer/job_queue.h"
+}
 
 #include <gtest/gtest.h>
 
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
 
 namespace
 {

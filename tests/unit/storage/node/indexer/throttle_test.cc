@@ -1,4 +1,6 @@
+extern "C" {
 #include "storage/node/indexer/throttle.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,7 @@
+extern "C" {
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/requests/linear.h"
+}
 
 #include <gtest/gtest.h>
 
@@ -7,12 +9,14 @@
 #include <string>
 #include <vector>
 
+extern "C" {
 #include "proto/base/mem.h"
 #include "replication/reads/reads_frame.h"
 #include "storage/node/requests/readers.h"
 #include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/peers.h"
+}
 
 /* What linear.c asks of the volume and gives to others, said and seen by the test. */
 namespace

@@ -1,12 +1,17 @@
 /* The scrub's thread on a volume that takes no turns meanwhile. */
+extern "C" {
 #include "storage/node/scrub/scrub.h"
+}
 
 #include <chrono>
 #include <thread>
 
+extern "C" {
+#include "storage/node/node_config.h"
+}
+
 #include "../../../replication/damage/repair_fixture.h"
 #include "../../kv/kv_fixture.h"
-#include "storage/node/node_config.h"
 
 namespace
 {

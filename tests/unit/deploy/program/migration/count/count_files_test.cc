@@ -1,4 +1,7 @@
+extern "C" {
 #include "deploy/program/migration/count/count.h"
+}
+
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 
 namespace

@@ -14,9 +14,11 @@
 #include <set>
 #include <sstream>
 
+extern "C" {
 #include "deploy/program/migration/maildir/maildir_reader.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+}
 
 namespace fs = std::filesystem;
 using Texts = std::vector<std::string>;

@@ -1,11 +1,16 @@
+extern "C" {
 #include "deploy/program/migration/maildir/octets.h"
+}
 
 #include <bzlib.h>
 #include <lz4.h>
 #include <zlib.h>
 #include <zstd.h>
 
+extern "C" {
 #include "proto/base/bytes.h"
+}
+
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 
 namespace

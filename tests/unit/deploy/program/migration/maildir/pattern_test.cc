@@ -1,5 +1,7 @@
 /* tests/e2e/maildir_e2e.py compares the values of codes with those of a real Dovecot. */
+extern "C" {
 #include "deploy/program/migration/maildir/pattern.h"
+}
 
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 

@@ -1,7 +1,10 @@
 #include <atomic>
 #include <thread>
 
+extern "C" {
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 
 namespace

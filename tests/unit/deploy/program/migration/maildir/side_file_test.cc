@@ -1,4 +1,7 @@
+extern "C" {
 #include "deploy/program/migration/maildir/courier.h"
+}
+
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 
 namespace

@@ -1,6 +1,8 @@
+extern "C" {
 #include "deploy/program/migration/maildir/maildir_writer.h"
-
 #include "proto/base/mem.h"
+}
+
 #include "tests/unit/deploy/program/migration/maildir/home.hh"
 
 namespace

@@ -1,4 +1,6 @@
+extern "C" {
 #include "deploy/program/migration/protocols/pop3_match.h"
+}
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,11 @@
 #include <gtest/gtest.h>
 
+extern "C" {
 #include "deploy/program/migration/protocols/imap_response.h"
 #include "deploy/program/migration/protocols/sieve_client.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+}
 
 using namespace std::string_literals;
 

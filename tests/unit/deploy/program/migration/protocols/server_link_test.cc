@@ -1,10 +1,14 @@
+extern "C" {
 #include "deploy/program/migration/protocols/server_link.h"
+}
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <unistd.h>
 
+extern "C" {
 #include "proto/base/scope.h"
+}
 
 namespace
 {
