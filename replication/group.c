@@ -130,9 +130,7 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
 {
     const struct body_purge purge = BODY_PURGE_START;
     struct group *g = mem_zalloc(sizeof(*g));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     g->replica = cfg->replica;
     g->shard = cfg->shard;
     g->node = cfg->node;

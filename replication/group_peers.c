@@ -66,9 +66,7 @@ enum err group_pending_add(struct group *g, const struct group_pending *p)
     if (g->n_pending == g->pending_capacity) {
         size_t capacity = g->pending_capacity == 0 ? 32 : 2 * g->pending_capacity;
         struct group_pending *more = mem_realloc(g->pending, capacity * sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(more);
         g->pending = more;
         g->pending_capacity = capacity;
     }
@@ -86,9 +84,7 @@ enum err group_pending_own(struct group *g)
             continue;
         }
         p->own = mem_alloc(data + p->entry.body.n);
-        if (p->own == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(p->own);
         memcpy(p->own, p->entry.head.data.p, data);
         p->entry.head.data.p = p->own;
         if (p->entry.body.n > 0) {

@@ -49,9 +49,7 @@ static enum err add_found(struct volume *v, struct volume_found found)
     if (v->n_found == v->found_capacity) {
         size_t capacity = v->found_capacity == 0 ? 64 : 2 * v->found_capacity;
         struct volume_found *bigger = mem_realloc(v->found, capacity * sizeof(*bigger));
-        if (bigger == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(bigger);
         v->found = bigger;
         v->found_capacity = capacity;
     }
@@ -177,9 +175,7 @@ static enum err reader_for_copy(void *ctx, struct kv_txn **out)
 enum err volume_open(const struct volume_config *cfg, struct volume **out)
 {
     struct volume *v = mem_zalloc(sizeof(*v));
-    if (v == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(v);
     const struct copy_host copies = {.ctx = v,
                                      .send = send_for_copy,
                                      .reader = reader_for_copy,
@@ -265,17 +261,13 @@ static enum err reserve_group(struct volume *v, struct shard_id shard)
     struct group ***page = &v->table[shard.v / VOLUME_TABLE_PAGE_GROUPS];
     if (*page == NULL) {
         struct group **fresh = mem_calloc(VOLUME_TABLE_PAGE_GROUPS, sizeof(*fresh));
-        if (fresh == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(fresh);
         __atomic_store_n(page, fresh, __ATOMIC_RELEASE);
     }
     if (v->n_groups == v->groups_capacity) {
         size_t capacity = v->groups_capacity == 0 ? 64 : 2 * v->groups_capacity;
         struct group **bigger = mem_realloc(v->groups, capacity * sizeof(*bigger));
-        if (bigger == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(bigger);
         v->groups = bigger;
         v->groups_capacity = capacity;
     }

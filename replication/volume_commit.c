@@ -24,9 +24,7 @@ static enum err grow_slots(struct volume *v, size_t n)
         bigger_n *= 2;
     }
     struct group_slot *bigger = mem_realloc(v->slots, bigger_n * sizeof(*bigger));
-    if (bigger == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bigger);
     for (size_t i = v->n_slots; i < bigger_n; i++) {
         buf_init(&bigger[i].result, REPL_RESULT_BYTES_MAX);
     }

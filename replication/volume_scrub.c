@@ -247,9 +247,7 @@ static enum err sum_begin(struct volume *v, struct group *g, uint64_t id)
     sum_end(v, shared->summing_shard);
     sum_end(v, g->shard);
     g->health.scrub_at = mem_alloc(sizeof(*g->health.scrub_at));
-    if (g->health.scrub_at == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g->health.scrub_at);
     key_rest_set(g->health.scrub_at, slice_make("S", 1));
     g->stats.scrub_sum = g->next_stats.scrub_sum = 0;
     shared->summing = id;

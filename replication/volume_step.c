@@ -44,9 +44,7 @@ static enum err pending_of(const struct volume_step *s, const struct raft_driver
         from->proposals = proposal_next(from->proposals);
     } else {
         out->own = mem_alloc(from->change.n);
-        if (out->own == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(out->own);
         memcpy(out->own, from->change.p, from->change.n);
         out->entry.head.type = REPL_ENTRY_CHANGE;
         out->entry.head.term = raft_driver_term(s->g->raft);

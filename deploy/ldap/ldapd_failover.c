@@ -350,9 +350,7 @@ static enum err failover_start(struct ldapd_failover *f)
 enum err ldapd_failover_open(const struct ldapd_config *c, struct ldapd_failover **out)
 {
     struct ldapd_failover *f = mem_zalloc(sizeof(*f) + c->n_urls * sizeof(f->urls[0]));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     f->config = c;
     f->n = c->n_urls;
     pthread_mutex_init(&f->lock, NULL);

@@ -34,9 +34,7 @@ static enum err request_bearer_read(struct slice authorization, struct arena *ar
         return OK;
     }
     io->bearer = slice_str(arena_slice_str(arena, slice_trim(authorization)));
-    if (io->bearer.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->bearer.p);
     return OK;
 }
 

@@ -45,9 +45,7 @@ static enum err add_pairs(struct files *f, const char *pairs, struct buf *why)
 {
     char *save = NULL;
     char *text = arena_strdup(&f->paths, pairs);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     for (char *p = strtok_r(text, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
         char *colon = strchr(p, ':');
         if (colon == NULL) {
@@ -68,9 +66,7 @@ static enum err add_folder(struct files *f, const char *parent, DIR *dir, const 
         return OK;
     }
     const char *folder = arena_strdup(&f->paths, name);
-    if (folder == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(folder);
     return files_add(f, arena_printf(&f->paths, "%s/%s/fullchain.pem", parent, name),
                      arena_printf(&f->paths, "%s/%s/privkey.pem", parent, name), folder);
 }

@@ -151,9 +151,7 @@ enum err certificate_watch_start(const struct certificate_source *source, void *
                                  struct certificate_watch **out, struct buf *why)
 {
     struct certificate_watch *w = mem_alloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     *w = (struct certificate_watch){.source = source, .user = user, .files_lock = PTHREAD_MUTEX_INITIALIZER};
     enum err e = watch_begin(w, c, why);
     if (e != OK) {

@@ -107,9 +107,7 @@ static enum err certificates_init(struct certificates *all, const struct config 
 enum err certificates_open(const struct config *c, struct certificates **out, struct buf *why)
 {
     struct certificates *all = mem_zalloc(sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     enum err e = certificates_init(all, c, why);
     if (e != OK) {
         certificates_close(all);

@@ -92,9 +92,7 @@ static void sets_load(struct config_loader *l, const struct config_override *set
 static enum err all_load(struct config_loader *l, const char *file, const struct config_override *sets, size_t n_sets)
 {
     l->lines = arena_zalloc(&l->c->arena, config_keys_n * sizeof(size_t));
-    if (l->lines == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->lines);
     config_defaults_set(l->c);
     const struct config defaults = *l->c; /* its texts stay in the arena */
     if (file != NULL) {

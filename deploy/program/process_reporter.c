@@ -76,9 +76,7 @@ static enum err report_send(const struct process_reporter *r, bool ready)
     self.ended = job_stopping(&r->job);
     self.uptime_ms = now_ms - r->started_ms;
     self.listen = arena_printf(&arena, "%.*s", LISTEN_CHARACTERS_MAX, r->listen != NULL ? r->listen : "");
-    if (self.listen == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(self.listen);
     outages_publish();
     TRY(figures_describe(now_ms, &arena, &self));
     if (r->gateways != NULL) {

@@ -113,9 +113,7 @@ static void proof_watch_run(void *arg)
 enum err proof_watch_start(const struct config *c, const struct node *node, struct proof_watch **out)
 {
     struct proof_watch *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     *w = (struct proof_watch){.config = c, .node = node, .lock = PTHREAD_MUTEX_INITIALIZER};
     (void)gethostname(w->host, sizeof(w->host) - 1); /* stays empty */
     enum err e = job_start(&w->job, "pb-proofs", proof_watch_run, w);

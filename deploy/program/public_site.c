@@ -158,9 +158,7 @@ enum err public_sts_policy(const struct public_values *values, const char *host,
     }
     TRY(sts_policy_write(mode, mx.list, mx.n, &text));
     *out = arena_slice_str(arena, buf_slice(&text));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -199,9 +197,7 @@ static enum err settings_host_set(const struct public_values *values, const stru
     }
     TRY(e);
     struct zone_hosts *mx = arena_alloc(arena, sizeof(*mx));
-    if (mx == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mx);
     TRY(zone_mx_parse(values->mx.text, arena, mx, why));
     s->mx = mx->list;
     s->n_mx = mx->n;

@@ -531,9 +531,7 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
                         const struct node *node, struct frontend **out, struct buf *why)
 {
     struct frontend *f = mem_zalloc(sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     f->config = c;
     f->storage_tls = tls;
     f->node = node;

@@ -95,9 +95,7 @@ enum err zone_watch_start(const struct config *c, struct node *n, struct zone_wa
         return OK;
     }
     struct zone_watch *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->cfg = c;
     w->node = n;
     if (job_start(&w->job, "pb-zone-watch", zone_watch_run, w) != OK) {

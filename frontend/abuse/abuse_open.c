@@ -31,9 +31,7 @@ static enum err components_open(struct abuse *g, struct buf *why)
 enum err abuse_new(const struct abuse_config *cfg, struct abuse **out, struct buf *why)
 {
     struct abuse *g = mem_zalloc(sizeof(*g));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     g->cfg = *cfg;
     pthread_mutex_init(&g->lock, NULL);
     enum err e = components_open(g, why);

@@ -28,9 +28,7 @@ struct client_records {
 enum err client_records_new(struct client_records **out)
 {
     struct client_records *n = mem_zalloc(sizeof(*n));
-    if (n == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n);
     pthread_mutex_init(&n->lock, NULL);
     *out = n;
     return OK;

@@ -144,9 +144,7 @@ static void sync_run(void *arg)
 enum err client_records_sync_open(struct backend *b, struct client_records *records, struct client_records_sync **out)
 {
     struct client_records_sync *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->backend = b;
     s->records = records;
     if (job_start(&s->job, "pb-abuse", sync_run, s) != OK) {

@@ -23,9 +23,7 @@ static enum err rate_start(struct srs_rate *r, struct backend *b)
 enum err srs_rate_open(struct backend *b, struct srs_rate **out)
 {
     struct srs_rate *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     enum err e = rate_start(r, b);
     if (e != OK) {
         srs_rate_close(r);

@@ -144,9 +144,7 @@ enum err acme_open(const struct acme_config *cfg, struct acme **out, struct buf 
 {
     TRY(acme_config_check(cfg, why));
     struct acme *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->cfg = *cfg;
     lookup_cache_init(&a->challenges, clock_system(), CHALLENGES_BYTES_MAX);
     enum err e = acme_init(a, why);

@@ -25,9 +25,7 @@ static enum err challenges_edit(Pb__Setting *setting, struct arena *arena, void 
     Pb__AcmeChallenges *all = setting->acme_challenges;
     Pb__AcmeChallenge **kept = arena_calloc(arena, OPEN_MAX, sizeof(Pb__AcmeChallenge *));
     size_t n = 0;
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     if (c->added != NULL) {
         kept[n++] = c->added;
     }

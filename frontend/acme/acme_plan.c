@@ -152,9 +152,7 @@ enum err acme_plan_apply(const struct acme_plan *p, Pb__Setting *setting, int64_
     TRY(wanted_for(p, setting, &wanted));
     names->n_names = 0;
     names->names = arena_calloc(arena, old.n_names + ACME_LABELS_MAX, sizeof(Pb__AcmeName *));
-    if (names->names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names->names);
     for (size_t i = 0; i < old.n_names; i++) {
         Pb__AcmeName *entry = old.names[i];
         if (wanted_has(&wanted, entry->name) || (entry->chain.len > 0 && acme_name_due_s(p, entry) > now_s)) {

@@ -72,9 +72,7 @@ static enum err parts_open(struct auth *a, struct buf *why)
 enum err auth_open(const struct auth_config *cfg, struct auth **out, struct buf *why)
 {
     struct auth *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->cfg = *cfg;
     enum err e = parts_open(a, why);
     if (e != OK) {

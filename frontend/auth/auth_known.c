@@ -22,9 +22,7 @@ struct auth_known {
 enum err auth_known_open(struct auth_known **out)
 {
     struct auth_known *k = mem_zalloc(sizeof(*k));
-    if (k == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(k);
     pthread_mutex_init(&k->lock, NULL);
     *out = k;
     return OK;

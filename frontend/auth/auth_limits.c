@@ -29,9 +29,7 @@ static enum err parts_open(const struct auth_limits_config *cfg, struct auth_lim
 enum err auth_limits_open(const struct auth_limits_config *cfg, struct auth_limits **out, struct buf *why)
 {
     struct auth_limits *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     enum err e = parts_open(cfg, l, why);
     if (e != OK) {
         auth_limits_close(l);

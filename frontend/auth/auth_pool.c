@@ -97,9 +97,7 @@ static uint32_t threads_wanted(uint32_t configured)
 enum err auth_pool_open(const struct auth_pool_config *cfg, struct auth_pool **out)
 {
     struct auth_pool *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     list_init(&p->jobs);
     p->cfg = *cfg;
     const struct pool_config pc = {.name = "pb-passwords",

@@ -48,9 +48,7 @@ static enum err places_collect(struct auth_resend *t, struct places *out)
     size_t at = 0;
     for (;;) {
         struct verified_place *more = mem_realloc(out->list, (out->n + PAGE) * sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(more);
         out->list = more;
         struct verified_place *page = more + out->n;
         size_t got = verified_list(t->own, &at, page, PAGE);
@@ -165,9 +163,7 @@ static void resend_main(void *arg)
 enum err auth_resend_open(struct backend *b, struct verified_table *own, struct auth_resend **out)
 {
     struct auth_resend *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->backend = b;
     t->own = own;
     arena_init(&t->arena, ARENA_BYTES);

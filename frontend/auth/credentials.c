@@ -27,9 +27,7 @@ static enum err bytes_set(struct arena *arena, ProtobufCBinaryData *out, const v
 {
     out->data = arena_dup(arena, p, n);
     out->len = out->data == NULL ? 0 : n;
-    if (out->data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->data);
     return OK;
 }
 
@@ -177,9 +175,7 @@ static enum err crypt_verify_text(ProtobufCBinaryData hash, struct slice passwor
     char text[HASH_TEXT_BYTES_MAX];
     size_t bytes = sizeof(struct crypt_work) + password.n + 1;
     struct crypt_work *w = mem_zalloc(bytes);
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     copy_text(text, hash);
     memcpy(w->phrase, password.p, password.n);
     bool matches = crypt_matches(w, text);

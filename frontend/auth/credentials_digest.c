@@ -41,9 +41,7 @@ enum err credentials_digest_make(const struct digest_key *key, struct slice text
                                  Pb__ImportDigest **out)
 {
     struct made_digest *d = arena_alloc(arena, sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     rng_fill(rng, d->salt, sizeof(d->salt));
     TRY(digest_of_text(*key, d->salt, text, d->digest));
     pb__import_digest__init(&d->message);

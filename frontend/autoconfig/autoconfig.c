@@ -29,9 +29,7 @@ static enum err hosted_domain_find(struct visit *v, struct slice name, const cha
     const Pb__ReadResolveResult *found;
     TRY(domain_name_parse(v->arena, name, DOMAIN_DNS, &ascii));
     const char *postmaster = arena_printf(v->arena, "postmaster@%.*s", (int)ascii.n, (const char *)ascii.p);
-    if (postmaster == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(postmaster);
     TRY(backend_resolve(v->owner->backend, slice_str(postmaster), v->arena, &found));
     if (found->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         return ERR_NOTFOUND;
@@ -48,9 +46,7 @@ static enum err hosted_address_take(struct visit *v, struct slice text, const ch
     }
     TRY(hosted_domain_find(v, mail_address_split(text).domain, out_domain));
     *out_address = arena_slice_str(v->arena, text);
-    if (*out_address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out_address);
     return OK;
 }
 
@@ -110,9 +106,7 @@ static enum err query_address_find(struct visit *v, const char **out_address, co
     }
     TRY(host_domain_find(v, out_domain));
     *out_address = arena_printf(v->arena, "@%s", *out_domain);
-    if (*out_address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out_address);
     return OK;
 }
 
@@ -155,9 +149,7 @@ static enum err outlook_document(struct visit *v)
 static enum err outlook_url(struct visit *v, const char **out)
 {
     *out = arena_printf(v->arena, "https://%s" OUTLOOK_PATH, v->settings.host);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

@@ -44,9 +44,7 @@ static enum err backend_start(struct backend *b, struct buf *why)
 enum err backend_open(const struct backend_config *cfg, struct backend **out, struct buf *why)
 {
     struct backend *b = mem_zalloc(sizeof(*b));
-    if (b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b);
     b->cfg = *cfg;
     if (cfg->timeout_ms == 0) {
         b->cfg.timeout_ms = TIMEOUT_DEFAULT_MS;
@@ -80,9 +78,7 @@ static enum err gateway_start(struct backend *b, const struct backend_gateway_co
 enum err backend_open_gateway(const struct backend_gateway_config *cfg, struct backend **out, struct buf *why)
 {
     struct backend *b = mem_zalloc(sizeof(*b));
-    if (b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b);
     enum err e = gateway_start(b, cfg, why);
     if (e != OK) {
         backend_close(b);

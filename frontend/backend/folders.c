@@ -50,9 +50,7 @@ struct folder_search {
 static enum err take_folder(struct folder_search *s, const Pb__MailboxInfo *m)
 {
     s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use, .rights = m->rights};
-    if (s->first.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->first.name);
     return OK;
 }
 
@@ -88,9 +86,7 @@ static enum err want_mapped_name(struct folder_search *s, const Pb__ReadMailboxe
                                  struct buf *mapped)
 {
     const char *name = namespace_stored_name(namespace_of(r->folder_namespace), s->client_name, arena);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(msg_casemap(slice_str(name), mapped));
     s->wanted = buf_slice(mapped);
     return OK;

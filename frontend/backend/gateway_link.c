@@ -51,9 +51,7 @@ enum err gateway_link_open(struct gateway_link *g, const char *url, const struct
         return EXPLAIN(why, ERR_TLS, "%s wants TLS", url);
     }
     g->url = mem_strdup(url);
-    if (g->url == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g->url);
     enum err e = rpc_client_open(&cfg, &g->client, &reason);
     if (e != OK) {
         return EXPLAIN(why, e, "%s: %.*s", url, (int)reason.len, (const char *)buf_slice(&reason).p);

@@ -177,9 +177,7 @@ static enum err gateways_start(struct gateways *g, struct slice urls, const stru
     while (urls.n > 0 && g->n < GATEWAYS_MAX) {
         const struct rpc_client_config cfg = {
             .url = arena_slice_str(&g->urls, piece_take(&urls, ',')), .inflight_max = INFLIGHT_MAX, .tls = tls};
-        if (cfg.url == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(cfg.url);
         TRY(rpc_client_open(&cfg, &g->clients[g->n], why));
         g->n++;
     }
@@ -193,9 +191,7 @@ static enum err gateways_start(struct gateways *g, struct slice urls, const stru
 enum err gateways_open(const char *urls, const struct rpc_tls *tls, struct gateways **out, struct buf *why)
 {
     struct gateways *g = mem_zalloc(sizeof(*g));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     arena_init(&g->urls, ARENA_BYTES);
     enum err e = gateways_start(g, slice_str(urls), tls, why);
     if (e != OK) {

@@ -96,9 +96,7 @@ enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct b
     n->map = m;
     n->slot = (unsigned)(n - m->nodes);
     n->rpc = mem_strdup(rpc);
-    if (n->rpc == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n->rpc);
     struct rpc_client_config cfg = {.url = n->rpc, .inflight_max = m->cfg.inflight_max, .tls = m->cfg.tls};
     enum err e = rpc_client_open(&cfg, &n->client, why);
     if (e != OK) {
@@ -148,9 +146,7 @@ enum err node_subscribe(struct node *n, const char *url, struct buf *why)
     }
     node_unsubscribe(n);
     n->events = mem_strdup(url);
-    if (n->events == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n->events);
     n->map->cfg.ops->on_source(n->map->cfg.user, n->slot, true);
     struct rpc_subscriber_config cfg = {
         .url = n->events, .user = n, .on_hint = sub_hint, .on_link = sub_link, .tls = n->map->cfg.tls};

@@ -63,9 +63,7 @@ static enum err nodes_init(struct nodes *m, struct buf *why)
 enum err nodes_open(const struct nodes_config *cfg, struct nodes **out, struct buf *why)
 {
     struct nodes *m = mem_zalloc(sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     m->cfg = *cfg;
     m->poked = true;
     enum err e = nodes_init(m, why);

@@ -68,9 +68,7 @@ enum err backend_message_copy(const ProtobufCMessage *message, struct arena *are
     struct slice packed;
     TRY(backend_request_pack(message, &scratch, &packed));
     ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, &alloc, packed.n, packed.p);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

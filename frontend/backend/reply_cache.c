@@ -28,9 +28,7 @@ struct reply_cache {
 enum err reply_cache_open(size_t bytes_max, struct reply_cache **out)
 {
     struct reply_cache *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     pthread_mutex_init(&c->lock, NULL);
     hmap_init(&c->map);
     list_init(&c->age);

@@ -100,16 +100,12 @@ static enum err store_batch(const struct report_counter_config *cfg, struct sum 
     ProtobufCAllocator allocator = backend_allocator(&arena);
     for (size_t i = 0; i < n; i++) {
         counts[i] = protobuf_c_message_unpack(cfg->count_type, &allocator, sums[i]->packed_bytes, sums[i]->packed);
-        if (counts[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(counts[i]);
         cfg->set_number(counts[i], sums[i]->number);
     }
     struct backend_request request = {.method = cfg->method, .timeout_ms = STORE_TIMEOUT_MS};
     request.message = cfg->make_request(counts, n, &arena);
-    if (request.message == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(request.message);
     return backend_call(cfg->backend, &request, &arena, &reply);
 }
 
@@ -170,9 +166,7 @@ static void report_counter_run(void *arg)
 enum err report_counter_open(const struct report_counter_config *cfg, struct report_counter **out)
 {
     struct report_counter *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->cfg = *cfg;
     pthread_mutex_init(&t->lock, NULL);
     sums_init(&t->sums, cfg->bytes_max);

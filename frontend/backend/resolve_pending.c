@@ -10,9 +10,7 @@ static enum err resolve_in(struct backend *b, struct slice local, const char *do
                            struct arena *arena, const Pb__ReadResolveResult **out)
 {
     const char *address = arena_printf(arena, "%.*s@%s", (int)local.n, (const char *)local.p, domain);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     return backend_resolve_with(b, slice_str(address), mode, arena, out);
 }
 

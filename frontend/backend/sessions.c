@@ -29,9 +29,7 @@ enum err session_registry_open(struct backend *b, struct session_registry **out)
 {
     char host[256] = "";
     struct session_registry *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     (void)gethostname(host, sizeof(host) - 1); /* without a host name the number alone identifies this process */
     (void)snprintf(r->name, sizeof(r->name), "%s/%d", host, (int)getpid());
     r->backend = b;
@@ -91,9 +89,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     const char *tls = conn_tls_description(c);
     size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + strlen(a->grant.master_name) + 4;
     struct session *s = mem_zalloc(sizeof(*s) + bytes);
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->conn = conn_handle_ref(c);
     if (s->conn == NULL) {
         mem_free(s);

@@ -66,9 +66,7 @@ static enum err begun_add(struct request *q, struct shard_sessions *shard, Pb__S
 static enum err changes_add(struct request *q, struct shard_sessions *shard)
 {
     Pb__SessionChanges *c = arena_alloc(q->arena, sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     pb__session_changes__init(c);
     c->shard = shard->id.v;
     c->anew = !shard->known;

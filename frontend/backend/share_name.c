@@ -82,9 +82,7 @@ static enum err owner_find(struct backend *b, const struct account_ref *user, co
         return ERR_NOTFOUND;
     }
     struct account_ref *owner = arena_alloc(arena, sizeof(*owner));
-    if (owner == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(owner);
     TRY(shares_owner(b, user, name->owner, arena, owner));
     if (owner->id.v == user->id.v) {
         return ERR_NOTFOUND;

@@ -25,9 +25,7 @@ static enum err identifiers_find(struct backend *b, const struct account_ref *ow
     const Pb__ReadLocateResult *found;
     const char **names = arena_calloc(arena, rights->n_grantees + 1, sizeof(*names));
     struct pointer_list users = {rights->grantees, rights->n_grantees};
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     *out = names;
     if (users.n > 0 && users.list[users.n - 1]->account == GRANTEE_ANYONE) {
         names[--users.n] = GRANTEE_ANYONE_NAME;
@@ -82,9 +80,7 @@ static enum err grantee_find(struct changing *c, struct arena *arena)
     if (!mail_address_has_at(slice_str(address))) {
         address = arena_printf(arena, "%s@%s", address, c->grantee.domain);
     }
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     enum err e = shares_grantee_find(c->backend, c->owner, slice_str(address), arena, &c->user, &c->eligible);
     if (e == ERR_NOTFOUND) {
         return ERR_NOPARENT;
@@ -283,9 +279,7 @@ enum err shares_get(struct backend *b, struct account_ref *owner, const char *fo
     TRY(identifiers_find(b, owner, l.grantees, arena, &l.identifiers));
     TRY(folder == NULL ? listing_add_all(b, owner, arena, &l) : listing_add_page(&l, l.grantees));
     struct share_right *rows = arena_alloc(arena, l.rows.len + 1);
-    if (rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(rows);
     *out = rows;
     *out_n = l.rows.len / sizeof(*rows);
     if (*out_n > 0) {

@@ -127,9 +127,7 @@ static enum err user_find(struct backend *b, const struct account_ref *requester
         return ERR_NOTFOUND;
     }
     wanted.address = arena_slice_str(arena, address);
-    if (wanted.address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(wanted.address);
     struct locating l = locating_make(requester, (struct pointer_list){&one, 1}, "", mode);
     TRY(locate(b, &l, arena, &out->answer));
     if (!shares_ref(out->answer->accounts[0], &out->ref)) {
@@ -189,9 +187,7 @@ static enum err owners_of(const struct account_ref *guest, const Pb__ReadLocateR
 {
     size_t n = 0;
     struct account_ref *all = arena_calloc(arena, found->n_accounts + found->n_anyone + 1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     owners_add(guest, found, (struct pointer_list){found->accounts, found->n_accounts}, all, &n);
     owners_add(guest, found, (struct pointer_list){found->anyone, found->n_anyone}, all, &n);
     qsort(all, n, sizeof(*all), by_name);
@@ -327,9 +323,7 @@ enum err shares_guest_renamed(struct backend *b, const struct account_ref *guest
     known.address = (char *)(uintptr_t)guest->name;
     TRY(shares_locate(b, NULL, (struct pointer_list){&one, 1}, "", arena, &found));
     struct account_ref *today = arena_alloc(arena, sizeof(*today));
-    if (today == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(today);
     if (!shares_ref(found->accounts[0], today) || has_domain(today->name, mail_address_domain(guest->name))) {
         return ERR_NOTFOUND;
     }
@@ -343,9 +337,7 @@ enum err shares_anyone_owners(struct backend *b, const char *domain, struct aren
     const Pb__ReadLocateResult *found;
     TRY(shares_locate(b, NULL, (struct pointer_list){.n = 0}, domain, arena, &found));
     struct account_ref *all = arena_calloc(arena, found->n_anyone + 1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     *out_n = 0;
     for (size_t i = 0; i < found->n_anyone; i++) {
         *out_n += shares_ref(found->anyone[i], &all[*out_n]);

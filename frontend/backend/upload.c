@@ -56,9 +56,7 @@ enum err upload_begin(struct backend *b, const struct upload_commit_shard *commi
                       uint64_t size_hint, struct upload **out)
 {
     struct upload *u = mem_zalloc(sizeof(*u) + n_commit_shards * sizeof(u->commit_shards[0]));
-    if (u == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(u);
     u->backend = b;
     /* Twice the size, since lines that a client ends in LF get a CR, and binary parts become base64. */
     u->reserve = 2 * (size_hint == 0 ? b->cfg.upload_bytes_max : size_hint) + RESERVE_SLACK;

@@ -232,9 +232,7 @@ const struct nodes_ops watch_ops = {
 enum err watch_registry_open(struct backend *b, struct watch_registry **out)
 {
     struct watch_registry *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->backend = b;
     pthread_mutex_init(&r->lock, NULL);
     for (size_t i = 0; i < WATCH_STRIPES; i++) {
@@ -277,9 +275,7 @@ enum err backend_watch_add(struct backend *b, const struct account_ref *a, struc
 {
     struct stripe *s = stripe_of(b->watches, a->id);
     struct backend_watch *watch = mem_zalloc(sizeof(*watch));
-    if (watch == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(watch);
     watch->stripe = s;
     watch->registry = b->watches;
     watch->conn = conn_handle_ref(c);

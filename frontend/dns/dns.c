@@ -79,9 +79,7 @@ static void dns_free(struct dns *d)
 enum err dns_open(const struct dns_config *cfg, struct dns **out, struct buf *why)
 {
     struct dns *d = mem_zalloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     d->waiting_max = cfg->waiting_max;
     lookup_cache_init(&d->answers, clock_system(), CACHE_BYTES_MAX);
     pthread_mutex_init(&d->lock, NULL);

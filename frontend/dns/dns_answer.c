@@ -3,9 +3,7 @@
 enum err dns_record_set(struct dns_record *r, struct slice data, struct arena *arena)
 {
     const char *copy = arena_slice_str(arena, data);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     r->data = slice_make(copy, data.n);
     return OK;
 }

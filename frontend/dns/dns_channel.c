@@ -91,9 +91,7 @@ static enum err status_error(int status)
 static enum err keep_answer(struct lookup_cache_item *item, const struct dns_answer *a)
 {
     item->value = arena_dup(&item->arena, a, sizeof(*a));
-    if (item->value == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item->value);
     uint32_t ttl_s = u32_min(a->ttl_s, TTL_S_MAX);
     if (a->n_records == 0) {
         ttl_s = u32_min(ttl_s, NEGATIVE_TTL_S_MAX);
@@ -394,9 +392,7 @@ static enum err channel_start(struct dns_channel *c, const struct dns_config *cf
 enum err dns_channel_open(const struct dns_config *cfg, struct dns_channel **out, struct buf *why)
 {
     struct dns_channel *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->timeout_ms = cfg->timeout_ms;
     c->probes = cfg->probes;
     list_init(&c->waiting);

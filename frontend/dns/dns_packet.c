@@ -271,9 +271,7 @@ static enum err decode_name(struct slice packet, struct reader *r, struct arena 
 static enum err decode_text(struct reader *r, struct arena *arena, struct dns_record *record)
 {
     uint8_t *text = arena_zalloc(arena, reader_left(r) + 1);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     record->data.p = text;
     while (reader_left(r) > 0) {
         struct slice piece = reader_bytes(r, reader_u8(r));

@@ -111,9 +111,7 @@ static enum err filters_start(struct filters *f, const struct filters_config *cf
 enum err filters_open(const struct filters_config *cfg, struct filters **out, struct buf *why)
 {
     struct filters *f = mem_zalloc(sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     arena_init(&f->arena, 1024 * 1024);
     enum err e = filters_start(f, cfg, why);
     if (e != OK || f->n == 0) {

@@ -263,9 +263,7 @@ enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, struct rspamd_
         return OK;
     }
     struct rspamd_learn *t = mem_alloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     *t = (struct rspamd_learn){.cfg = *cfg, .job.on_cancel = on_cancel, .lock = PTHREAD_MUTEX_INITIALIZER};
     arena_init(&t->arena, 16 * HTTP_URL_BYTES);
     buf_init(&t->password, PASSWORD_BYTES_MAX);

@@ -36,9 +36,7 @@ static enum err flags_store(const struct imap_actions *a, struct account_ref *ac
     req.account = account->id.v;
     req.flags = flags->system & ~except->system;
     req.keywords = arena_calloc(&arena, flags->n_keywords + 1, sizeof(*req.keywords));
-    if (req.keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(req.keywords);
     for (size_t i = 0; i < flags->n_keywords; i++) {
         if (!imap_flags_have(except, slice_str(flags->keywords[i]))) {
             req.keywords[req.n_keywords++] = flags->keywords[i];
@@ -81,9 +79,7 @@ static enum err target_create(const struct imap_actions *a, const struct sieve_c
     SCOPED_REPLY(reply);
     req.account = a->mail->s->account.id.v;
     req.name = arena_strdup(a->host->arena, copy->mailbox);
-    if (req.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(req.name);
     req.special_use = folders_use_of(slice_sub(use, 1, use.n));
     enum err e = imap_call(a->mail->s, &a->mail->s->account, METHOD_MAILBOX_CREATE, &req.base, a->host->arena, &reply);
     if (e == ERR_EXISTS) { /* another session was faster */

@@ -27,9 +27,7 @@ static void deflater_key_make(void)
 static enum err deflater_new(z_stream **out)
 {
     z_stream *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     if (deflateInit2(s, Z_BEST_SPEED, Z_DEFLATED, -MAX_WBITS, MEMORY_LEVEL, Z_DEFAULT_STRATEGY) != Z_OK ||
         pthread_setspecific(key, s) != 0) {
         deflater_free(s);

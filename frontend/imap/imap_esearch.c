@@ -202,9 +202,7 @@ static enum err add_sorted(const struct imap_view *v, const uint32_t *uids, stru
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     SCOPED_UIDSET(members);
     uint8_t *marks = arena_zalloc(&arena, (size_t)exists / 8 + 1);
-    if (marks == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(marks);
     for (uint32_t i = span.from; i < span.to; i++) {
         uint32_t position = uidset_rank(&v->uids, uids[i]);
         marks[position / 8] |= (uint8_t)(1u << position % 8);

@@ -149,9 +149,7 @@ enum err imap_flags_of(uint64_t bits, const uint8_t *overflow, struct imap_flags
 {
     struct imap_flags flags = {.system = bits & FLAG_SYSTEM_MASK};
     flags.keywords = arena_calloc(arena, table.n_keywords + 1, sizeof(*flags.keywords));
-    if (flags.keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(flags.keywords);
     for (size_t i = 0; i < table.n_keywords; i++) {
         if (row_has_keyword(bits, overflow, i)) {
             flags.keywords[flags.n_keywords++] = table.keywords[i];
@@ -173,9 +171,7 @@ enum err imap_flags_text(const struct imap_flags *flags, struct arena *arena, co
         TRY(buf_printf(&words, "%s ", flags->keywords[i]));
     }
     const char *text = arena_slice_str(arena, slice_trim(buf_slice(&words)));
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = text;
     return OK;
 }

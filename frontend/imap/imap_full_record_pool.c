@@ -101,9 +101,7 @@ enum err imap_full_record_keep(const struct imap_full_record_key *key, enum imap
                                struct slice record)
 {
     uint8_t *copy = mem_dup(record.p, record.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     pool_lock();
     struct kept *same = pool_find(key, IMAP_FULL_RECORD_ENVELOPE);
     if (same != NULL) {

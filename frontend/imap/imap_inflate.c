@@ -80,9 +80,7 @@ bool imap_inflater_suspend(struct imap_inflater *z)
 static enum err inflater_resume(struct imap_inflater *z)
 {
     z_stream *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     z->stream = s;
     s->zalloc = inflate_alloc;
     s->zfree = inflate_free;

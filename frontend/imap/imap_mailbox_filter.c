@@ -26,9 +26,7 @@ static enum err add_forms(struct arena *arena, char *name, struct buf *names)
             continue;
         }
         char *copy = arena_slice_str(arena, other);
-        if (copy == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(copy);
         TRY(buf_append(names, &copy, sizeof(copy)));
     }
     return OK;

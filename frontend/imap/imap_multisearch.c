@@ -96,9 +96,7 @@ static enum err find_in(struct multisearch *ms, const Pb__MailboxInfo *info, str
 static enum err search_one(struct multisearch *ms, struct account_ref *account, const Pb__MailboxInfo *info,
                            const char *name)
 {
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     if (info->mailbox == 0 || (info->messages == 0 && !ms->cmd->saves)) {
         return OK;
     }
@@ -237,9 +235,7 @@ static enum err search_owners(struct multisearch *ms)
     TRY(imap_owners(s, &arena, &owners, &n));
     for (size_t i = 0; i < n && s->out.err == OK; i++) {
         const char *path = arena_printf(&arena, "%s/%s", s->cfg->shared_prefix, owners[i].name);
-        if (path == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(path);
         if (subtree_meets(ms->args, path)) {
             TRY(unless_missing(search_account(ms, &owners[i])));
         }

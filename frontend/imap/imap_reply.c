@@ -63,9 +63,7 @@ enum err imap_wait_begin(struct imap_session *s, const struct imap_command *cmd)
 {
     ASSERT(s->pending == NULL);
     struct imap_pending *p = mem_zalloc(sizeof(*p) + cmd->tag.n + 1);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->tag = (char *)(p + 1);
     memcpy(p->tag, cmd->tag.p, cmd->tag.n);
     s->pending = p;

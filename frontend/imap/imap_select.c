@@ -160,9 +160,7 @@ static enum err view_fill(struct imap_session *s, struct imap_view *v, const str
     bool changed;
     if (imap_is_shared(s, account)) {
         v->owner = mem_alloc(sizeof(*v->owner));
-        if (v->owner == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(v->owner);
         *v->owner = *account;
         v->rights = r->info->rights;
     }
@@ -222,9 +220,7 @@ static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult 
                              bool read_only)
 {
     struct imap_view *v = mem_zalloc(sizeof(*v));
-    if (v == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(v);
     imap_view_init(v);
     v->read_only = read_only;
     v->inbox = slice_ieq_str(slice_str(at->name), "INBOX");

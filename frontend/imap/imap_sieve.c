@@ -64,9 +64,7 @@ static enum err facts_of_mail(const struct imap_sieve *run, const struct imap_ma
     out->authserv_id = run->s->cfg->scripts->dmarc.authserv_id;
     out->mailbox = run->mailbox_name;
     out->unique = arena_strdup(host->arena, unique);
-    if (out->unique == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->unique);
     address_of_field(buf_slice(&mail->spooled.header), "Return-Path", host->arena, &out->from);
     address_of_field(buf_slice(&mail->spooled.header), "Delivered-To", host->arena, &out->to);
     if (run->cause != NULL) {

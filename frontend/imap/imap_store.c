@@ -20,9 +20,7 @@ void imap_stored_fini(struct imap_stored *st)
 static enum err store_grow(uint64_t **io_column, size_t n)
 {
     uint64_t *grown = mem_realloc(*io_column, n * sizeof(uint64_t));
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     *io_column = grown;
     return OK;
 }
@@ -36,9 +34,7 @@ static enum err take_overflow(struct imap_stored *st, const Pb__OpStoreResult *r
         return OK;
     }
     uint8_t *grown = mem_realloc(st->overflow, (st->n + n) * IMAP_OVERFLOW_BYTES);
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     size_t from = st->overflow == NULL ? 0 : st->n;
     memset(grown + from * IMAP_OVERFLOW_BYTES, 0, (st->n + n - from) * IMAP_OVERFLOW_BYTES);
     st->overflow = grown;

@@ -32,9 +32,7 @@ enum err imap_view_save(struct imap_view *v, const struct uidset *uids)
         return OK;
     }
     v->saved = mem_zalloc(sizeof(*v->saved));
-    if (v->saved == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(v->saved);
     uidset_init(v->saved);
     return uidset_copy(v->saved, uids);
 }
@@ -161,9 +159,7 @@ enum err imap_view_find(const struct imap_view *v, const struct imap_set *set, b
         return uidset_intersect(out, v->saved, &v->uids);
     }
     struct imap_range *ranges = mem_calloc(set->n, sizeof(*ranges));
-    if (ranges == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ranges);
     uint32_t star = by_uid ? uidset_max(&v->uids) : exists;
     for (size_t i = 0; i < set->n; i++) {
         ranges[i] = fixed(set->ranges[i], star);
@@ -310,9 +306,7 @@ enum err imap_view_set_keywords(struct imap_view *v, char *const *names, size_t 
         total += strlen(names[i]);
     }
     uint32_t *ends = total > UINT32_MAX ? NULL : mem_alloc(n * sizeof(*ends) + total);
-    if (ends == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ends);
     mem_free(v->keywords.ends);
     char *text = (char *)(ends + n);
     v->keywords = (struct imap_keywords){.ends = ends, .text = text, .n = (uint32_t)n};
@@ -340,9 +334,7 @@ static enum err own_reserve(struct imap_view *v)
     }
     size_t cap = size_max(4, 2 * v->own_cap);
     struct imap_own *own = mem_realloc(v->own, cap * sizeof(*own));
-    if (own == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(own);
     v->own = own;
     v->own_cap = cap;
     return OK;

@@ -48,9 +48,7 @@ enum err client_limits_new(const struct client_limits_config *cfg, struct counte
                            struct client_limits **out)
 {
     struct client_limits *l = mem_alloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     *l = (struct client_limits){.cfg = cfg, .counters = counters};
     for (size_t i = 0; i < CLIENT_MEASURES; i++) {
         metric_register(&measures[i].refusals);

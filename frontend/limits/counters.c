@@ -35,9 +35,7 @@ struct counters {
 enum err counters_new(struct counters **out)
 {
     struct counters *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     pthread_mutex_init(&c->lock, NULL);
     *out = c;
     return OK;

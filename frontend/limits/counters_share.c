@@ -88,9 +88,7 @@ static void share_run(void *arg)
 enum err counters_share_open(struct backend *b, struct counters *counters, struct counters_share **out)
 {
     struct counters_share *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->backend = b;
     s->counters = counters;
     s->id = rng_u64(rng_system());

@@ -152,9 +152,7 @@ enum err identity_domain_is_ours(struct backend *b, const char *user, struct sli
     const Pb__ReadResolveResult *r = NULL;
     SCOPED_ARENA(arena, ARENA_BYTES);
     const char *address = arena_printf(&arena, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
     TRY(backend_resolved_for(b, user, &arena, &r));
     *out = r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
@@ -203,9 +201,7 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
     if (io->domain == NULL) {
         io->domain = arena_strdup(arena, mail_address_domain(address));
     }
-    if (io->domain == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->domain);
     return identity_note_pending(b, a, address, &io->pending);
 }
 
@@ -245,9 +241,7 @@ static enum err is_alias_domain(struct backend *b, const struct account_ref *a, 
     enum identity identity;
     const char *other_spelling =
         arena_printf(arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
-    if (other_spelling == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(other_spelling);
     TRY(identity_find(b, a, other_spelling, &identity));
     *out = identity != IDENTITY_NONE;
     return OK;
@@ -268,9 +262,7 @@ enum err identity_is_other_customer(struct backend *b, const struct account_ref 
     TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(a->name)), &own));
     TRY(idn_to_ascii(&arena, slice_str(spf_domain), &spf));
     author = slice_make(arena_dup(&arena, author.p, author.n), author.n); /* the reader uses its text again */
-    if (author.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(author.p);
     struct slice registered = domain_name_registered(author);
     if (msg_authors_next(&authors) != ERR_NOTFOUND || slice_ieq(registered, domain_name_registered(own)) ||
         slice_ieq(registered, domain_name_registered(spf))) {

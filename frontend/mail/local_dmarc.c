@@ -36,9 +36,7 @@ enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_
     const Pb__Setting *setting = NULL;
     SCOPED_ARENA(arena, LOOKUP_BYTES_MAX);
     char *postmaster = arena_printf(&arena, "postmaster@%s", mail_address_domain(address));
-    if (postmaster == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(postmaster);
     if (backend_has(b, FEATURE_INCOMING)) {
         TRY(backend_resolve(b, slice_str(postmaster), &arena, &r));
         TRY(settings_get(b, PB__SETTING_KIND__SETTING_INCOMING, r->domain, &arena, &setting));

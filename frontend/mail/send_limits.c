@@ -57,9 +57,7 @@ static enum err policy_load(struct backend *b, const char *user, struct arena *a
     }
     pb__op_send_count__init(&p->count);
     p->count.domain = arena_strdup(arena, mail_address_domain(user));
-    if (p->count.domain == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->count.domain);
     TRY(apply_setting(b, LIMIT_CLUSTER, (struct account_id){0}, arena, &p->each, &p->cluster_total));
     TRY(apply_setting(b, p->count.domain, (struct account_id){0}, arena, &p->each, &p->domain_total));
     if (limit_any(&p->cluster_total)) {
@@ -95,9 +93,7 @@ static enum err read_hold(struct backend *b, struct account_ref user, struct are
     req.account = user.id.v;
     TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), arena, &reply));
     *out = arena_strdup(arena, ((const Pb__ReadSendCountsResult *)reply.message)->held);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -178,9 +174,7 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
         return OK;
     }
     struct send_ticket *t = arena_zalloc(arena, sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->user = *user;
     pb__queue_message__init(&t->message);
     t->message.id = mails[0]->message->id;

@@ -36,8 +36,6 @@ enum err source_envelope_init(struct source_envelope *e, const Pb__QueueMessage 
     e->info.reverse_path = queued->reverse_path;
     e->info.prefix = queued->prefix;
     e->rcpt.address = arena_slice_str(arena, buf_slice(&recipient));
-    if (e->rcpt.address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(e->rcpt.address);
     return OK;
 }

@@ -263,9 +263,7 @@ static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail
         row->message.flags &= ~QUEUE_FLAG_FORWARDED;
     }
     row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
-    if (row->mail.hold == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(row->mail.hold);
     return OK;
 }
 
@@ -314,9 +312,7 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
     TRY(buf_append_slice(&prefix, buf_slice(&s->content->signatures)));
     submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix);
     m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(s->arena, buf_slice(&prefix).p, prefix.len)};
-    if (m->prefix.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->prefix.data);
     return OK;
 }
 
@@ -329,9 +325,7 @@ static enum err mails_make_room(struct submit *s)
     }
     size_t cap = size_max(4, 2 * s->cap_mails);
     Pb__QueueMail **mails = arena_calloc(s->arena, cap, sizeof(Pb__QueueMail *));
-    if (mails == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mails);
     for (size_t i = 0; i < s->n_mails; i++) {
         mails[i] = s->mails[i];
     }
@@ -356,9 +350,7 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
 {
     TRY(mails_make_room(s));
     struct row *row = row_new(s->arena);
-    if (row == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(row);
     Pb__QueueMessage *m = &row->message;
     m->id = row_text(s->id);
     m->reverse_path = row_text(s->reverse_path);
@@ -437,9 +429,7 @@ enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spo
                                 Pb__QueueMail **out)
 {
     struct row *row = row_new(arena);
-    if (row == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(row);
     row->message = *queued;
     row->message.prefix.len = 0; /* it is part of the delivered message, behind the Return-Path */
     row->message.skip = (uint32_t)slice_find(buf_slice(&mail->header), '\n') + 1;

@@ -65,9 +65,7 @@ static enum err address_of_account(struct backend *b, const Pb__ResolvedTarget *
     if (!has_detail) {
         address = arena_strdup(arena, t->name);
     }
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     *out = address;
     return OK;
 }
@@ -80,9 +78,7 @@ static enum err rcpt_of_account(struct backend *b, const Pb__ResolvedTarget *t, 
     TRY(idn_to_ascii(arena, slice_str(mail_address_domain(t->name)), &ascii));
     TRY(address_of_account(b, t, arena, &address));
     struct submit_rcpt r = {.address = address, .domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true};
-    if (r.domain == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r.domain);
     *out = r;
     return OK;
 }
@@ -202,9 +198,7 @@ enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const st
     if (list->all == NULL) {
         list->all = arena_alloc(arena, SUBMIT_RCPTS_MAX * sizeof(*list->all));
     }
-    if (list->all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list->all);
     struct submit_rcpts longer = *list;
     enum err e = rcpts_expand(&longer, b, to, arena);
     if (e == ERR_INVAL || e == ERR_AUTH) {

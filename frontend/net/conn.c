@@ -118,9 +118,7 @@ enum err conn_new(struct loop *l, const struct conn_env *env, int fd, const stru
                   struct list *all)
 {
     struct conn *c = conn_alloc(l, env, fd, peer);
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     enum err e = conn_begin(c);
     if (e != OK) {
         loop_timer_cancel(l, &c->timer);

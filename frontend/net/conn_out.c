@@ -230,9 +230,7 @@ enum err conn_printf(struct conn *c, const char *fmt, ...)
         return conn_write(c, text, (size_t)n);
     }
     char *longer = mem_alloc((size_t)n + 1);
-    if (longer == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(longer);
     va_start(args, fmt);
     (void)vsnprintf(longer, (size_t)n + 1, fmt, args); /* measured above */
     va_end(args);

@@ -191,9 +191,7 @@ static enum err dial_take_io(struct dial *d)
 enum err dial_new(struct dial **out)
 {
     struct dial *d = mem_zalloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     enum err err = dial_take_io(d);
     if (err != OK) {
         mem_free(d);

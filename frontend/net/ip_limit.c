@@ -66,9 +66,7 @@ static struct entry *ip_limit_find(const struct shard *s, uint64_t hash, const u
 static enum err ip_limit_add(struct shard *s, uint64_t hash, const uint8_t key[KEY_BYTES])
 {
     struct entry *e = mem_zalloc(sizeof(*e));
-    if (e == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(e);
     memcpy(e->key, key, KEY_BYTES);
     e->count = 1;
     enum err r = hmap_insert(&s->map, &e->node, hash);
@@ -81,9 +79,7 @@ static enum err ip_limit_add(struct shard *s, uint64_t hash, const uint8_t key[K
 enum err ip_limit_new(unsigned per_ip_max, struct ip_limit **out_limit)
 {
     struct ip_limit *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->max = per_ip_max;
     for (size_t i = 0; i < SHARDS; i++) {
         int rc = pthread_mutex_init(&l->shards[i].lock, NULL);

@@ -19,9 +19,7 @@ struct loop *loop_current(void)
 enum err loop_new(const struct loop_config *cfg, struct loop **out_loop)
 {
     struct loop *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     int error = 0;
     enum err e = io_new(cfg->backend, &l->io, &error);
     if (e != OK) {

@@ -321,9 +321,7 @@ enum err server_start(const struct server_config *cfg, const struct listener_con
                       struct server **out_server, struct buf *why)
 {
     struct server *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->cfg = *cfg;
     enum err e = server_init(s, listeners, n, why);
     if (e != OK) {

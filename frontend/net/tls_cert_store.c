@@ -98,9 +98,7 @@ static enum err item_index(struct tls_cert_store *s, struct cert_store_item *ite
 {
     const struct tls_facts *facts = tls_identity_facts(item->id);
     item->source = mem_strdup(origin->source);
-    if (item->source == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item->source);
     for (; item->n_names < facts->n_names; item->n_names++) {
         struct cert_store_name *name = &item->names[item->n_names];
         *name = (struct cert_store_name){.text = facts->names[item->n_names], .item = item};

@@ -67,9 +67,7 @@ static enum err contexts_make(struct tls_client *c, const char *authorities_pem,
 enum err tls_client_new(const char *authorities_pem, struct tls_client **out, struct buf *why)
 {
     struct tls_client *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     enum err err = contexts_make(c, authorities_pem, why);
     ERR_clear_error();
     if (err != OK) {

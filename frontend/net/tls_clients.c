@@ -22,9 +22,7 @@ struct tls_clients {
 enum err tls_clients_open(const char *system_path, struct tls_clients **out)
 {
     struct tls_clients *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->system_path = system_path;
     pthread_mutex_init(&t->lock, NULL);
     *out = t;

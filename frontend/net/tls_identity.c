@@ -29,14 +29,10 @@ struct tls_identity {
 static enum err add_name(struct tls_facts *f, struct slice text)
 {
     char **names = mem_realloc(f->names, (f->n_names + 1) * sizeof(*names));
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     f->names = names;
     char *name = mem_zalloc(text.n + 1);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     for (size_t i = 0; i < text.n; i++) {
         name[i] = (char)ascii_lower(text.p[i]);
     }
@@ -228,9 +224,7 @@ static bool handshakes_take(const struct tls_identity *id)
 static enum err identity_read(struct pem chain, struct pem key, struct tls_identity **out, struct buf *why)
 {
     SCOPED(reading_fini) struct reading r = {.id = mem_zalloc(sizeof(*r.id))};
-    if (r.id == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r.id);
     struct tls_facts *facts = &r.id->facts;
     r.id->refs = 1;
     ERR_clear_error();

@@ -23,9 +23,7 @@ static enum err context_init(struct tls_context *ctx)
 enum err tls_context_new(struct tls_context **out_ctx)
 {
     struct tls_context *ctx = mem_zalloc(sizeof(*ctx));
-    if (ctx == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ctx);
     /* A flood of handshakes must not keep a new certificate out. */
     ctx->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
     ctx->rsa_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;

@@ -150,9 +150,7 @@ static struct tls_session *session_over(SSL_CTX *ssl_ctx, struct buf *in)
 enum err tls_session_new(struct tls_context *ctx, const char *alpn, struct buf *in, struct tls_session **out_tls)
 {
     struct tls_session *tls = session_over(ctx->ssl_ctx, in);
-    if (tls == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(tls);
     tls->ctx = ctx;
     tls->alpn = alpn;
     SSL_set_accept_state(tls->ssl);
@@ -170,9 +168,7 @@ enum err tls_session_new_client(struct tls_client *client, const struct tls_peer
                                 struct buf *in, struct tls_session **out_tls)
 {
     struct tls_session *tls = session_over(peer->opportunistic ? client->legacy_ctx : client->ssl_ctx, in);
-    if (tls == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(tls);
     tls->peer = peer;
     tls->verdict = verdict;
     SSL_set_connect_state(tls->ssl);

@@ -32,9 +32,7 @@ struct tls_tickets {
 enum err tls_tickets_new(struct clock *clock, struct tls_tickets **out_tickets)
 {
     struct tls_tickets *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     int rc = pthread_mutex_init(&t->lock, NULL);
     ASSERT(rc == 0);
     t->clock = clock;

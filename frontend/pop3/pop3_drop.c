@@ -80,9 +80,7 @@ static enum err origin_take(struct pop3_drop *d, const Pb__Pop3Entry *entry)
         d->origins = mem_calloc(d->cap, sizeof(*d->origins));
         buf_init(&d->uidls, size_min((size_t)d->cap * POP3_UIDL_BYTES_MAX, UINT32_MAX));
     }
-    if (d->origins == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->origins);
     d->origins[d->n] = (struct pop3_origin){
         .place = entry->place, .uidl_at = (uint32_t)d->uidls.len, .uidl_bytes = (uint32_t)entry->uidl.len};
     return buf_append_slice(&d->uidls, slice_make(entry->uidl.data, entry->uidl.len));

@@ -104,9 +104,7 @@ static enum err page_call(struct pop3_session *s, const struct uidset *uids, str
 static enum err page_read(struct pop3_session *s, const struct uidset *uids)
 {
     struct pop3_page *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->session = s;
     loop_timer_init(&p->expiry, page_expired);
     arena_init(&p->arena, CALL_BYTES_MAX);

@@ -103,9 +103,7 @@ enum err proxy_lease_take(struct proxy_leases *all, const struct account_ref *ac
                           struct proxy_lease **out)
 {
     struct proxy_lease *lease = mem_zalloc(sizeof(*lease));
-    if (lease == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(lease);
     list_init(&lease->node);
     pb__proxy_lease__init(&lease->row);
     lease->row.account = account->id.v;
@@ -294,9 +292,7 @@ static void proxy_leases_main(void *arg)
 enum err proxy_leases_open(struct backend *b, struct proxy_leases **out)
 {
     struct proxy_leases *all = mem_zalloc(sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     all->backend = b;
     hmap_init(&all->shards);
     list_init(&all->fresh);

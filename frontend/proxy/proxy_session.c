@@ -30,9 +30,7 @@ struct proxy {
 enum err proxies_open(struct backend *b, struct sources *sources, struct proxies **out)
 {
     struct proxies *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     *p = (struct proxies){.backend = b, .sources = sources};
     enum err e = proxy_leases_open(b, &p->leases);
     if (e != OK) {

@@ -162,9 +162,7 @@ static enum err relay_start(struct relays *all, const struct relay_config *confi
 enum err relays_start(const struct relay_config *config, struct relays **out)
 {
     struct relays *all = mem_zalloc(sizeof(*all) + config->threads * sizeof(struct relay));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     all->router = config->router;
     SCOPED_BUF(why, WHY_BYTES);
     if (relay_lock_dir_open(&all->lock_dir, config->lock_dir, &why) != OK) {

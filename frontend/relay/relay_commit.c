@@ -227,9 +227,7 @@ static enum err gather_results(struct relay_shard *s, struct arena *arena, Pb__O
         }
         op->holder = p->holder;
         Pb__QueueResult *result = result_or_renewal(p, arena);
-        if (result == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(result);
         op->results[op->n_results++] = result;
         bytes += pb__queue_result__get_packed_size(result);
         if (op->n_results == QUEUE_BATCH_MAX || bytes >= COMMIT_BYTES_HIGH || s->n_single > 0) {

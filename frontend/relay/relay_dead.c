@@ -73,9 +73,7 @@ static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay
     struct backend_request request = {
         .shard = {d->what.shard}, .method = METHOD_QUEUE_REPORT, .message = &op.base, .timeout_ms = CALL_MS};
     struct result *results = arena_alloc(&arena, n * sizeof(*results));
-    if (results == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(results);
     for (size_t i = 0; i < n; i++) {
         result_fill(&results[i], &d[i], r->config.lease_ms);
         pointers[i] = &results[i].result;

@@ -153,9 +153,7 @@ static enum err deliveries_read(int fd, size_t file_bytes, struct relay_dead *de
 {
     size_t n_slots = size_min((file_bytes + SLOT_BYTES - 1) / SLOT_BYTES, RELAY_LOCK_SLOTS);
     dead->deliveries = mem_calloc(n_slots, sizeof(*dead->deliveries));
-    if (dead->deliveries == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(dead->deliveries);
     for (size_t slot = 1; slot < n_slots; slot++) {
         struct relay_delivered what = {0};
         if (pread(fd, &what, sizeof(what), slot_offset(slot)) < 0) {

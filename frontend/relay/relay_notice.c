@@ -268,9 +268,7 @@ static enum err queue_dsn(const struct relay_config *cfg, const struct relay_dsn
     }
     TRY(e);
     const char *author = arena_printf(arena, "MAILER-DAEMON@%.*s", (int)domain.n, (const char *)domain.p);
-    if (author == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(author);
     e = queue_dsn_from(cfg, *dsn, author, arena);
     if (e == ERR_AUTH) {
         return queue_dsn_from(cfg, *dsn, NULL, arena);

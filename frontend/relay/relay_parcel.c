@@ -61,9 +61,7 @@ static enum err copy_work(struct relay_parcel *p, const Pb__QueueWork *work)
 enum err relay_parcel_new(struct relay *r, const Pb__QueueWork *work, uint64_t asked_ms, struct relay_parcel **out)
 {
     struct relay_parcel *p = mem_alloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     *p = (struct relay_parcel){.relay = r, .result = PB__QUEUE_RESULT__INIT};
     p->lease = queue_lease_begin(asked_ms, work->age_ms, queue_lease_length_ms(work->parcel->site, r->config.lease_ms));
     arena_init(&p->arena, PARCEL_ARENA_BYTES);

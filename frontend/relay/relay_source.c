@@ -70,9 +70,7 @@ static enum err find_detail(struct source_delivery *d)
         p->detail = arena_printf(&p->arena, "%c%s", detail_delimiter_or_usual(t->delimiter), t->detail);
         p->detail_by_alias = t->alias[0] != '\0';
     }
-    if (p->detail == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->detail);
     return OK;
 }
 

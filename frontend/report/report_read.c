@@ -61,9 +61,7 @@ static enum err read_rows(const struct report_source *from, const Pb__Report *wh
         after = page->next;
     } while (after.len > 0);
     r->rows = keep_list(&rows, arena, &r->n_rows);
-    if (r->rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->rows);
     return OK;
 }
 
@@ -81,9 +79,7 @@ static enum err read_counts(const struct report_source *from, struct arena *aren
         read.after = page->next;
     } while (read.after.len > 0);
     r->counts = keep_list(&counts, arena, &r->n_counts);
-    if (r->counts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->counts);
     return OK;
 }
 

@@ -8,9 +8,7 @@
 /* A name that DNS cannot have has no records. */
 static enum err query_txt(struct resolver *dns, const char *name, struct arena *arena, struct dns_answer *out)
 {
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     enum err e = dns->lookup(dns, name, DNS_TXT, arena, out);
     if (e == ERR_INVAL) {
         *out = (struct dns_answer){.n_records = 0};

@@ -56,9 +56,7 @@ static enum err worker_start(struct reporter *r, const Pb__Report *report)
 {
     size_t domain_bytes = strlen(report->domain) + 1;
     struct worker *w = mem_alloc(sizeof(*w) + domain_bytes);
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->reporter = r;
     pb__report__init(&w->report);
     w->report.day = report->day;
@@ -203,9 +201,7 @@ static enum err reporter_start(struct reporter *r, struct buf *why)
 enum err reporter_open(const struct reporter_config *cfg, struct reporter **out, struct buf *why)
 {
     struct reporter *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->cfg = *cfg;
     enum err e = reporter_start(r, why);
     if (e != OK) {

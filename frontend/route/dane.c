@@ -7,9 +7,7 @@
 static enum err keep_usable(const struct dns_answer *answer, struct arena *arena, struct route_server *server)
 {
     struct tlsa *records = arena_calloc(arena, answer->n_records, sizeof(*records));
-    if (records == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(records);
     server->tlsa = records;
     server->facts.dane = ROUTE_DANE_UNUSABLE;
     size_t bytes = 0;
@@ -24,9 +22,7 @@ static enum err keep_usable(const struct dns_answer *answer, struct arena *arena
             return ERR_LIMIT;
         }
         record.data.p = arena_dup(arena, record.data.p, record.data.n);
-        if (record.data.p == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(record.data.p);
         records[server->n_tlsa++] = record;
         server->facts.dane = ROUTE_DANE_USABLE;
     }
@@ -43,9 +39,7 @@ static enum err find_tlsa_at(struct route_lookup *l, const char *base, struct ar
         return OK;
     }
     server->tlsa_name = arena_strdup(arena, base);
-    if (server->tlsa_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(server->tlsa_name);
     return keep_usable(&answer, arena, server);
 }
 

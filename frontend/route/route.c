@@ -45,9 +45,7 @@ static enum err ascii_domain(const char *domain, struct arena *arena, const char
         return ERR_NOMEM;
     }
     const char *text = arena_slice_str(arena, ascii);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = text;
     return OK;
 }
@@ -69,9 +67,7 @@ enum err router_domain_ends_here(struct router *r, const char *domain, bool *out
     const Pb__Setting *relayed = NULL;
     SCOPED_ARENA(arena, DIRECTORY_BYTES_MAX);
     const char *postmaster = arena_printf(&arena, "postmaster@%s", domain);
-    if (postmaster == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(postmaster);
     *out = false;
     if (!backend_has(r->cfg.backend, FEATURE_PENDING_DOMAINS)) {
         return OK;
@@ -149,9 +145,7 @@ static enum err set_site(struct search *s, const char *servers_name)
     } else {
         s->route.site_name = arena_strdup(s->arena, servers_name);
     }
-    if (s->route.site_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->route.site_name);
     return OK;
 }
 

@@ -148,9 +148,7 @@ static enum err hop_set_dane(struct route_hop *hop, const struct route_server *s
     }
     for (size_t i = 0; i < server->n_tlsa; i++) {
         records[i].data.p = arena_dup(arena, records[i].data.p, records[i].data.n);
-        if (records[i].data.p == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(records[i].data.p);
         hop->reuse += hash_on(records[i].usage, records[i].data); /* a sum, since resolvers rotate records */
         if (records[i].usage == USAGE_DANE_TA) { /* the certificate may have been taken for this domain's name */
             hop->reuse += hash_on(0, slice_str(hop->peer.other_name));
@@ -176,9 +174,7 @@ static enum err hop_set_server(struct route_hop *hop, const struct candidate *ca
 {
     const struct route_tls_plan *plan = &candidate->plan;
     hop->host = arena_strdup(arena, candidate->server->host);
-    if (hop->host == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(hop->host);
     hop->smarthost = candidate->smarthost != NULL;
     hop->tls = plan->tls;
     hop->policy = plan->policy;
@@ -227,9 +223,7 @@ static enum err hop_set_reports(struct route_hop *hop, const struct route_server
 {
     hop->reported = servers->reported;
     hop->policy_text = arena_strdup(arena, route_policy_text(servers, server, hop->policy));
-    if (hop->policy_text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(hop->policy_text);
     return OK;
 }
 

@@ -74,9 +74,7 @@ static enum err name_site(struct route_mx *mx, struct arena *arena)
         }
     }
     mx->site_name = arena_slice_str(arena, slice_sub(buf_slice(&text), 1, text.len));
-    if (mx->site_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mx->site_name);
     return OK;
 }
 
@@ -88,9 +86,7 @@ static enum err add_host(struct route_mx *mx, struct slice name, uint16_t prefer
         }
     }
     const char *copy = arena_slice_str(arena, name);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     mx->hosts[mx->n_hosts++] = (struct route_mx_host){copy, preference};
     return OK;
 }

@@ -12,9 +12,7 @@ static enum err keep_lines(struct slice text, struct arena *arena, const char **
         }
     }
     const char *kept = arena_slice_str(arena, text);
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     *out = kept;
     return OK;
 }

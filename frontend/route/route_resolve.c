@@ -25,9 +25,7 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
     const struct resolution *of = arg;
     SCOPED_LOOKUP(l, of->router);
     struct route_mx *mx = arena_alloc(&item->arena, sizeof(*mx));
-    if (mx == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mx);
     if (of->domain[0] == '[') {
         TRY(route_mx_from_literal(of->domain, &item->arena, mx));
     } else {
@@ -66,9 +64,7 @@ static enum err servers_new(const struct route_mx_host *hosts, size_t n, struct 
     for (size_t i = 0; i < n; i++) {
         list[i].preference = hosts[i].preference;
         list[i].host = arena_strdup(&item->arena, hosts[i].name);
-        if (list[i].host == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(list[i].host);
     }
     *servers = (struct route_servers){.list = list, .n = n};
     item->value = servers;

@@ -26,9 +26,7 @@ enum err route_rule_make(const char *name, const Pb__Route *route, struct arena 
                               .route = route,
                               .smarthosts_id = smarthosts_id(route),
                               .sources = arena_calloc(arena, route->n_sources, sizeof(*rule.sources))};
-    if (rule.sources == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(rule.sources);
     for (size_t i = 0; i < route->n_sources; i++) {
         if (ip_parse(slice_str(route->sources[i]), &rule.sources[rule.n_sources]) == OK) {
             rule.n_sources++;

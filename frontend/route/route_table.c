@@ -40,9 +40,7 @@ static enum err table_add(struct route_table *table, const Pb__Setting *setting,
         return ERR_CORRUPT;
     }
     const char *name = arena_printf(arena, "route:%s", setting->name);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(route_rule_make(name, setting->route, arena, &rule));
     keep_own_sources(&rule);
     for (enum route_topic topic = 0; topic < ROUTE_TOPICS; topic++) {
@@ -50,9 +48,7 @@ static enum err table_add(struct route_table *table, const Pb__Setting *setting,
             continue;
         }
         struct route_table_entry *entry = arena_alloc(arena, sizeof(*entry));
-        if (entry == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(entry);
         entry->rule = rule;
         list_push_back(&table->by_topic[topic], &entry->node);
     }
@@ -82,9 +78,7 @@ static enum err table_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct router *r = arg;
     struct route_table *table = arena_alloc(&item->arena, sizeof(*table));
-    if (table == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(table);
     for (size_t topic = 0; topic < ROUTE_TOPICS; topic++) {
         list_init(&table->by_topic[topic]);
     }

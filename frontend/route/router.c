@@ -12,9 +12,7 @@
 static enum err default_transport_make(struct router *r, struct buf *why)
 {
     Pb__Route *route = arena_alloc(&r->arena, sizeof(*route));
-    if (route == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(route);
     pb__route__init(route);
     enum err e = smarthosts_parse(&r->cfg.smarthosts, &r->arena, route, why);
     if (e != OK) {
@@ -49,9 +47,7 @@ static enum err router_start(struct router *r, struct buf *why)
 enum err router_new(const struct router_config *cfg, struct router **out, struct buf *why)
 {
     struct router *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->cfg = *cfg;
     r->shuffle_seed = rng_u64(rng_system());
     arena_init(&r->arena, MIB);

@@ -106,9 +106,7 @@ enum err smarthosts_parse(const struct smarthost_options *options, struct arena 
     }
     TRY(common_make(options, arena, &common, why));
     route->smarthosts = arena_calloc(arena, SMARTHOSTS_MAX, sizeof(Pb__Smarthost *));
-    if (route->smarthosts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(route->smarthosts);
     for (route->n_smarthosts = 0; list.n > 0; route->n_smarthosts++) {
         if (route->n_smarthosts == SMARTHOSTS_MAX) {
             return EXPLAIN(why, ERR_LIMIT, "there can be up to %d smarthosts", SMARTHOSTS_MAX);

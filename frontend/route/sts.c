@@ -49,9 +49,7 @@ static void store_policy(const struct policy_search *s, const struct sts_policy 
 static enum err parse_copy(struct slice text, struct arena *arena, struct sts_policy *out)
 {
     text.p = arena_dup(arena, text.p, text.n);
-    if (text.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text.p);
     return sts_policy_parse(text, out);
 }
 
@@ -70,9 +68,7 @@ static enum err policy_make(const void *arg, struct lookup_cache_item *item)
 {
     const struct policy_search *s = arg;
     struct sts_policy *policy = arena_alloc(&item->arena, sizeof(*policy));
-    if (policy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(policy);
     SCOPED_BUF(why, 1024);
     enum err e = download(s, &item->arena, policy, &why);
     if (e != OK) {
@@ -102,9 +98,7 @@ static const char *failure_word(enum err e)
 static enum err use_fetched(struct route_lookup *l, const struct policy_search *s, struct sts_result *result)
 {
     const char *key = arena_printf(&l->scratch, "%s %s", s->domain, s->id);
-    if (key == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(key);
     SCOPED_LOOKUP_CACHE_ITEM(item);
     enum err e = lookup_cache_get(&s->router->policies, slice_str(key), policy_make, s, &item);
     if (e == ERR_NOMEM) {
@@ -146,9 +140,7 @@ static enum err read_announcement(struct route_lookup *l, struct policy_search *
         return OK;
     }
     s->id = arena_slice_str(&l->scratch, id);
-    if (s->id == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->id);
     return OK;
 }
 

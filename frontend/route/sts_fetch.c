@@ -37,9 +37,7 @@ enum err sts_fetch(struct router *r, const char *domain, struct buf *text, struc
 {
     SCOPED_LOOKUP(l, r);
     struct route_server server = {.host = arena_printf(&l.scratch, "mta-sts.%s", domain)};
-    if (server.host == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(server.host);
     route_lookup_prefetch(&l, "", server.host, DNS_AAAA);
     (void)route_lookup_host(&l, &server);
     if (server.refusal.status != NULL) {

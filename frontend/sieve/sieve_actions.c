@@ -20,9 +20,7 @@ static void *array_moved(struct arena *arena, const void *old, size_t n, size_t 
 static enum err actions_move(struct sieve_decision *decision, struct arena *arena, uint32_t room)
 {
     struct sieve_action *actions = array_moved(arena, decision->actions, decision->n_actions, room, sizeof(*actions));
-    if (actions == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(actions);
     decision->actions = actions;
     decision->actions_room = room;
     return OK;
@@ -32,9 +30,7 @@ static enum err dup_records_move(struct sieve_decision *decision, struct arena *
 {
     struct sieve_dup_record *dup_records =
         array_moved(arena, decision->dup_records, decision->n_dup_records, room, sizeof(*dup_records));
-    if (dup_records == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(dup_records);
     decision->dup_records = dup_records;
     decision->dup_records_room = room;
     return OK;

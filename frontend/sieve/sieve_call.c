@@ -126,9 +126,7 @@ enum err sieve_charge(struct sieve_call *call, uint64_t steps)
 enum err sieve_text_keep(struct sieve_call *call, struct slice text, const char **out)
 {
     const char *copy = arena_slice_str(call->eval->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

@@ -114,9 +114,7 @@ static enum err matcher_of_sound_keys(struct sieve_call *call, struct sieve_matc
 {
     struct slice *sound = arena_calloc(call->scratch, keys->n_strings, sizeof(*sound));
     uint32_t n = 0;
-    if (sound == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(sound);
     for (uint32_t i = 0; i < keys->n_strings; i++) {
         TRY(sieve_charge(call, STEPS_OF_A_CHECK + STEPS_OF_A_CHECKED_BYTE * keys->strings[i].n));
         enum err err = sieve_match_check_key(how, keys->strings[i], out_why);

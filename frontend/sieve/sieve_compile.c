@@ -84,9 +84,7 @@ static enum err call_prepare(struct sieve_call *call, const struct sieve_node *n
     TRY(sieve_bind_extension(call, NULL, command->extension, what));
     TRY(shape_check(call->compiler, node, command->block != SIEVE_NO_BLOCK));
     call->tags = arena_alloc(call->scratch, SIEVE_TAGS_MAX * sizeof(*call->tags));
-    if (call->tags == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(call->tags);
     return sieve_bind(call, node->words);
 }
 

@@ -162,9 +162,7 @@ enum err sieve_flags_now(struct sieve_machine *machine, const char **out)
         return OK;
     }
     const char *copy = arena_slice_str(machine->eval.arena, buf_slice(&machine->flags));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

@@ -75,9 +75,7 @@ static enum err stored_name_of(struct sieve_call *call, struct slice text, struc
     if (name != NULL) {
         name = host->stored_name(host->user, name, call->scratch);
     }
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     *out = slice_str(name);
     return OK;
 }
@@ -145,9 +143,7 @@ static enum err copy_by_name(struct sieve_call *call, const struct sieve_argumen
     }
     TRY(sieve_text_keep(call, mailbox->text, &copy->written));
     copy->mailbox = call->eval->host->stored_name(call->eval->host->user, copy->written, call->eval->arena);
-    if (copy->mailbox == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy->mailbox);
     return OK;
 }
 

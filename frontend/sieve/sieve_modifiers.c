@@ -120,9 +120,7 @@ static enum err modifier_apply(struct sieve_call *call, const struct modifier *m
     TRY(sieve_charge(call, STEPS_OF_A_BYTE * io_value->n));
     TRY(modifier->apply(modifier, *io_value, &changed));
     const char *copy = arena_slice_str(call->scratch, buf_slice(&changed));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *io_value = slice_make(copy, changed.len);
     return OK;
 }

@@ -70,9 +70,7 @@ enum err sieve_program_may_only_redirect(struct slice program, bool *out)
     struct paths p = {.code = reader_make(slice_sub(program, SIEVE_PROGRAM_HEAD_BYTES, program.n)),
                       .jumped = arena_zalloc(&arena, program.n + 1),
                       .here = 1};
-    if (p.jumped == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.jumped);
     while (reader_left(&p.code) > 0) {
         TRY(paths_take_operation(&p));
     }

@@ -115,9 +115,7 @@ static enum err load_strings(struct reader *code, struct sieve_read_call *io, st
     }
     TRY(sieve_charge(&io->call, n * STEPS_OF_A_STRING));
     struct slice *strings = room_for_strings(io, n);
-    if (strings == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(strings);
     for (size_t i = 0; i < n; i++) {
         uint64_t head = reader_varint(code);
         strings[i] = reader_bytes(code, head / 2);

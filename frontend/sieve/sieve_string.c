@@ -115,9 +115,7 @@ enum err sieve_string_decode(struct slice text, struct arena *arena, struct slic
     }
     /* No character is longer than its encoding. */
     struct msg_text decoded = {.b = arena_alloc(arena, text.n), .cap = text.n};
-    if (decoded.b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(decoded.b);
     struct slice inside;
     for (struct slice rest = text; next_braces(&rest, &inside); text = rest) {
         add_verbatim(&decoded, before_braces(text, inside));

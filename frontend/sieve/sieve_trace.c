@@ -29,9 +29,7 @@ static enum err word_prepend(const struct sieve_call *call, struct sieve_word wo
 {
     word.next = node->words;
     node->words = arena_dup(call->scratch, &word, sizeof(word));
-    if (node->words == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(node->words);
     return OK;
 }
 
@@ -46,9 +44,7 @@ static enum err argument_prepend(const struct sieve_call *call, const struct sie
     for (size_t i = size_min(argument->n_strings, CALL_BYTES_MAX / 3); i > 0; i--) {
         struct sieve_literal literal = {.next = word.strings, .text = argument->strings[i - 1]};
         word.strings = arena_dup(call->scratch, &literal, sizeof(literal));
-        if (word.strings == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(word.strings);
     }
     return word_prepend(call, word, node);
 }

@@ -99,9 +99,7 @@ static enum err variable_fill(struct sieve_call *call, struct sieve_scope *scope
     if (value.n > variable->room_bytes) {
         size_t room_bytes = size_min(size_max(value.n, 2 * variable->room_bytes), SIEVE_VARIABLE_BYTES_MAX);
         uint8_t *room = arena_alloc(&scope->arena, room_bytes);
-        if (room == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(room);
         variable->value = room;
         variable->room_bytes = room_bytes;
     }
@@ -150,9 +148,7 @@ enum err sieve_variables_capture(struct sieve_call *call, const struct sieve_cap
     if (scope->matches == NULL) {
         scope->matches = arena_calloc(&scope->arena, SIEVE_CAPTURES_MAX, sizeof(*scope->matches));
     }
-    if (scope->matches == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(scope->matches);
     for (uint32_t i = 0; i < captures->n; i++) {
         TRY(variable_fill(call, scope, &scope->matches[i], captures->at[i]));
     }
@@ -210,9 +206,7 @@ enum err sieve_variables_expand(struct sieve_call *call, struct slice text, stru
     buf_reset(expanded);
     TRY(expand_into(call, text, expanded));
     const char *copy = arena_slice_str(call->scratch, buf_slice(expanded));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, expanded->len);
     return OK;
 }

@@ -112,9 +112,7 @@ static enum err plan_otherwise(struct deciding *d, struct script_version *own)
     }
     TRY(script_plan_version(&plan, own->header, &v));
     own->outcome.otherwise = arena_dup(&d->scratch, &v->outcome, sizeof(v->outcome));
-    if (own->outcome.otherwise == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(own->outcome.otherwise);
     d->pending_ids.condition = &own->outcome;
     return script_plan_unless(&d->plan, &own->outcome);
 }
@@ -167,9 +165,7 @@ static enum err refusal_text(struct slice reason, struct arena *arena, const cha
     if (n > 0) {
         *out = arena_strdup(arena, text);
     }
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

@@ -27,9 +27,7 @@ static enum err question_begin(struct script_host *h, struct slice text, char **
         return ERR_NOTFOUND;
     }
     *out = arena_slice_str(h->arena, text);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -166,9 +164,7 @@ static enum err find_by_name(struct script_host *h, struct slice name, struct fo
     if (account != h->account) {
         out->name = arena_slice_str(h->arena, name);
     }
-    if (out->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->name);
     return OK;
 }
 

@@ -24,9 +24,7 @@ enum err script_pending_pack(const Pb__Outcome *outcome, struct arena *arena, Pr
         return ERR_LIMIT;
     }
     uint8_t *packed = arena_alloc(arena, bytes + 1);
-    if (packed == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(packed);
     *out = (ProtobufCBinaryData){.len = pb__outcome__pack(outcome, packed), .data = packed};
     return OK;
 }
@@ -191,9 +189,7 @@ static enum err actor_of(const struct script_host *h, const struct account_ref *
     Pb__Actor actor = PB__ACTOR__INIT;
     TRY(backend_actor(h->backend, owner->actor, h->arena, &actor));
     out->data = arena_alloc(h->arena, pb__actor__get_packed_size(&actor));
-    if (out->data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->data);
     out->len = pb__actor__pack(&actor, out->data);
     return OK;
 }

@@ -37,9 +37,7 @@ static enum err copy_set_flags(struct arena *arena, const char *flags, Pb__Outco
 {
     static const char *const names[] = {"\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft"}; /* by FLAG_* */
     io->keywords = arena_calloc(arena, OUTCOME_KEYWORDS_MAX, sizeof(char *));
-    if (io->keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->keywords);
     for (struct slice rest = slice_str(flags); rest.n > 0;) {
         struct slice flag = piece_take(&rest, ' ');
         for (unsigned bit = 0; bit < sizeof(names) / sizeof(names[0]); bit++) {
@@ -84,9 +82,7 @@ static enum err copy_to_missing_junk(struct script_plan *p, const struct sieve_c
 {
     io->mailbox = arena_strdup(p->host->arena,
                                is_junk_name(copy->mailbox) ? copy->mailbox : special_use_name(SPECIAL_USE_JUNK, 0));
-    if (io->mailbox == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->mailbox);
     copy_set_junk(p, true, io);
     p->files_junk = true;
     return OK;
@@ -99,9 +95,7 @@ static enum err copy_to_new_folder(struct script_plan *p, const struct sieve_cop
     io->create = true;
     io->by_use = false;
     io->special_use = folders_use_of(slice_sub(use, 1, use.n));
-    if (io->mailbox == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->mailbox);
     p->files_junk = p->files_junk || copy->wants_junk ||
                     special_use_rank(SPECIAL_USE_JUNK, slice_str(copy->mailbox)) == SPECIAL_RANK_USUAL;
     return OK;
@@ -218,9 +212,7 @@ static enum err key_of_dup_record(struct arena *arena, struct slice text, Protob
 {
     struct u128 key = script_dup_records_key(text);
     uint8_t *bytes = arena_dup(arena, key.b, sizeof(key.b));
-    if (bytes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bytes);
     *out = (ProtobufCBinaryData){.len = sizeof(key.b), .data = bytes};
     return OK;
 }
@@ -252,9 +244,7 @@ enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_r
 enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io)
 {
     io->unless = arena_calloc(p->host->arena, io->n_dup_records + 1, sizeof(*io->unless));
-    if (io->unless == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->unless);
     for (io->n_unless = 0; io->n_unless < io->n_dup_records; io->n_unless++) {
         io->unless[io->n_unless] = io->dup_records[io->n_unless]->key;
     }
@@ -273,9 +263,7 @@ enum err script_plan_count(struct script_plan *p, const char *name, uint32_t add
         return ERR_THROTTLED;
     }
     io->count = arena_alloc(p->host->arena, sizeof(*io->count));
-    if (io->count == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->count);
     pb__outcome_count__init(io->count);
     io->count->seconds = HOUR_S;
     io->count->add = add;

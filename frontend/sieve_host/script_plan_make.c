@@ -27,9 +27,7 @@ static enum err plan_action(struct script_plan *p, const struct sieve_action *ac
 static enum err plan_beyond(struct script_plan *p, Pb__Outcome *io)
 {
     io->beyond = arena_dup(p->host->arena, io, sizeof(*io));
-    if (io->beyond == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->beyond);
     io->beyond->beyond = NULL;
     io->beyond->count = NULL;
     io->beyond->n_mails = 0;

@@ -28,9 +28,7 @@ static enum err redirect_dup_record_of(struct script_plan *p, struct slice *out_
         return ERR_NOTFOUND;
     }
     const char *key = arena_printf(p->host->arena, "redirected %.*s", (int)id.n, (const char *)id.p);
-    if (key == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(key);
     *out_key = slice_str(key);
     *out_was_redirected = was_redirected;
     return OK;
@@ -62,9 +60,7 @@ static enum err add_redirect_dup_record(struct script_plan *p, Pb__Outcome *io)
     Pb__Outcome one = PB__OUTCOME__INIT;
     TRY(script_plan_dup_records(p, &dup_record, 1, &one));
     Pb__OutcomeDupRecord **all = arena_calloc(p->host->arena, io->n_dup_records + 1, sizeof(Pb__OutcomeDupRecord *));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     for (size_t i = 0; i < io->n_dup_records; i++) {
         all[i] = io->dup_records[i];
     }

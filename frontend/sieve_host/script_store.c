@@ -62,9 +62,7 @@ enum err script_store_list(struct backend *b, struct account_ref *a, struct aren
         result = (const Pb__ReadScriptListResult *)(const void *)reply.message;
     }
     struct script_info *list = arena_calloc(arena, result->n_scripts + 1, sizeof(*list));
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     for (size_t i = 0; i < result->n_scripts; i++) {
         const Pb__ScriptInfo *s = result->scripts[i];
         list[i] = (struct script_info){.name = s->name, .bytes = s->text_bytes, .active = s->active};
@@ -146,9 +144,7 @@ enum err script_store_get(struct backend *b, struct account_ref *a, const char *
     TRY(script_name_take(name, &req.name));
     TRY(script_store_read(b, a, req, &r));
     const char *text = arena_slice_str(arena, buf_slice(&r.bytes));
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out_text = slice_make(text, r.bytes.len);
     return OK;
 }

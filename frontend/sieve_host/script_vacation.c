@@ -33,9 +33,7 @@ static enum err vacation_compile(const Pb__Vacation *vacation, struct arena *are
     TRY(buf_append_u8(&text, ';'));
     TRY(sieve_compile(buf_slice(&text), &program, &problem));
     const void *kept = arena_dup(arena, buf_slice(&program).p, program.len);
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     *out = slice_make(kept, program.len);
     return OK;
 }

@@ -38,9 +38,7 @@ struct dkim_message {
 enum err dkim_signer_open(struct backend *b, struct dkim_signer **out)
 {
     struct dkim_signer *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->backend = b;
     enum err e = dkim_pool_open(u32_min((uint32_t)get_nprocs(), THREADS_MAX), QUEUE_MAX, &s->pool);
     if (e != OK) {
@@ -62,9 +60,7 @@ void dkim_signer_close(struct dkim_signer *s)
 enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out)
 {
     struct dkim_message *m = mem_zalloc(sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     m->signer = s;
     dkim_canon_init(&m->canon);
     arena_init(&m->arena, ARENA_BYTES);

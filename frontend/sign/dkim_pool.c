@@ -159,9 +159,7 @@ enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, con
 enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool **out)
 {
     struct dkim_pool *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     list_init(&p->jobs);
     p->queue_max = queue_max;
     const struct pool_config cfg = {.name = "pb-dkim",

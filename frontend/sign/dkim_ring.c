@@ -71,9 +71,7 @@ enum err dkim_ring_add(Pb__DkimKeys *ring, Pb__DkimKey *key, int64_t now_s, stru
         return ERR_EXISTS;
     }
     Pb__DkimKey **keys = arena_calloc(arena, ring->n_keys + 1, sizeof(Pb__DkimKey *));
-    if (keys == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(keys);
     if (ring->n_keys >= DKIM_RING_KEYS_MAX) {
         TRY(drop_oldest_expired(ring, now_s));
     }

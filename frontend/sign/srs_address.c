@@ -37,9 +37,7 @@ static enum err address_join(struct slice local, struct slice domain, struct are
     SCOPED_BUF(text, SRS_ADDRESS_BYTES_MAX);
     TRY(mail_address_write(local, domain, MAIL_QUOTE_RFC, &text));
     const char *copy = arena_slice_str(arena, buf_slice(&text));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }
@@ -227,9 +225,7 @@ static enum err check_day(const struct srs *srs, struct slice given)
 static enum err token_copy(struct slice given, struct arena *arena, const char **out)
 {
     char *token = arena_slice_str(arena, given);
-    if (token == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(token);
     for (size_t i = 0; i < given.n; i++) {
         token[i] = (char)ascii_lower(given.p[i]);
     }

@@ -16,9 +16,7 @@
 static enum err data_begin(struct smtp_session *s)
 {
     struct smtp_data *d = arena_zalloc(&s->arena, sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     d->s = s;
     d->dot.policy = smtp_session_bare(s);
     d->dot.binary = s->envelope.options.binary;

@@ -148,9 +148,7 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
     }
     m->address = arena_strdup(e->arena, address);
     m->elsewhere = elsewhere;
-    if (m->address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->address);
     r->n_missed++;
     e->n_missed++;
     return OK;

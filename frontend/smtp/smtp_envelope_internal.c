@@ -15,9 +15,7 @@ enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *
         cap *= 2;
     }
     void *p = arena_calloc(e->arena, cap, item);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     if (*io_cap > 0) {
         memcpy(p, *io_array, *io_cap * item);
     }

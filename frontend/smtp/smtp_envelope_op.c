@@ -103,9 +103,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
                             Pb__OpDeliver *op)
 {
     Pb__Recipient *r = recipient_new(t, arena);
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->member = t->may_wait && e->skips_removed;
     r->alias_served = r->member && alias_forwards(e, t);
     if (r->member && e->commit_shards[t->commit_shard].queues) {
@@ -123,9 +121,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
         return OK;
     }
     Pb__Handoff *h = handoff_of(op, t->shard, smtp_envelope_count_shard(e, t->commit_shard, t->shard), arena);
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->recipients[h->n_recipients++] = r;
     return OK;
 }

@@ -86,9 +86,7 @@ static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, co
                           struct smtp_remote *io)
 {
     struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, io->domain);
-    if (m.originator == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m.originator);
     for (io->mail = 0; io->mail < e->n_mails; io->mail++) {
         if (mail_same(&e->mails[io->mail], &m)) {
             return OK;
@@ -151,9 +149,7 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
     TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(remote.dsn.orcpt) + REMOTE_BYTES));
     TRY(smtp_envelope_grow(e, (void **)&e->remotes, &e->cap_remotes, e->n_remotes + 1, sizeof(*e->remotes)));
     remote.alias = arena_strdup(e->arena, t->alias);
-    if (remote.alias == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(remote.alias);
     e->remotes[e->n_remotes++] = remote;
     return OK;
 }

@@ -82,9 +82,7 @@ static enum err checks_finish(struct smtp_inspect *in)
     const bool submitted = s->role == SMTP_ROLE_SUBMISSION; /* where a user sits proves nothing, and is not told */
     const struct spf_result none = spf_result_none();
     const struct spf_result *spf = submitted ? &none : smtp_verify_spf(s);
-    if (spf == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(spf);
     struct dns_resolver dns = smtp_verify_resolver(s);
     in->verdicts.spf = *spf;
     signatures_finish(in->signatures, &dns.resolver, smtp_session_wall_s(s), &in->verdicts);

@@ -42,9 +42,7 @@ static enum err answer_remote(const char *address, const char *alias, struct are
         Pb__ResolvedTarget target;
         Pb__ResolvedTarget *targets[1];
     } *a = arena_alloc(arena, sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     pb__read_resolve_result__init(&a->result);
     pb__resolved_target__init(&a->target);
     a->target.remote_address = (char *)(uintptr_t)address;
@@ -69,9 +67,7 @@ static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, 
             domain++;
         }
         const char *address = arena_printf(arena, "postmaster@%s", domain);
-        if (address == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(address);
         TRY(backend_resolve_with(s->cfg->backend, slice_str(address), mode, arena, out));
         if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !(*out)->pending) {
             return OK;
@@ -89,9 +85,7 @@ static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, s
         return OK;
     }
     *out_sender = arena_strdup(s->envelope.arena, address);
-    if (*out_sender == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out_sender);
     if ((*io_r)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         return answer_remote(address, to->mailbox, arena, io_r);
     }
@@ -150,9 +144,7 @@ static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_rcpt *rcp
     struct slice rest;
     const char *srs_sender;
     const char *path = arena_printf(arena, "<%s>", rcpt->address);
-    if (path == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(path);
     TRY(smtp_path_parse(slice_str(path), false, &to, &rest));
     TRY(smtp_lookup_rcpt(s, &to, mode, arena, out, &srs_sender));
     *out = smtp_lookup_follow(s, *out);

@@ -45,9 +45,7 @@ enum err smtp_refusals_open(struct backend *b, struct smtp_refusals **out)
                                               .set_number = repeats_ignore,
                                               .make_request = trace_add_make};
     struct smtp_refusals *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     enum err e = report_counter_open(&cfg, &r->waiting);
     if (e != OK) {
         mem_free(r);

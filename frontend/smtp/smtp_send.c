@@ -134,9 +134,7 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
 static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t commit_shard)
 {
     struct submit_rcpt *rcpts = arena_calloc(m->arena, e->n_remotes + 1, sizeof(*rcpts));
-    if (rcpts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(rcpts);
     for (uint32_t i = 0; i < e->n_mails; i++) {
         if (mail_leaves_from(&e->mails[i], commit_shard)) {
             TRY(add_mail(m, e, i, rcpts));

@@ -174,9 +174,7 @@ static enum err check_authors(const struct smtp_lists *lists, struct slice heade
     struct slice value;
     struct slice line;
     uint8_t *memory = arena_calloc(arena, MSG_ADDRESS_TEXTS, TEXT_BYTES);
-    if (memory == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(memory);
     msg_address_init(&a.address, memory, TEXT_BYTES);
     while (msg_header_next(&header, &name, &value, &line)) {
         if (slice_ieq_str(name, "From")) {

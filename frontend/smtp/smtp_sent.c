@@ -13,9 +13,7 @@
 static enum err sent_recipient_new(struct smtp_session *s, struct arena *arena, Pb__Recipient **out)
 {
     Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     pb__recipient__init(r);
     r->account = s->account.id.v;
     r->flags = FLAG_SEEN;

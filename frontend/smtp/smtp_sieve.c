@@ -85,9 +85,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         .pending_max = *io_pending_left,
         .has_vacation = t->has_vacation};
     struct script_decision *d = arena_alloc(e->arena, sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
     SCOPED_BUF(more, e->n_rcpts * sizeof(char *));
     TRY(find_more_addresses(e, t, &more));

@@ -74,9 +74,7 @@ static enum err query_filters(struct decision *j)
         return OK;
     }
     const char **recipients = arena_calloc(&s->arena, e->n_rcpts, sizeof(*recipients));
-    if (recipients == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(recipients);
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         recipients[i] = e->rcpts[i].address;
     }

@@ -16,9 +16,7 @@
 enum err sources_open(const struct sources_config *cfg, struct sources **out)
 {
     struct sources *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->cfg = *cfg;
     (void)pthread_mutex_init(&s->lock, NULL);
     enum err e = tls_clients_open(cfg->authorities, &s->verifying);

@@ -89,9 +89,7 @@ enum err arc_begin(struct arc *a, struct dkim_header *header, struct resolver *d
     }
     SCOPED_ARENA(scratch, 2 * sizeof(struct arc_sets));
     struct arc_sets *sets = arena_zalloc(&scratch, sizeof(*sets));
-    if (sets == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(sets);
     arc_sets_collect(header->text, sets);
     a->result.instances = sets->highest;
     a->result.sealable = !sets->ended && sets->highest < ARC_SETS_MAX;

@@ -121,9 +121,7 @@ enum err dmarc_record_parse(struct slice text, struct arena *arena, struct dmarc
                              .spf_strict = slice_ieq_str(tags.of[TAG_ASPF], "s"),
                              .testing = is_testing(&tags),
                              .rua = keep_uris(tags.of[TAG_RUA], arena)};
-    if (r.rua == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r.rua);
     if (!read_policies(&tags, &r)) {
         if (r.rua[0] == '\0') {
             return ERR_INVAL;

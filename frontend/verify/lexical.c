@@ -31,9 +31,7 @@ enum err lexical_domain(struct slice text, struct arena *arena, const char **out
         return ERR_INVAL;
     }
     const char *copy = arena_slice_str(arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

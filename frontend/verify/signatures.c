@@ -28,9 +28,7 @@ static enum err begin_dkim(struct signatures *s, struct dkim_header *header, str
     struct dkim_choice choice;
     TRY(dkim_choice_make(header->text, &choice));
     s->dkim = arena_calloc(arena, choice.n, sizeof(*s->dkim));
-    if (s->dkim == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->dkim);
     for (; s->n_dkim < choice.n; s->n_dkim++) {
         TRY(dkim_signature_read(&choice.fields[s->n_dkim], header, arena, &s->dkim[s->n_dkim]));
         dkim_check_prefetch(&s->dkim[s->n_dkim], dns);
@@ -44,9 +42,7 @@ enum err signatures_begin(struct resolver *dns, struct slice header, struct aren
 {
     SCOPED(dkim_header_fini) struct dkim_header fields = {.text = header};
     struct signatures *s = arena_zalloc(arena, sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     TRY(begin_dkim(s, &fields, dns, arena));
     TRY(arc_begin(&s->arc, &fields, dns, arena));
     want_bodies(s, s->dkim, s->n_dkim);

@@ -98,9 +98,7 @@ static enum err frame_enter(struct evaluation *ev, const char *domain, struct fr
     struct slice record;
     TRY(fetch_record(&ev->client, domain, &record));
     struct frame *f = arena_alloc(ev->client.arena, sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     *f = (struct frame){.includer = includer, .domain = domain, .verdict = VERDICT_NEUTRAL};
     TRY(frame_read(&ev->client, record, f));
     frame_prefetch(ev, f);

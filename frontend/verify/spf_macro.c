@@ -301,9 +301,7 @@ static enum err expand_into(struct msg_text *to, struct slice text, const struct
 static enum err keep_text(struct slice text, struct arena *arena, const char **out)
 {
     const char *copy = arena_slice_str(arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

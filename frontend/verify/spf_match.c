@@ -96,9 +96,7 @@ static enum err keep_name_if_true(struct spf_client *c, const char *name)
         return OK;
     }
     const char *copy = arena_strdup(c->arena, name);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     c->names[c->n_names++] = copy;
     return OK;
 }

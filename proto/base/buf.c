@@ -84,9 +84,7 @@ __attribute__((noinline)) static enum err make_room(struct buf *b, size_t n)
     move_to_front(b);
     size_t cap = cap_for(b, need);
     uint8_t *base = mem_realloc(b->base, cap);
-    if (base == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(base);
     b->base = base;
     b->cap = cap;
     return OK;
@@ -154,9 +152,7 @@ static enum err append_long(struct buf *b, size_t n, const char *fmt, va_list ar
         return ERR_LIMIT;
     }
     char *text = mem_alloc(n + 1);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     (void)vsnprintf(text, n + 1, fmt, args);
     enum err e = buf_append(b, text, n);
     mem_free(text);

@@ -55,6 +55,14 @@ enum err {
         }                                                                                                              \
     } while (0)
 
+/* Leaves the function with ERR_NOMEM if an allocation has given NULL. */
+#define TRY_ALLOC(pointer)                                                                                             \
+    do {                                                                                                               \
+        if ((pointer) == NULL) {                                                                                       \
+            return ERR_NOMEM;                                                                                          \
+        }                                                                                                              \
+    } while (0)
+
 /* Static text in English, for logs and human-readable reply texts. */
 const char *err_text(enum err e);
 /* Static symbolic name ("ERR_QUOTA"), for log fields and metrics. */

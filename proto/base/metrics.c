@@ -182,9 +182,7 @@ enum err metrics_render(struct buf *out)
         n++;
     }
     struct metric **all = mem_calloc(n, sizeof(struct metric *));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     size_t i = 0;
     for (struct metric *m = head; m != NULL; m = m->next) {
         all[i] = m;

@@ -101,9 +101,7 @@ static enum err thread_start(struct pool *p)
 enum err pool_open(const struct pool_config *cfg, struct pool **out)
 {
     struct pool *p = mem_zalloc(sizeof(*p) + cfg->threads * sizeof(p->threads[0]));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->cfg = *cfg;
     pthread_mutex_init(&p->lock, NULL);
     for (uint32_t i = 0; i < cfg->threads; i++) {

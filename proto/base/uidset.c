@@ -43,9 +43,7 @@ static enum err uidset_reserve(struct uidset *s, size_t runs)
         return ERR_NOMEM;
     }
     struct uidset_run *grown = mem_realloc(s->runs, bytes);
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     s->runs = grown;
     s->cap = cap;
     return OK;

@@ -25,9 +25,7 @@ struct verified_table {
 enum err verified_open(uint32_t entries_max, uint64_t lifetime_ms, struct verified_table **out)
 {
     struct verified_table *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     pthread_mutex_init(&t->lock, NULL);
     hmap_init(&t->map);
     list_init(&t->lru);

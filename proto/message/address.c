@@ -364,9 +364,7 @@ enum err msg_addresses_text(struct slice value, struct buf *out)
 {
     struct msg_address a;
     uint8_t *texts = mem_alloc(MSG_ADDRESS_TEXTS * value.n);
-    if (texts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(texts);
     msg_address_init(&a, texts, value.n);
     struct msg_out o = msg_out_make(out);
     text_list(&o, value, &a);

@@ -18,9 +18,7 @@ struct msg_decoder {
 enum err msg_decoder_new(enum msg_encoding enc, const char *charset, struct msg_decoder **out)
 {
     struct msg_decoder *d = mem_alloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     memset(d, 0, offsetof(struct msg_decoder, step));
     d->encoding = enc;
     d->has_charset = charset != NULL;

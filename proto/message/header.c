@@ -157,9 +157,7 @@ enum err msg_headers_select(struct slice header_block, const struct slice *names
     struct slice *sorted = NULL;
     if (n > NAMES_FEW) {
         sorted = mem_dup(names, n * sizeof(*sorted));
-        if (sorted == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(sorted);
         qsort(sorted, n, sizeof(*sorted), name_cmp);
     }
     enum err e = select_fields(header_block, sorted != NULL ? sorted : names, n, not_listed, out);

@@ -18,9 +18,7 @@ bool idn_is_international(struct slice domain)
 static enum err to_lower(struct arena *a, struct slice in, struct slice *out)
 {
     uint8_t *low = arena_alloc(a, in.n + 1);
-    if (low == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(low);
     for (size_t i = 0; i < in.n; i++) {
         low[i] = ascii_lower(in.p[i]);
     }
@@ -40,9 +38,7 @@ static enum err idn_take(struct arena *a, int rc, char *made, struct slice *out)
     struct slice s = slice_str(made);
     const uint8_t *copy = arena_dup(a, s.p, s.n);
     idn2_free(made);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, s.n);
     return OK;
 }
@@ -57,9 +53,7 @@ enum err idn_to_ascii(struct arena *a, struct slice domain, struct slice *out)
     }
     char *made = NULL;
     const char *text = arena_slice_str(a, domain);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     int rc = idn2_to_ascii_8z(text, &made, IDN2_NFC_INPUT | IDN2_NONTRANSITIONAL);
     return idn_take(a, rc, made, out);
 }
@@ -74,9 +68,7 @@ enum err idn_to_unicode(struct arena *a, struct slice domain, struct slice *out)
         return OK;
     }
     const char *text = arena_slice_str(a, ascii);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     int rc = idn2_to_unicode_8z8z(text, &made, 0);
     return idn_take(a, rc, made, out);
 }

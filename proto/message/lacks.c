@@ -160,9 +160,7 @@ enum err msg_record_envelope(const struct msg_record *r, struct buf *scratch, st
         return ERR_NOTFOUND;
     }
     uint8_t *texts = mem_alloc(MSG_ADDRESS_TEXTS * REBUILT_STRING_BYTES_MAX);
-    if (texts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(texts);
     buf_reset(scratch);
     enum err e = rebuild(r, texts, scratch);
     mem_free(texts);

@@ -264,9 +264,7 @@ enum err mail_address_to_ascii(struct arena *a, struct slice text, char **out)
     TRY(idn_to_ascii(a, parts.domain, &parts.domain));
     char *address = arena_printf(a, "%.*s@%.*s", (int)parts.local.n, (const char *)parts.local.p, (int)parts.domain.n,
                                  (const char *)parts.domain.p);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     *out = address;
     return OK;
 }

@@ -14,9 +14,7 @@ static enum err normalize(struct arena *a, struct slice in, utf8proc_option_t op
         return ERR_INVAL;
     }
     utf8proc_int32_t *points = arena_calloc(a, (size_t)n + 1, sizeof(*points));
-    if (points == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(points);
     n = utf8proc_decompose(in.p, (utf8proc_ssize_t)in.n, points, n, options);
     if (n >= 0) {
         n = utf8proc_reencode(points, n, options);
@@ -108,9 +106,7 @@ enum err normal_stable(struct arena *a, struct slice in, enum normal_form form, 
         in = slice_sub(in, n, in.n);
     }
     const uint8_t *copy = arena_dup(a, buf_slice(&made).p, made.len);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, made.len);
     return OK;
 }

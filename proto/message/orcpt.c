@@ -39,9 +39,7 @@ enum err orcpt_of_address(struct arena *arena, const char *address, char **out)
         buf_reset(&value);
     }
     *out = arena_slice_str(arena, buf_slice(&value));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -49,9 +47,7 @@ enum err orcpt_address(struct arena *arena, const char *orcpt, char **out)
 {
     const struct slice text = slice_str(orcpt);
     char *address = arena_calloc(arena, text.n + 1, 1);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     for (size_t i = strcspn(orcpt, ";") + 1, n = 0; i < text.n; i++, n++) {
         address[n] = orcpt[i];
         if (orcpt[i] == '+' && hex_octet(text, i + 1) >= 0) {

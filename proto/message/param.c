@@ -422,9 +422,7 @@ enum err msg_param_text(struct slice value, const char *name, struct buf *out)
     SCOPED_BUF(pieces, SIZE_MAX / 4);
     SCOPED(free_bytes) uint8_t *b = mem_alloc(2 * params.n);
     SCOPED(free_decoder) struct msg_decoder *d = NULL;
-    if (b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b);
     struct msg_text text[2] = {{.b = b, .cap = params.n}, {.b = b + params.n, .cap = params.n}};
     char charset[MSG_CHARSET_BYTES] = "";
     TRY(find_pieces(params, slice_str(name), text, &pieces));

@@ -114,9 +114,7 @@ enum err msg_parser_new(const struct msg_limits *limits, struct msg_parser **out
 {
     struct msg_limits l = clamp_limits(limits);
     struct msg_parser *p = mem_alloc(sizeof(*p) + MSG_TREE_TEXTS * (size_t)l.string_bytes_max);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     memset(p, 0, sizeof(*p));
     p->limits = l;
     p->open = mem_calloc(p->limits.depth_max + 2, sizeof(*p->open));

@@ -47,9 +47,7 @@ enum err msg_section_decoder_init(struct msg_section_decoder *d, const struct ms
                                   uint32_t end)
 {
     *d = (struct msg_section_decoder){.place = {.at = from}, .parts = mem_calloc(r->n_parts, sizeof(*d->parts))};
-    if (d->parts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->parts);
     part_begin(d, 0);
     for (uint32_t i = 0; i < r->n_parts; i++) {
         struct msg_part part;

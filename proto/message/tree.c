@@ -46,9 +46,7 @@ static enum err tree_grow(struct msg_tree *t)
     }
     uint32_t cap = u32_max(8, 2 * t->cap);
     struct msg_node *nodes = mem_realloc(t->nodes, cap * sizeof(*nodes));
-    if (nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(nodes);
     t->nodes = nodes;
     t->cap = cap;
     return OK;

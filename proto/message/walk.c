@@ -47,9 +47,7 @@ static void message_begin(struct msg_walk *w, uint32_t depth)
 enum err msg_walk_new(const struct msg_walk_handler *handler, void *user, struct msg_walk **out)
 {
     struct msg_walk *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->handler = handler;
     w->user = user;
     buf_init(&w->header, msg_limits_default.header_bytes_max);

@@ -33,9 +33,7 @@ static struct client_slot *slot_new(struct rpc_client *c)
 static enum err tagged_grow(struct rpc_client *c, uint32_t n)
 {
     struct client_slot **tagged = mem_calloc(n, sizeof(struct client_slot *));
-    if (tagged == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(tagged);
     for (uint32_t i = 0; c->tagged != NULL && i <= c->tagged_mask; i++) {
         if (c->tagged[i] != NULL) {
             tagged[c->tagged[i]->tag & (n - 1)] = c->tagged[i];
@@ -52,9 +50,7 @@ static enum err slots_grow(struct rpc_client *c)
 {
     uint32_t room = u32_max(SLOTS_FIRST, 2 * c->slots_room);
     struct client_slot **slots = mem_realloc(c->slots, room * sizeof(struct client_slot *));
-    if (slots == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(slots);
     c->slots = slots;
     if (c->port == NULL) {
         TRY(tagged_grow(c, 2 * room));
@@ -79,9 +75,7 @@ static enum err slot_get(struct rpc_client *c, struct client_slot **out)
         TRY(slots_grow(c));
     }
     s = slot_new(c);
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     c->slots[c->n_slots++] = s;
     *out = s;
     return OK;
@@ -187,9 +181,7 @@ static enum err call_send(struct rpc_client *c, struct rpc_call *call)
     call->head.meta_bytes = (uint32_t)call->meta.n;
     call->head.attach_bytes = (uint32_t)call->attach.n;
     nng_msg *m = rpc_nng_msg(&call->head, call->meta, call->attach);
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     struct client_slot *s;
     uint64_t tag = 0;
     enum err e = slot_assign(c, call, &s, &tag);
@@ -322,9 +314,7 @@ static enum err client_start(struct rpc_client *c, const struct rpc_client_confi
 enum err rpc_client_open(const struct rpc_client_config *cfg, struct rpc_client **out, struct buf *why)
 {
     struct rpc_client *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->slots_max = cfg->inflight_max;
     if (c->slots_max == 0) {
         c->slots_max = INFLIGHT_DEFAULT;

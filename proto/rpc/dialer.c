@@ -78,9 +78,7 @@ static enum err pending_add(struct rpc_dial *d, uint64_t tag, nng_msg *m)
         return ERR_OVERLOAD;
     }
     struct pending *h = mem_zalloc(sizeof(*h));
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->tag = tag;
     h->msg = m;
     list_push_back(&d->pending, &h->node);
@@ -440,9 +438,7 @@ enum err rpc_dial_switch(struct rpc_dial *d, const char *url)
 enum err rpc_dial_open(struct rpc_dialer *all, const struct rpc_dial_ops *ops, void *user, struct rpc_dial **out)
 {
     struct rpc_dial *d = mem_zalloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     d->all = all;
     d->ops = *ops;
     d->user = user;

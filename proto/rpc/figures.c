@@ -120,9 +120,7 @@ struct figure_room {
 static enum err figure_add(Pb__Process *p, uint32_t id, struct arena *arena, struct figure_room **out)
 {
     struct figure_room *room = arena_zalloc(arena, sizeof(*room));
-    if (room == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(room);
     pb__figure__init(&room->figure);
     room->figure.id = id;
     room->figure.label = room->label;

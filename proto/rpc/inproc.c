@@ -64,9 +64,7 @@ enum err inproc_port_get(const char *url, struct inproc_port **out)
         *out = p;
     }
     (void)pthread_mutex_unlock(&registry);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     return OK;
 }
 

@@ -153,9 +153,7 @@ enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_
         return place_reuse(l, id, out);
     }
     struct links_node *n = mem_zalloc(sizeof(*n));
-    if (n == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n);
     n->links = l;
     n->id = id.v;
     bool whole = true;

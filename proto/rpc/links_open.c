@@ -52,9 +52,7 @@ enum err rpc_links_open(const struct rpc_links_config *cfg, struct rpc_links **o
 {
     ASSERT(cfg->on_frame != NULL && cfg->self.v != 0);
     struct rpc_links *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     (void)pthread_mutex_init(&l->mutex, NULL);
     l->listen_fd = -1;
     l->poller = (struct rpc_poller){-1, -1};

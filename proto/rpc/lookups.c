@@ -75,9 +75,7 @@ static void *lookups_main(void *arg)
 enum err rpc_lookup_begin(struct rpc_lookups *all, const char *url, struct rpc_lookup **out)
 {
     struct rpc_lookup *l = mem_zalloc(sizeof(*l) + strlen(url) + 1);
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     memcpy(l->url, url, strlen(url) + 1);
     l->fd = -1;
     (void)pthread_mutex_lock(&all->mutex);
@@ -126,9 +124,7 @@ void rpc_lookup_cancel(struct rpc_lookups *all, struct rpc_lookup *l)
 enum err rpc_lookups_open(struct rpc_poller *poller, const char *from, struct rpc_lookups **out)
 {
     struct rpc_lookups *all = mem_zalloc(sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     all->poller = poller;
     all->from = from;
     list_init(&all->waiting);

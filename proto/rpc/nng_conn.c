@@ -121,9 +121,7 @@ static enum err request_send(struct rpc_nng_conn *c, nng_msg *m)
 {
     if (c->sending_later) {
         struct backlog_entry *last = mem_zalloc(sizeof(*last));
-        if (last == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(last);
         last->msg = m;
         list_push_back(&c->backlog, &last->link);
         return OK;
@@ -259,9 +257,7 @@ static enum err conn_init(struct rpc_nng_conn *c, const char *url)
 enum err rpc_nng_conn_open(const struct rpc_nng_conn_config *cfg, struct rpc_nng_conn **out)
 {
     struct rpc_nng_conn *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->cfg = *cfg;
     c->failed_fd = -1;
     list_init(&c->backlog);

@@ -276,9 +276,7 @@ static void redial_free(struct rpc_redial *r)
 enum err rpc_redial_open(const struct rpc_redial_config *cfg, struct rpc_redial **out, struct buf *why)
 {
     struct rpc_redial *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->kind = cfg->kind;
     r->ops = *cfg->ops;
     r->user = cfg->user;

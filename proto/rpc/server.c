@@ -75,9 +75,7 @@ enum err rpc_server_open(const struct rpc_server_config *cfg, struct rpc_server 
 {
     ASSERT(cfg->on_request != NULL);
     struct rpc_server *srv = mem_zalloc(sizeof(*srv));
-    if (srv == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(srv);
     srv->cfg = *cfg;
     srv->contexts = cfg->contexts;
     if (srv->contexts == 0) {

@@ -376,9 +376,7 @@ static void out_resume(struct rpc_stream *s)
 static enum err frame_add(struct rpc_stream *s, uint64_t tag, nng_msg *m, uint32_t queued_max, uint32_t write_at)
 {
     struct out_frame *f = mem_alloc(sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     f->next = NULL;
     f->tag = tag;
     f->msg = m;
@@ -532,9 +530,7 @@ enum err rpc_stream_open(int fd, struct rpc_poller *poller, void *source, const 
                          struct rpc_stream **out)
 {
     struct rpc_stream *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->fd = -1;
     s->poller = poller;
     s->source = source;

@@ -60,9 +60,7 @@ static enum err subscriber_connect(struct rpc_subscriber *s, struct buf *why)
 enum err rpc_subscriber_open(const struct rpc_subscriber_config *cfg, struct rpc_subscriber **out, struct buf *why)
 {
     struct rpc_subscriber *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->cfg = *cfg;
     enum err e = subscriber_connect(s, why);
     if (e != OK) {

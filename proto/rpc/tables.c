@@ -81,16 +81,12 @@ static enum err row_insert(struct tables *t, size_t at, Pb__TableKind kind, uint
     if (t->n == t->cap) {
         const size_t cap = size_max(16, t->cap * 2);
         struct tables_row *rows = mem_realloc(t->rows, cap * sizeof(*rows));
-        if (rows == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(rows);
         t->rows = rows;
         t->cap = cap;
     }
     uint8_t *copy = mem_alloc(value.n + 1);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     if (value.n > 0) {
         memcpy(copy, value.p, value.n);
     }
@@ -176,9 +172,7 @@ enum err tables_advance(struct tables *t, struct tables *fresh, uint64_t version
                           .floor = t->version == 0 ? version : t->floor,
                           .cap = t->n + fresh->n + 1};
     next.rows = mem_alloc(next.cap * sizeof(next.rows[0]));
-    if (next.rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(next.rows);
     next.n = rows_merge(t, fresh, version, next.rows);
     if (next.n > TABLES_ROWS_MAX) {
         gone_drop(&next);
@@ -258,9 +252,7 @@ enum err tables_answer(const struct tables *t, const Pb__TablesAsk *ask, size_t 
         return OK;
     }
     out->tables = arena_alloc(arena, sizeof(*out->tables));
-    if (out->tables == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->tables);
     pb__tables_page__init(out->tables);
     if (ask->since >= t->version) {
         return OK;

@@ -222,9 +222,7 @@ enum err rpc_tls_reload(struct rpc_tls *tls, const struct rpc_tls_config *cfg, s
     ERR_clear_error();
     SCOPED(rpc_cas_fini) struct rpc_cas cas = {NULL};
     SCOPED(context_free) SSL_CTX *ctx = context_new(tls);
-    if (ctx == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ctx);
     TRY(tls_pem_identity(ctx, cfg->certificate, cfg->key, why));
     TRY(rpc_cas_read(&cas, cfg, why));
     SSL_CTX *old = tls->ctx;
@@ -242,9 +240,7 @@ enum err rpc_tls_reload(struct rpc_tls *tls, const struct rpc_tls_config *cfg, s
 enum err rpc_tls_open(const struct rpc_tls_config *cfg, struct rpc_tls **out, struct buf *why)
 {
     struct rpc_tls *tls = mem_alloc(sizeof(*tls));
-    if (tls == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(tls);
     *tls = (struct rpc_tls){.lock = PTHREAD_MUTEX_INITIALIZER};
     enum err e = rpc_tls_reload(tls, cfg, why);
     if (e != OK) {

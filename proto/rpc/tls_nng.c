@@ -273,9 +273,7 @@ static enum err dialer_configure(nng_dialer dialer, struct rpc_tls_nng *t)
 enum err rpc_tls_nng_open(const struct rpc_tls *tls, nng_dialer dialer, struct rpc_tls_nng **out)
 {
     struct rpc_tls_nng *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     (void)sem_init(&t->released, 0, 0);
     t->io = (struct tls_io){lower_read, lower_write};
     t->ssl = rpc_tls_ssl_new(tls, &t->io, false, &t->peer);

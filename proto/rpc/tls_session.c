@@ -73,9 +73,7 @@ static int session_send(struct tls_io *io, BIO *bio, const void *p, size_t n)
 enum err rpc_tls_session_new(const struct rpc_tls *tls, int fd, bool accepted, struct rpc_tls_session **out)
 {
     struct rpc_tls_session *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->fd = fd;
     t->io = (struct tls_io){session_recv, session_send};
     t->ssl = rpc_tls_ssl_new(tls, &t->io, accepted, &t->peer);

@@ -96,9 +96,7 @@ static bool at_end_of_pem(void)
 enum err tls_pem_parse_certificates(const char *path, struct slice pem, tls_pem_take take, void *user, struct buf *why)
 {
     SCOPED(bio_free) BIO *bio = bio_over(pem);
-    if (bio == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bio);
     for (size_t i = 0;; i++) {
         size_t offset = pem.n - BIO_pending(bio);
         SCOPED(certificate_free) X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
@@ -165,9 +163,7 @@ static int no_passphrase(char *out, int n, int rwflag, void *user)
 enum err tls_pem_parse_key(const char *path, struct slice pem, const X509 *leaf, EVP_PKEY **out, struct buf *why)
 {
     SCOPED(bio_free) BIO *bio = bio_over(pem);
-    if (bio == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bio);
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
     if (key == NULL) {
         return refuse_ssl(why, path, "no private key without passphrase");

@@ -118,9 +118,7 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
 {
     copy_in_drop(g);
     struct copy_in *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->from = from;
     c->id = rng_u64(h->rng);
     c->replica = g->partial;

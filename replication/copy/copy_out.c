@@ -368,9 +368,7 @@ static enum err backup_find(struct copy_scheduler *t, struct group *g, const str
     }
     if (c == NULL) {
         c = copy_new(t, g, (struct node_id){0}, p->copy);
-        if (c == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(c);
         list_push_back(&t->backups, &c->backup);
         group_stats_backed_up(g);
     }

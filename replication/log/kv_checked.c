@@ -258,9 +258,7 @@ static enum err store_load(struct kv_checked *s)
 enum err kv_checked_open(struct kv *inner, struct kv **out)
 {
     struct kv_checked *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->base.ops = &checked_ops;
     s->inner = inner;
     damage_list_init(&s->damage);

@@ -316,9 +316,7 @@ static struct checked_cursor *checked_cursor_of(struct kv_cursor *c)
 enum err checked_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 {
     struct checked_cursor *c = mem_alloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     *c = (struct checked_cursor){.base = {.ops = base->ops, .txn = base}};
     enum err e = kv_cursor_open(checked_txn_of(base)->inner, &c->inner);
     if (e != OK) {

@@ -56,9 +56,7 @@ static enum err tracker_del(struct kv_txn *t, struct slice key)
 static enum err tracker_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 {
     struct tracker_cursor *c = mem_alloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     enum err e = kv_cursor_open(tracker_of(t)->inner, &c->inner);
     if (e != OK) {
         mem_free(c);

@@ -58,9 +58,7 @@ static enum err grow_array(void **array, size_t n, size_t element)
         return OK;
     }
     void *bigger = mem_realloc(*array, (n == 0 ? 4 : 2 * n) * element);
-    if (bigger == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bigger);
     *array = bigger;
     return OK;
 }

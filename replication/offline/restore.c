@@ -119,9 +119,7 @@ static enum err restore_new(const struct restore_config *cfg, const struct repl_
                             enum err (*open)(struct restore *r), struct restore **out)
 {
     struct restore *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->cfg = *cfg;
     r->group.shard = cfg->shard;
     r->group.node = cfg->node;

@@ -18,9 +18,7 @@ enum err raft_driver_new(const struct raft_driver_config *cfg, struct raft_drive
     ASSERT(cfg->node.v != 0);
     raft_heap_use();
     struct raft_driver *d = mem_zalloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     raft_address_put(address, cfg->node.v);
     if (raft_init(&d->raft, NULL, NULL, cfg->node.v, address) != 0) {
         mem_free(d);
@@ -62,9 +60,7 @@ static enum err start_block_alloc(const struct raft_start *s, size_t n, struct s
         bytes += s->changes[i].configuration.n;
     }
     out->base = mem_zalloc(bytes);
-    if (out->base == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->base);
     out->entries = (struct raft_entry *)(void *)out->base;
     out->bytes = bytes;
     return OK;
@@ -189,9 +185,7 @@ static enum err prepend_trail(struct raft *r, const struct raft_start *s)
     const struct raft_trail tail = *trail;
     unsigned size = (unsigned)s->n_ranges + tail.size + 1;
     void *records = raft_calloc(size, sizeof(*trail->records));
-    if (records == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(records);
     *trail = (struct raft_trail){.records = records,
                                  .size = size,
                                  .offset = s->log_first - 1,

@@ -57,9 +57,7 @@ static enum err take_messages(struct raft_driver *d, const struct raft_update *u
 {
     if (u->messages.n > d->messages_capacity) {
         struct repl_message *more = mem_realloc(d->messages, u->messages.n * sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(more);
         d->messages = more;
         d->messages_capacity = u->messages.n;
     }

@@ -7,9 +7,7 @@
 enum err repl_reads_new(const struct repl_reads_config *cfg, struct repl_reads **out)
 {
     struct repl_reads *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->cfg = *cfg;
     r->deadline_ms = UINT64_MAX;
     list_init(&r->waiting);

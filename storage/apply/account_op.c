@@ -79,9 +79,7 @@ static enum err pack_credentials(struct op_context *ox, const Pb__Credentials *c
     }
     size_t n = protobuf_c_message_get_packed_size(&c->base);
     uint8_t *p = arena_alloc(ox->arena, n);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     *out = slice_make(p, protobuf_c_message_pack(&c->base, p));
     return OK;
 }
@@ -92,9 +90,7 @@ enum err account_op_secret(struct op_context *ox, const struct op_account *a, st
     ProtobufCMessage *credentials;
     TRY(store_required(secret_get(&ox->store, a->id, &row)));
     void *name = arena_dup(ox->arena, row.name.p, row.name.n);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(pb_unpack_stored(&pb__credentials__descriptor, row.credentials, ox->arena, &credentials));
     *out = (struct account_secret){slice_make(name, row.name.n), (const Pb__Credentials *)(const void *)credentials};
     return OK;
@@ -151,9 +147,7 @@ enum err account_op_secret_renewed(struct op_context *ox, const struct op_accoun
     struct account_secret old;
     TRY(account_op_secret(ox, a, &old));
     Pb__Credentials *made = arena_dup(ox->arena, old.credentials, sizeof(*made));
-    if (made == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made);
     made->since = a->row.secret_version + 1;
     TRY(account_op_check_credentials(made));
     *out = (struct account_secret){old.name, made};

@@ -89,9 +89,7 @@ static enum err recipients_place(struct op_context *ox, const struct delivery *d
         n += req->handoffs[i]->n_recipients;
     }
     struct placed_recipient *all = arena_calloc(ox->arena, n + 1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     for (n = 0; n < req->n_recipients; n++) {
         all[n] = (struct placed_recipient){req->recipients[n], d->away[n]};
     }

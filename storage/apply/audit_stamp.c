@@ -67,9 +67,7 @@ static enum err scope_name_tenant(struct op_context *ox, const struct dir_tenant
 {
     io->tenant = tenant->id;
     io->tenant_name = arena_strdup(ox->arena, tenant->name);
-    if (io->tenant_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->tenant_name);
     return OK;
 }
 

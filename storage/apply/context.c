@@ -74,9 +74,7 @@ enum err op_prepare(struct op_context *ox, const struct storage_op *op, const vo
     TRY(op_access(ox, op, req));
     if (op->plan_bytes > 0) {
         *out_plan = arena_zalloc(ox->arena, op->plan_bytes);
-        if (*out_plan == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(*out_plan);
     }
     if (op->prepare == NULL) {
         return OK;
@@ -89,9 +87,7 @@ enum err op_prepare(struct op_context *ox, const struct storage_op *op, const vo
 enum err op_account_add(struct op_context *ox, uint64_t account, const struct account_row *row, struct op_account **out)
 {
     struct op_account *a = arena_zalloc(ox->arena, sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->id.v = account;
     a->row = *row;
     a->percent_before = quota_percent(row);
@@ -167,9 +163,7 @@ enum err op_mailbox_add(struct op_context *ox, struct op_account *a, uint32_t id
                         struct op_mailbox **out)
 {
     struct op_mailbox *m = arena_zalloc(ox->arena, sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     m->account = a;
     m->id = id;
     m->row = *row;
@@ -285,18 +279,14 @@ enum err op_pack_uids(struct op_context *ox, const struct uidset *set, ProtobufC
     TRY(uidset_encode(set, &b));
     out->data = arena_dup(ox->arena, buf_slice(&b).p, b.len);
     out->len = b.len;
-    if (out->data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->data);
     return OK;
 }
 
 enum err op_strings(struct op_context *ox, char *const *strings, size_t n, struct slice **out)
 {
     struct slice *s = arena_calloc(ox->arena, n + 1, sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     for (size_t i = 0; i < n; i++) {
         s[i] = slice_str(strings[i]);
     }

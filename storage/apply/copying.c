@@ -33,9 +33,7 @@ static enum err plan_keywords(struct op_context *ox, const struct keyword_table 
         return OK;
     }
     struct slice *names = arena_calloc(ox->arena, n, sizeof(*names));
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     if (given != NULL) {
         table = *given;
     } else {

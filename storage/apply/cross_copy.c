@@ -198,9 +198,7 @@ enum err cross_copy_actor(struct op_context *ox, ProtobufCBinaryData *out)
         return OK;
     }
     out->data = arena_alloc(ox->arena, pb__actor__get_packed_size(ox->guest->actor));
-    if (out->data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->data);
     out->len = pb__actor__pack(ox->guest->actor, out->data);
     return OK;
 }

@@ -209,9 +209,7 @@ static enum err message_describe(struct driving *x, uint32_t uid, const struct m
         }
     }
     out->keywords.data = arena_dup(&x->arena, keywords, sizeof(keywords));
-    if (out->keywords.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->keywords.data);
     return OK;
 }
 

@@ -51,9 +51,7 @@ static enum err check_merged(struct op_context *ox, const Pb__OpDeliver *req, co
 static enum err check_moving(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
 {
     d->away = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*d->away));
-    if (d->away == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->away);
     for (size_t i = 0; i < req->n_recipients; i++) {
         struct op_account *a;
         if (req->recipients[i]->account == 0) {
@@ -138,9 +136,7 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     }
     TRY(check_moving(ox, req, d));
     uint64_t *accounts = arena_calloc(ox->arena, n + 1, sizeof(*accounts));
-    if (accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(accounts);
     for (size_t i = 0; i < n; i++) {
         accounts[i] = req->recipients[i]->account;
     }
@@ -399,9 +395,7 @@ enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_
 {
     const Pb__OpDeliver *req = d->req;
     d->handoffs = arena_calloc(ox->arena, req->n_handoffs + req->n_recipients + spare + 1, sizeof(*d->handoffs));
-    if (d->handoffs == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->handoffs);
     for (size_t i = 0; i < req->n_handoffs; i++) {
         TRY(handoff_list(ox, d, req->handoffs[i]));
     }

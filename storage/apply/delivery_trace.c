@@ -17,9 +17,7 @@ static enum err folder_describe(struct op_context *ox, struct op_account *a, uin
     TRY(store_required(op_mailbox(ox, a, mailbox, &m)));
     TRY(tree_path(&ox->store, a->id, m->row.node, &path));
     io->folder = arena_slice_str(ox->arena, buf_slice(&path));
-    if (io->folder == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->folder);
     if (m->row.special_use == SPECIAL_USE_JUNK) {
         io->kind = PB__TRACE_EVENT__KIND__JUNK;
     }
@@ -48,9 +46,7 @@ enum err delivery_trace_describe(struct op_context *ox, const struct delivery *d
     TRY(store_required(secret_get(&ox->store, a->id, &secret)));
     if (!slice_ieq_str(secret.name, r->address)) {
         io->account = arena_slice_str(ox->arena, secret.name);
-        if (io->account == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(io->account);
     }
     if (status->mailbox != 0) {
         return folder_describe(ox, a, status->mailbox, io);

@@ -91,9 +91,7 @@ enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const 
                          struct dir_counts *io_counts)
 {
     const char *user = dir_name_text(ox->arena, n);
-    if (user == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(user);
     if (ox->head.level >= LEVEL_PRUNE) {
         TRY(dir_former_holder_put(&ox->store, user, a->account, DIR_USER_REMOVED, ox->pos.index));
     }

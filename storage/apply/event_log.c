@@ -38,9 +38,7 @@ static enum err make_room(struct event_log *l)
     }
     size_t cap = l->cap < CAP_MIN ? CAP_MIN : l->cap * 2;
     struct storage_event *grown = mem_realloc(l->events, cap * sizeof(*grown));
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     l->events = grown;
     l->cap = cap;
     return OK;

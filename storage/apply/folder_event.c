@@ -52,9 +52,7 @@ static enum err name_take(struct draft *d, struct slice name, char **out, protob
     TRY(subscription_has(d->store, d->account, name, &subscribed));
     *out_subscribed = subscribed;
     *out = arena_slice_str(&d->arena, name);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

@@ -29,9 +29,7 @@ struct storage_fsm {
 enum err storage_fsm_new(const struct storage_fsm_config *cfg, struct storage_fsm **out)
 {
     struct storage_fsm *f = mem_zalloc(sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     f->cfg = *cfg;
     /* OpPurge and the precheck use the default. A shorter time is fine, but a longer one would not be kept. */
     if (f->cfg.dedupe_ms == 0 || f->cfg.dedupe_ms > DEDUPE_MS_DEFAULT) {

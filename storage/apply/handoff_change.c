@@ -66,9 +66,7 @@ static enum err scheduled_tell(const struct change *c, const struct row *r, Pb__
     struct queue_mail mail = {.q = c->q, .row.accepted_ms = r->send->accepted_ms};
     Pb__QueueMessage message = *r->send->mails[0]->message;
     struct trace event = {.kind = kind, .recipients = addresses, .reason = c->reason, .local = true};
-    if (addresses == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(addresses);
     for (size_t i = 0; i < r->copies.n_recipients; i++) {
         addresses[event.n_recipients] = r->copies.recipients[i]->address;
         event.n_recipients += r->copies.recipients[i]->address[0] != '\0';

@@ -127,9 +127,7 @@ enum err housekeeping_handoff_done(const struct handoff_due *due, enum err statu
     const Pb__OpDeliverResult *answer = (const Pb__OpDeliverResult *)m;
     done.taken_at = answer->taken_at;
     done.statuses = arena_calloc(&arena, due->recipients + 1, sizeof(*done.statuses));
-    if (done.statuses == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(done.statuses);
     for (size_t i = 0; i < due->recipients; i++) {
         done.statuses[i] = i < answer->n_recipients ? answer->recipients[i]->err : (uint32_t)status;
         if (done.statuses[i] != OK) {

@@ -10,9 +10,7 @@ enum err lazy_expunge_name(struct op_context *ox, struct account_id a, uint32_t 
     TRY(tree_path(&ox->store, a, node, &b));
     void *copy = arena_dup(ox->arena, buf_slice(&b).p, b.len);
     *out = slice_make(copy, b.len);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     return OK;
 }
 
@@ -31,9 +29,7 @@ enum err lazy_expunge_begin(struct lazy_expunge *k, struct op_context *ox, struc
         room += 1 + strlen(k->table.names[i]);
     }
     k->packed = arena_alloc(ox->arena, room);
-    if (k->packed == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(k->packed);
     return OK;
 }
 
@@ -177,9 +173,7 @@ enum err lazy_expunge_drop_before(struct op_context *ox, uint64_t before_ms, uin
 {
     struct bound left = {max, bytes};
     struct expired_row *list = arena_calloc(ox->arena, max, sizeof(*list));
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     while (left.rows > 0 && left.bytes > 0) {
         uint64_t ms;
         struct account_id a;
@@ -207,9 +201,7 @@ static enum err drop_account(struct op_context *ox, struct account_id a, uint32_
     uint32_t n = 0;
     struct bound left = {max, UINT64_MAX};
     struct expired_row *list = arena_calloc(ox->arena, max, sizeof(*list));
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     TRY(lazy_expunge_collect(ox, a, NULL, list, &left, &n));
     TRY(lazy_expunge_drop(ox, a, list, n, drop));
     *out_done = n == 0;

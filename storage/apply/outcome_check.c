@@ -201,9 +201,7 @@ enum err outcomes_unpack(struct op_context *ox, const Pb__OpDeliver *req, const 
 {
     struct outcome_reading rd = {.arena = ox->arena, .body_bytes = req->body->size};
     const Pb__Outcome **outcomes = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*outcomes));
-    if (outcomes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(outcomes);
     for (size_t i = 0; i < req->n_recipients; i++) {
         TRY(outcome_read(&rd, req->recipients[i], &outcomes[i]));
     }

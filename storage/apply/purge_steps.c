@@ -63,9 +63,7 @@ static enum err keep_or_remove(struct op_context *ox, const struct op_account *a
         return remove_messages(w, NULL, io_left);
     }
     struct slice name = slice_make(arena_dup(ox->arena, q.keep_as.p, q.keep_as.n), q.keep_as.n);
-    if (name.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name.p);
     TRY(lazy_expunge_begin(&k, ox, a->id, w->mailbox, w->row->keywords, name, q.entry_ms));
     TRY(remove_messages(w, &k, io_left));
     return lazy_expunge_end(&k);
@@ -164,9 +162,7 @@ static enum err find_staged(struct op_context *ox, uint64_t account, struct stag
 static enum err kill_staged(struct op_context *ox, uint64_t account, size_t *out_n)
 {
     struct stage_found *found = arena_calloc(ox->arena, PURGE_STAGED_MAX, sizeof(*found));
-    if (found == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(found);
     TRY(find_staged(ox, account, found, out_n));
     for (size_t i = 0; i < *out_n; i++) {
         TRY(stage_kill(ox, found[i].index, &found[i].row));
@@ -469,9 +465,7 @@ static enum err end_copy(struct op_context *ox)
 {
     struct op_account *a;
     struct copy_found *found = arena_zalloc(ox->arena, sizeof(*found));
-    if (found == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(found);
     TRY(find_copy(ox, found));
     if (found->account == 0) {
         return OK;

@@ -9,9 +9,7 @@ enum err queue_text(struct op_context *ox, const char *text, size_t bytes_max, c
         n--;
     }
     char *copy = arena_slice_str(ox->arena, slice_make(text, n));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     for (size_t i = 0; i < n; i++) {
         if ((uint8_t)copy[i] < ' ' || copy[i] == 0x7f) {
             copy[i] = ' ';
@@ -24,9 +22,7 @@ enum err queue_text(struct op_context *ox, const char *text, size_t bytes_max, c
 enum err queue_reply_new(struct op_context *ox, const char *status, const char *text, Pb__QueueReply **out)
 {
     Pb__QueueReply *reply = arena_alloc(ox->arena, sizeof(*reply));
-    if (reply == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(reply);
     pb__queue_reply__init(reply);
     TRY(queue_text(ox, status, PARCEL_STATUS_BYTES_MAX, &reply->status));
     TRY(queue_text(ox, text, QUEUE_REPLY_BYTES_MAX, &reply->text));

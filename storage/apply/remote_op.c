@@ -10,9 +10,7 @@ enum err remote_op_get(struct op_context *ox, const struct op_account *a, Pb__Re
     if (r == NULL) {
         r = arena_dup(ox->arena, &none, sizeof(none));
     }
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     *out = r;
     return OK;
 }

@@ -117,9 +117,7 @@ enum err restoring_entries_check(struct op_context *ox, const struct restoring_r
     TRY(buf_append_slice(&all, bytes));
     TRY(entries_check(row, buf_slice(&all)));
     *out_entries = slice_make(arena_dup(ox->arena, buf_slice(&all).p, all.len), all.len);
-    if (out_entries->p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out_entries->p);
     return OK;
 }
 

@@ -29,9 +29,7 @@ enum err op_rows_collect(struct op_context *ox, const struct op_mailbox *m, cons
     size_t most = uidset_count(uids) < OP_UIDS_MAX ? uidset_count(uids) : OP_UIDS_MAX;
     out->n = 0;
     out->list = arena_alloc(ox->arena, (most + 1) * sizeof(*out->list));
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     SCOPED(message_walk_close) struct message_walk w = {.next = 0};
     TRY(message_walk_open(&w, &ox->store, m->account->id, m->id, uids, 1));
     return rows_collect(ox, m, &w, out);

@@ -157,9 +157,7 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
 static enum err trace_remotes(const struct intake *in, struct trace event)
 {
     const char **addresses = arena_calloc(in->mail.q->ox->arena, sending_recipients(in->from), sizeof(*addresses));
-    if (addresses == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(addresses);
     for (size_t i = 0; i < in->from->n_parcels; i++) {
         for (size_t k = 0; k < in->from->parcels[i]->n_rcpts; k++) {
             addresses[event.n_recipients++] = in->from->parcels[i]->rcpts[k]->address;

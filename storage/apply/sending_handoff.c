@@ -54,9 +54,7 @@ static enum err put_one(struct op_context *ox, struct sending *s, const Pb__Hand
         return handoff_put(ox, &s->local, h, &s->delivery.mail);
     }
     Pb__QueueMail **mails = arena_calloc(ox->arena, s->req->n_mails + 1, sizeof(*mails));
-    if (mails == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mails);
     return put_send(ox, s, h, mails);
 }
 

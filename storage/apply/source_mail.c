@@ -13,9 +13,7 @@ static enum err message_make(struct op_context *ox, const struct delivery *d, co
     const struct u128 id = op_new_id(ox);
     u128_hex(&id, digits);
     char *field = arena_printf(ox->arena, QUEUE_DELIVERY_ID_FIELD ": %s\r\n", digits);
-    if (field == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(field);
     TRY(sending_copy_message(ox, d, r->address, out));
     out->prefix = pb_bytes(slice_str(field));
     out->flags |= QUEUE_FLAG_LOCAL | QUEUE_FLAG_REMOTE;

@@ -300,9 +300,7 @@ enum err backup_account_fill(const struct backup_account_config *cfg, struct bac
     uint64_t *cuts = NULL;
     SCOPED_BUF(quiet, 8192);
     bool *searched = mem_calloc(cfg->set->shards + 1, sizeof(*searched));
-    if (searched == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(searched);
     const bool refused = backup_cuts_find(&in, &cuts, &quiet) == ERR_INVAL;
     in.cuts = cuts;
     enum err e = shards_search(cfg, &in, io, searched, why);

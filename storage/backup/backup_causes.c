@@ -365,9 +365,7 @@ enum err backup_causes_read(const struct backup_input *in, struct backup_causes 
     buf_init(&x.unended, SIZE_MAX / 2);
     buf_init(&out->effects, SIZE_MAX / 2);
     out->spans = mem_calloc(shards + 1, sizeof(*out->spans));
-    if (out->spans == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->spans);
     for (x.shard = 0; x.shard <= shards; x.shard++) {
         TRY(shard_plan(&x, why));
     }

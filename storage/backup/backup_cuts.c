@@ -116,9 +116,7 @@ enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct 
 {
     struct backup_effect unmet = {.shard = 0};
     uint64_t *cuts = mem_calloc(in->set->shards + 1, sizeof(*cuts));
-    if (cuts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(cuts);
     enum err e = cuts_fill(in, cuts, &unmet, why);
     if (e == ERR_STALE) {
         e = refusal_explain(&unmet, later_time_ms(*in, cuts), why);

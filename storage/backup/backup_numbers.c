@@ -15,9 +15,7 @@ enum err backup_numbers_add(struct backup_numbers *s, uint64_t number)
     if (s->n == s->capacity) {
         size_t capacity = 2 * s->capacity + 64;
         uint64_t *bigger = mem_realloc(s->at, capacity * sizeof(*bigger));
-        if (bigger == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(bigger);
         s->at = bigger;
         s->capacity = capacity;
     }

@@ -116,9 +116,7 @@ enum err backup_reader_open(const char *name, backup_read_fn read, void *ctx, st
                             struct buf *why)
 {
     struct backup_reader *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->name = name;
     r->read = read;
     r->ctx = ctx;

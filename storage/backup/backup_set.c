@@ -182,9 +182,7 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
         return explain_time(why, shard, "the earliest time that the backup reaches back to is", p.base->wall_ms);
     }
     p.logs = mem_calloc(p.n_all + 1, sizeof(const struct backup_entry *));
-    if (p.logs == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.logs);
     for (size_t i = p.n_all; i > 0; i--, f = file_before(s, f)) {
         p.logs[i - 1] = f;
     }

@@ -239,9 +239,7 @@ static enum err name_check(struct settling *x, struct slice key, struct slice va
     }
     TRY(dir_key_split(DIRECTORY_NAMES, key, &name, &seq));
     move.name = dir_name_text(arena, &name);
-    if (move.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(move.name);
     if (!location->whole) {
         x->totals->lost++;
         snprintf(x->totals->lost_name, sizeof(x->totals->lost_name), "%s", move.name);

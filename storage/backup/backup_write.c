@@ -59,9 +59,7 @@ enum err backup_writer_open(const struct backup_head *head, backup_write_fn writ
                             struct backup_writer **out)
 {
     struct backup_writer *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->write = write;
     w->ctx = ctx;
     buf_init(&w->raw, BACKUP_BLOCK_BYTES_MAX);

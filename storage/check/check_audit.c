@@ -14,9 +14,7 @@ struct audit_walk {
 static enum err owner_count(struct audit_walk *w, struct slice owner, uint64_t plus, uint64_t minus)
 {
     struct counted *c = counts_get(&w->owners, hash_table_key(owner.p, owner.n), 0);
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->value += plus - minus;
     return OK;
 }

@@ -16,9 +16,7 @@ static struct body_ref ref_of(const struct counted *b)
 enum err check_body_take(struct check_run *r, struct body_ref ref, bool *out_agrees)
 {
     struct counted *body = counts_get(&r->bodies, ref.index, ref.ordinal);
-    if (body == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(body);
     *out_agrees = body->refs == 0 || (body->value == ref.bytes && body->blob == ref.blob);
     body->refs++;
     body->value = ref.bytes;

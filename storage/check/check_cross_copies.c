@@ -55,9 +55,7 @@ static enum err email_count(struct check_account *a, uint64_t number)
     struct email_row email;
     bool found;
     struct counted *refs = counts_get(&a->emails, number, 0);
-    if (refs == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(refs);
     refs->refs++;
     TRY(check_found(email_get(&a->run->store, a->id, number, &email), &found));
     if (found) { /* else check_emails reports it */

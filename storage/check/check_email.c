@@ -17,9 +17,7 @@ static enum err take_thread(struct check_account *a, uint64_t id, uint64_t subje
         return OK;
     }
     struct counted *t = counts_get(&a->threads, id, subject);
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->refs++;
     return OK;
 }

@@ -28,9 +28,7 @@ static enum err take_email(struct kept_check *c, const struct kept_row *row, con
                            struct slice rest)
 {
     struct counted *email = counts_get(&c->a->emails, row->email, 0);
-    if (email == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row->size) {
         check_problem_row(c->a->run, prefix, rest, "a kept message of another size than its copies");

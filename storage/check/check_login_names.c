@@ -13,9 +13,7 @@ static enum err login_name_verify(const struct store *s, struct slice name, stru
         return ERR_CORRUPT;
     }
     const char *address = arena_slice_str(&arena, user);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     TRY(dir_setting_get(s, PB__SETTING_KIND__SETTING_LOGIN_NAMES, address, &arena, &setting));
     for (size_t i = 0; i < setting->login_names->n_names; i++) {
         if (slice_ieq_str(name, setting->login_names->names[i])) {

@@ -175,9 +175,7 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     TRY(expect_in_summary(m, uid + 1, summary_of_flags(row.flags)));
     m->a->run->totals.messages++;
     struct counted *email = counts_get(&m->a->emails, row.email, 0);
-    if (email == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row.size) {
         mailbox_problem(m, prefix, rest, "copies of one email with different sizes");
@@ -384,9 +382,7 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
     m.a->live_messages += m.have.messages;
     m.a->live_bytes += m.have.size_bytes;
     struct counted *live = counts_get(&m.a->mailboxes, m.id, 0);
-    if (live == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(live);
     live->value = m.row.node;
     return OK;
 }

@@ -41,9 +41,7 @@ static enum err check_queued(struct check_account *a, uint64_t email, const stru
         return check_has_parcel(a, email, prefix, rest);
     }
     struct counted *refs = counts_get(&a->emails, email, 0);
-    if (refs == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(refs);
     refs->refs++;
     refs->value = row.size;
     return check_has_parcel(a, email, prefix, rest);

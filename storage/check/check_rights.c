@@ -44,9 +44,7 @@ static enum err right_row(void *ctx, const struct key *prefix, struct slice rest
     }
     TRY(rights_decode(rest, value, &row));
     struct counted *grantee = counts_get(&w->grantees, row.grantee, 0);
-    if (grantee == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grantee);
     w->referred += grantee->refs++ == 0;
     w->sum.rows++;
     TRY(node_may_have_rights(w->a, row.node, &held));

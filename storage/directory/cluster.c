@@ -123,9 +123,7 @@ static enum err pins_make_room(struct arena *a, struct dir_pins *pins)
         return OK;
     }
     Pb__ShardRow **rows = arena_calloc(a, 2 * pins->n + 1, sizeof(*rows));
-    if (rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(rows);
     for (size_t i = 0; i < pins->n; i++) {
         rows[i] = pins->rows[i];
     }

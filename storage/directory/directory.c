@@ -124,9 +124,7 @@ static enum err load_targets(struct scan *sc, struct arena *a, struct dir_target
             return ERR_CORRUPT;
         }
         uint8_t *copy = arena_dup(a, value.p, value.n);
-        if (copy == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(copy);
         out->list[out->n++] = slice_make(copy, value.n);
     }
     TRY(store_optional(e));

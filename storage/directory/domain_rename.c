@@ -9,9 +9,7 @@ enum err dir_domain_rename_get(const struct store *s, struct arena *a, struct sl
 {
     Pb__Setting *setting = NULL;
     const char *name = arena_slice_str(a, domain);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(store_optional(dir_setting_get(s, KIND, name, a, &setting)));
     *out = (struct dir_domain_rename){.other = slice_str("")};
     if (setting != NULL && setting->domain_rename->other[0] != '\0') {

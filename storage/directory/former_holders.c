@@ -12,9 +12,7 @@ enum err dir_former_holder_name(struct arena *a, const char *name, char **out)
     struct slice folded;
     TRY(name_casefold(a, slice_str(name), &folded));
     char *text = arena_printf(a, "%016" PRIx64, hash_stable(folded.p, folded.n));
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = text;
     return OK;
 }

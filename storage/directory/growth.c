@@ -162,9 +162,7 @@ enum err dir_growth_pack(const struct dir_growth *g, uint32_t shards, struct are
     message_fill(&m, shards);
     const size_t n = pb__growth__get_packed_size(&m.growth);
     uint8_t *p = arena_alloc(a, n + 1);
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     *out = slice_make(p, pb__growth__pack(&m.growth, p));
     return OK;
 }

@@ -60,9 +60,7 @@ static enum err ledger_tenant_change(struct dir_ledger *l, uint64_t id, usage_ch
     }
     if (t == NULL) {
         t = arena_alloc(l->arena, sizeof(*t));
-        if (t == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(t);
         TRY(store_required(dir_tenant_get(l->store, id, &t->row)));
         t->before = t->row.usage;
         t->next = l->tenants;
@@ -91,9 +89,7 @@ static enum err ledger_domain_change(struct dir_ledger *l, struct slice name, us
             return OK;
         }
         d = arena_alloc(l->arena, sizeof(*d));
-        if (d == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(d);
         *d = read;
         l->domains = d;
     }

@@ -18,9 +18,7 @@ enum err dir_aside_release(const struct store *s, struct arena *a, struct slice 
 {
     struct dir_domain row = {.tenant = 0};
     const char *name = dir_aside_name(a, domain, aside);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(store_optional(dir_domain_get(s, slice_str(name), &row)));
     if (row.proof.state != PB__DOMAIN_STATE__DOMAIN_ASIDE) {
         return OK;

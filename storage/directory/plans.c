@@ -67,9 +67,7 @@ enum err dir_plans_get(const struct store *s, struct arena *a, struct dir_plans 
     struct key k;
     out->n = 0;
     out->rows = arena_calloc(a, SHARDS_MAX + 1, sizeof(*out->rows));
-    if (out->rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->rows);
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     dir_key(&k, s, DIRECTORY_PLANS);
     TRY(scan_open(&sc, s, &k));

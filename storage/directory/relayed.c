@@ -20,9 +20,7 @@ bool dir_relayed_safe(struct slice name)
 static enum err recipients_get(const struct store *s, const char *name, struct arena *a, const Pb__Recipients **out)
 {
     Pb__Setting *setting;
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(dir_setting_get(s, PB__SETTING_KIND__SETTING_RECIPIENTS, name, a, &setting));
     *out = setting->recipients;
     return OK;

@@ -28,9 +28,7 @@ enum err dir_renamed_get(const struct store *s, struct account_id a, struct aren
         return ERR_CORRUPT;
     }
     name.p = arena_dup(arena, name.p, name.n);
-    if (name.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name.p);
     return dir_key_split(DIRECTORY_NAMES, name, out, &seq);
 }
 

@@ -76,9 +76,7 @@ static enum err address_move(struct arena *a, struct slice address, struct slice
     struct slice local = mail_address_split(address).local;
     const char *text =
         arena_printf(a, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n, (const char *)domain.p);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = slice_str(text);
     return OK;
 }
@@ -176,9 +174,7 @@ static enum err add_answering(struct resolver *r, struct slice domain, struct di
     if (out->answering == NULL) {
         out->answering = arena_calloc(r->arena, DIR_TARGETS_MAX, sizeof(*out->answering));
     }
-    if (out->answering == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->answering);
     TRY(find_settings(r->store, domain, t));
     out->answering[out->n_answering++] = *t;
     return OK;
@@ -207,9 +203,7 @@ static enum err forward_remember(struct resolver *r, struct slice domain, const 
 static enum err try_name(struct resolver *r, const struct work *w, const struct dir_name *n, struct slice detail)
 {
     const char *text = dir_name_text(r->arena, n);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     struct dir_target t = {.name = slice_str(text), .detail = detail, .alias = w->alias};
     struct work next = {.alias = t.name, .detail = detail, .forwarder = w->forwarder, .parent = w};
     if (n->local.n == 0) {
@@ -260,9 +254,7 @@ static enum err try_local(struct resolver *r, const struct work *w, const struct
     struct dir_name n;
     const char *text = arena_printf(r->arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)ours->list[0].n,
                                     (const char *)ours->list[0].p);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     enum err e = dir_name_parse(r->arena, slice_str(text), &n);
     if (e == ERR_INVAL) {
         return ERR_NOTFOUND;
@@ -490,9 +482,7 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
         }
         if (there) {
             const char *found = dir_name_text(r->arena, &n);
-            if (found == NULL) {
-                return ERR_NOMEM;
-            }
+            TRY_ALLOC(found);
             *io_address = slice_str(found);
             return OK;
         }
@@ -580,9 +570,7 @@ static enum err resolve_address(const struct store *s, struct arena *a, struct s
                                 struct dir_resolved *out)
 {
     struct resolver *r = arena_zalloc(a, sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     memset(out, 0, sizeof(*out));
     out->kind = DIR_NOT_LOCAL;
     r->store = s;

@@ -132,9 +132,7 @@ enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const cha
         TRY(dir_domain_parse(a, slice_str(name), &n.owner.domain));
         n.text = arena_slice_str(a, n.owner.domain);
     }
-    if (n.text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n.text);
     *out = n;
     return OK;
 }
@@ -427,9 +425,7 @@ static enum err del_buckets(const struct store *s, Pb__SettingKind kind, struct 
     TRY(dir_setting_count(s, kind, &count));
     for (uint32_t bucket = 0; count > 0 && bucket < DIR_SETTING_BUCKETS; bucket++) {
         const char *name = dir_setting_bucket_name(&arena, domain, bucket);
-        if (name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(name);
         TRY(dir_setting_del(s, kind, slice_str(name)));
     }
     return OK;
@@ -448,8 +444,6 @@ enum err dir_settings_del_domain(const struct store *s, struct slice domain)
 enum err dir_settings_del_user(const struct store *s, struct arena *a, const struct dir_name *user)
 {
     const char *name = dir_name_text(a, user);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     return del_owned(s, DIR_SETTING_USER, slice_str(name));
 }

@@ -150,9 +150,7 @@ static enum err rows_unpack(const struct tables *t, Pb__TableKind kind, const Pr
     const size_t end = tables_seek(t, (Pb__TableKind)(kind + 1), 0);
     ProtobufCMessage **rows = arena_calloc(a, end - first + 1, sizeof(ProtobufCMessage *));
     size_t n = 0;
-    if (rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(rows);
     for (size_t i = first; i < end; i++) {
         if (!t->rows[i].gone) {
             TRY(pb_unpack_stored(type, t->rows[i].value, a, &rows[n++]));

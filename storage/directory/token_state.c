@@ -74,9 +74,7 @@ enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a,
     struct owner of_scope;
     struct owner of_mailbox = {.generation = 0};
     Pb__TokenState *state = arena_alloc(a, sizeof(*state));
-    if (state == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(state);
     pb__token_state__init(state);
     state->token = t;
     TRY(scope_look_up(s, a, state, &of_scope));
@@ -84,9 +82,7 @@ enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a,
         TRY(token_user_get(s, t->mailbox, a, &of_mailbox, &state->mailbox));
     }
     state->tenant = arena_slice_str(a, slice_str(of_scope.tenant.name));
-    if (state->tenant == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(state->tenant);
     TRY(dir_serials_get(s, &serials));
     state->serial = serials.last;
     state->tenant_id = of_scope.tenant.id;

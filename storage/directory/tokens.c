@@ -178,8 +178,6 @@ enum err dir_tokens_del_at(const struct store *s, struct dir_token_place place)
 enum err dir_tokens_del_user(const struct store *s, struct arena *a, const struct dir_name *user)
 {
     const char *address = dir_name_text(a, user);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     return dir_tokens_del_at(s, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_USER, slice_str(address)});
 }

@@ -261,9 +261,7 @@ static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, 
     }
     x->verb = COPY;
     x->copy = arena_alloc(to, x->key.mv_size + x->value.mv_size);
-    if (x->copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x->copy);
     TRY(txn_run(t, x));
     *out_key = slice_make(x->copy, x->key.mv_size);
     *out_value = slice_make((uint8_t *)x->copy + x->key.mv_size, x->value.mv_size);
@@ -321,9 +319,7 @@ static enum err verify_begin(struct cache_txn *t)
         return cache_break(c, DAMAGED);
     }
     t->verify = cache_verify_new(&c->map, &meta);
-    if (t->verify == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t->verify);
     return OK;
 }
 
@@ -335,9 +331,7 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
         return ERR_CORRUPT;
     }
     struct cache_txn *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     enum err e = call_run(c, &x);
     if (e != OK) {
         mem_free(t);
@@ -433,9 +427,7 @@ static enum err cache_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 {
     struct call x = {.verb = CURSOR_OPEN};
     struct cache_cursor *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     enum err e = txn_run(txn_of(t), &x);
     if (e != OK) {
         mem_free(c);

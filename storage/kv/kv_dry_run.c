@@ -40,9 +40,7 @@ static enum err change_insert(struct dry_run *d, size_t at)
     if (d->overlay.n == d->capacity) {
         const size_t capacity = d->capacity == 0 ? CHANGES_FIRST : 2 * d->capacity;
         struct overlay_change *more = capacity > CHANGES_MAX ? NULL : mem_realloc(d->changes, capacity * sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(more);
         d->overlay.changes = d->changes = more;
         d->capacity = capacity;
     }
@@ -66,9 +64,7 @@ static enum err change_add(struct dry_run *d, struct slice key, size_t value_n, 
         return ERR_NOTFOUND;
     }
     uint8_t *bytes = arena_alloc(&d->bytes, key.n + value_n);
-    if (bytes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(bytes);
     if (!changed) {
         TRY(change_insert(d, at));
     }
@@ -132,9 +128,7 @@ static const struct kv_ops dry_run_ops = {
 enum err kv_dry_run_begin(struct kv_txn *snapshot, struct kv_txn **out)
 {
     struct dry_run *d = mem_alloc(sizeof(*d));
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     *d = (struct dry_run){.overlay = {.txn = {&dry_run_ops, &d->store}, .base = snapshot}, .store = {&dry_run_ops}};
     arena_init(&d->bytes, BYTES_MAX);
     *out = &d->overlay.txn;

@@ -143,9 +143,7 @@ static enum err lmdb_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
     struct lmdb_cursor *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     int rc = mdb_cursor_open(t->txn, lmdb_kv_of(base->kv)->dbi, &c->cursor);
     if (rc != MDB_SUCCESS) {
         mem_free(c);

@@ -107,9 +107,7 @@ static enum err mem_begin(struct kv *base, bool write, struct kv_txn **out)
     }
     ASSERT(!write || !kv->writing);
     struct mem_txn *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     t->base.ops = base->ops;
     t->base.kv = base;
     t->write = write;
@@ -289,9 +287,7 @@ static enum err mem_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 {
     struct mem_txn *t = txn_of(base);
     struct mem_cursor *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->base.ops = base->ops;
     c->base.txn = base;
     list_push_back(&t->cursors, &c->node);
@@ -435,9 +431,7 @@ static const struct kv_ops mem_ops = {
 enum err kv_mem_new(struct kv **out)
 {
     struct mem_kv *kv = mem_zalloc(sizeof(*kv));
-    if (kv == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kv);
     kv->base.ops = &mem_ops;
     kv->limit_bytes = LIMIT_BYTES_DEFAULT;
     list_init(&kv->txns);

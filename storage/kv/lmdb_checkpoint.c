@@ -501,9 +501,7 @@ void lmdb_checkpoint_stop(struct lmdb_kv *kv)
 enum err lmdb_sync_parent(const char *path)
 {
     char *dir = mem_strdup(path);
-    if (dir == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(dir);
     char *slash = strrchr(dir, '/');
     if (slash != NULL) {
         slash[slash == dir ? 1 : 0] = '\0';

@@ -214,9 +214,7 @@ static struct lmdb_kv *kv_new(const struct kv_lmdb_config *cfg)
 enum err kv_lmdb_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why)
 {
     struct lmdb_kv *kv = kv_new(cfg);
-    if (kv == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kv);
     enum err e = lock_file(cfg, &kv->lock_fd, why);
     if (e != OK) {
         mem_free(kv);

@@ -56,9 +56,7 @@ static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
         return OK;
     }
     t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     int rc = mdb_txn_begin(kv->env, NULL, MDB_RDONLY, &t->txn);
     if (rc != MDB_SUCCESS) {
         mem_free(t);

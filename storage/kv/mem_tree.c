@@ -250,9 +250,7 @@ enum err mem_tree_put(struct mem_node **root, struct slice key, size_t value_n, 
                       int64_t *changed_bytes)
 {
     struct mem_value *value = value_new(value_n);
-    if (value == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(value);
     if (mem_tree_find(*root, key) != NULL) {
         TRY(replace_value(root, key, value, changed_bytes));
         *out_value = value->bytes;
@@ -306,9 +304,7 @@ enum err mem_tree_del(struct mem_node **root, struct slice key, int64_t *changed
         return ERR_NOTFOUND;
     }
     struct mem_node **link = own_path(root, key);
-    if (link == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(link);
     struct mem_node *n = *link;
     struct mem_node *left = n->left;
     struct mem_node *right = n->right;

@@ -310,9 +310,7 @@ enum err overlay_prev(struct kv_cursor *cursor, struct slice *out_key, struct sl
 enum err overlay_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 {
     struct overlay_cursor *c = mem_alloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     *c = (struct overlay_cursor){.cursor = {.ops = t->ops, .txn = t}, .place = PLACE_NEW, .side = BASE_AHEAD};
     const enum err e = kv_cursor_open(overlay_of(t)->base, &c->base);
     if (e != OK) {

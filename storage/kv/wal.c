@@ -57,9 +57,7 @@ static enum err files_open(struct wal *w, const char *path, struct buf *why)
 enum err wal_open(const struct wal_config *cfg, struct wal **out, struct buf *why)
 {
     struct wal *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->store = cfg->store;
     buf_init(&w->record, WAL_RECORD_BYTES_MAX);
     w->fds[0] = w->fds[1] = w->direct_fds[0] = w->direct_fds[1] = -1;

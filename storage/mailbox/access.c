@@ -79,9 +79,7 @@ static enum err guest_make(const struct store *s, struct account_id owner, const
         return OK;
     }
     struct guest *g = arena_zalloc(arena, sizeof(*g));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     g->actor = actor;
     g->owner = owner;
     TRY(guest_fill(s, g));

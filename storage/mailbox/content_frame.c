@@ -32,9 +32,7 @@ static void key_make(void)
 static enum err frame_reader_new(struct frame_reader **out)
 {
     struct frame_reader *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     buf_init(&r->scratch, PACK_FRAME_STORED_MAX);
     if (pack_decoder_new(&r->decoder) != OK || pthread_setspecific(key, r) != 0) {
         frame_reader_free(r);

@@ -140,9 +140,7 @@ static enum err list_resume(struct guest_lister *l, struct tree_scan *w)
 static enum err list_note_last(struct guest_lister *l)
 {
     const char *place = arena_printf(l->arena, "%c%s", ACCOUNT_TREE, l->page->list[l->page->n - 1]->name);
-    if (place == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(place);
     l->page->last = slice_str(place);
     return OK;
 }
@@ -156,9 +154,7 @@ enum err guest_info_list(const struct store *s, const struct guest *g, const str
         return ERR_INVAL;
     }
     page->list = arena_alloc(arena, (l.cap + 1) * sizeof(Pb__MailboxInfo *));
-    if (page->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(page->list);
     tree_scan_open(&w, s, g->owner, 0);
     TRY(list_resume(&l, &w));
     while (!l.full) {

@@ -36,9 +36,7 @@ enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
     }
     TRY(e);
     out->name = arena_slice_str(arena, buf_slice(&name));
-    if (out->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->name);
     TRY(tree_has_children(s, a, row->node, &children));
     TRY(subscription_has(s, a, buf_slice(&name), &subscribed));
     out->has_children = children;
@@ -98,14 +96,10 @@ static bool list_skips(struct lister *l)
 static enum err list_entry_new(struct lister *l, struct slice name, struct listed **out)
 {
     struct listed *x = arena_alloc(l->arena, sizeof(*x));
-    if (x == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x);
     pb__mailbox_info__init(&x->info);
     x->info.name = arena_slice_str(l->arena, name);
-    if (x->info.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x->info.name);
     *out = x;
     return OK;
 }
@@ -290,9 +284,7 @@ static enum err list_note_last(struct lister *l)
     bool is_subscription = l->subscription.n > 0;
     struct slice rest = is_subscription ? key_slice(&l->subscription) : slice_str(last->name);
     uint8_t *place = arena_alloc(l->arena, 1 + rest.n);
-    if (place == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(place);
     place[0] = is_subscription ? l->order.subscription_letter : l->order.folder_letter;
     memcpy(place + 1, rest.p, rest.n);
     l->page->last = slice_make(place, 1 + rest.n);
@@ -305,9 +297,7 @@ enum err info_list(const struct store *s, struct account_id a, const struct acco
     struct lister l = {.store = s, .account = a, .arena = arena, .page = page, .order = order_of(page->after)};
     l.cap = size_min((size_t)acct->nodes + acct->subscriptions, page->bytes_max / ENTRY_BYTES_MIN) + 1;
     page->list = arena_alloc(arena, l.cap * sizeof(Pb__MailboxInfo *));
-    if (page->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(page->list);
     TRY(list_fill(&l, acct));
     if (l.full) {
         return list_note_last(&l);

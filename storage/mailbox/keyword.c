@@ -127,9 +127,7 @@ static enum err keyword_load(struct scan *sc, uint32_t n, struct arena *arena, s
             return ERR_CORRUPT;
         }
         out->names[i] = arena_slice_str(arena, value);
-        if (out->names[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(out->names[i]);
     }
     return OK;
 }
@@ -147,9 +145,7 @@ enum err keyword_table_get(const struct store *s, struct account_id a, uint32_t 
         return ERR_CORRUPT;
     }
     out->names = arena_calloc(arena, n, sizeof(*out->names));
-    if (out->names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->names);
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     key_mailbox(&prefix, s, a, ACCOUNT_KEYWORDS, mailbox);
     TRY(scan_open(&sc, s, &prefix));

@@ -69,9 +69,7 @@ enum err name_canonical(struct arena *a, struct slice full, struct slice *out)
     struct name_path path;
     TRY(name_split(full, &path));
     uint8_t *copy = arena_dup(a, full.p, full.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     memcpy(copy, path.part[0].p, path.part[0].n); /* INBOX has one length in all spellings */
     *out = slice_make(copy, full.n);
     return OK;
@@ -86,9 +84,7 @@ enum err name_casefold(struct arena *a, struct slice in, struct slice *out)
         return normal_casefold(a, in, out);
     }
     uint8_t *low = arena_alloc(a, in.n);
-    if (low == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(low);
     for (size_t i = 0; i < in.n; i++) {
         low[i] = ascii_lower(in.p[i]);
     }

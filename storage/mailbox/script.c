@@ -52,9 +52,7 @@ static enum err script_decode(uint64_t version, struct slice value, struct arena
         return ERR_CORRUPT;
     }
     char *name = arena_slice_str(arena, slice_sub(value, SCRIPT_HEAD_BYTES, value.n));
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     *out = script_head_decode(value.p);
     out->version = version;
     out->name = name;

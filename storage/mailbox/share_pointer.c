@@ -51,9 +51,7 @@ enum err share_pointers_get(const struct store *s, struct account_id guest, stru
     enum err e;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     *out = (struct share_pointers){.list = arena_calloc(arena, SHARE_POINTERS_MAX, sizeof(*out->list))};
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     key_account(&k, s, guest, ACCOUNT_SHARE_POINTERS);
     TRY(scan_open(&sc, s, &k));
     while ((e = scan_next(&sc, &rest, &value)) == OK) {

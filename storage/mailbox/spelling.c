@@ -18,9 +18,7 @@ static bool has_other_forms(struct slice name)
 static enum err copy_name(struct slice name, struct arena *arena, struct slice *out)
 {
     const uint8_t *copy = arena_dup(arena, name.p, name.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, name.n);
     return OK;
 }

@@ -165,9 +165,7 @@ static enum err set_change(struct summary_edit *e, enum summary_set set, uint32_
     if (e->windows == NULL) {
         e->windows = mem_calloc(SUMMARY_SETS, sizeof(*e->windows));
     }
-    if (e->windows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(e->windows);
     TRY(window_cover(e, set, first, last));
     if (member) {
         return uidset_add_range(&e->windows[set].runs, first, last);

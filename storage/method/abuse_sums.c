@@ -15,9 +15,7 @@ struct abuse_sums {
 enum err abuse_sums_new(size_t rows, struct abuse_sums **out)
 {
     struct abuse_sums *s = mem_zalloc(sizeof(*s) + rows * ABUSE_SUMS_ROW_SLOTS * sizeof(s->slots[0]));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     pthread_mutex_init(&s->lock, NULL);
     s->n_rows = rows;
     *out = s;

@@ -43,9 +43,7 @@ enum err account_answer(struct read_context *rc, struct account_id a, uint64_t h
         TRY(warning_percent_get(&s, a, &warned));
     }
     answer.name = arena_slice_str(rc->arena, secret.name);
-    if (answer.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer.name);
     answer.version = row.secret_version;
     answer.quota_bytes = row.quota_bytes;
     answer.quota_messages = row.quota_messages;

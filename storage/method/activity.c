@@ -36,9 +36,7 @@ struct activity {
 enum err activity_new(struct activity **out)
 {
     struct activity *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     (void)pthread_mutex_init(&a->lock, NULL);
     *out = a;
     return OK;
@@ -165,9 +163,7 @@ enum err activity_report(struct activity *a, uint64_t wall_ms, struct arena *are
     out->now_ms = wall_ms;
     out->n_samples = 0;
     out->samples = arena_calloc(arena, ACTIVITY_STEPS, sizeof(Pb__HistorySample *));
-    if (out->samples == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->samples);
     for (size_t i = 0; i < ACTIVITY_STEPS; i++) {
         const uint64_t number = __atomic_load_n(&a->ring[i].number, __ATOMIC_ACQUIRE);
         if (number != 0 && number <= now && now - number < ACTIVITY_STEPS) {

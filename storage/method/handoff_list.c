@@ -89,9 +89,7 @@ static enum err recipients_grow(struct draft *d)
 {
     d->rcpts_max = 2 * d->rcpts_max + 8;
     Pb__QueueRcpt **longer = arena_calloc(d->arena, d->rcpts_max, sizeof(*longer));
-    if (longer == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(longer);
     for (size_t i = 0; i < d->parcel.n_rcpts; i++) {
         longer[i] = d->parcel.rcpts[i];
     }
@@ -126,9 +124,7 @@ static enum err copies_add(struct draft *d)
     const bool released =
         d->item.state != PB__QUEUE_ITEM__STATE__SCHEDULED && d->item.state != PB__QUEUE_ITEM__STATE__HELD;
     d->item.copy_accounts = arena_calloc(d->arena, d->copies.n_recipients + 1, sizeof(*d->item.copy_accounts));
-    if (d->item.copy_accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->item.copy_accounts);
     for (size_t i = 0; i < d->copies.n_recipients; i++) {
         char *address = d->copies.recipients[i]->address;
         if (d->submitted_in_scope || (released && queue_scope_has_address(d->filter->scope, address, d->accepted_ms))) {

@@ -41,9 +41,7 @@ enum err name_page_walk(struct read_context *rc, const struct name_page *page, c
         return store_optional(e);
     }
     *out_next = arena_slice_str(rc->arena, last);
-    if (*out_next == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out_next);
     return OK;
 }
 

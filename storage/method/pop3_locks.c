@@ -25,9 +25,7 @@ struct pop3_locks {
 enum err pop3_locks_new(struct pop3_locks **out)
 {
     struct pop3_locks *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     if (pthread_mutex_init(&p->lock, NULL) != 0) {
         mem_free(p);
         return ERR_NOMEM;
@@ -91,9 +89,7 @@ static enum err lease_new(struct pop3_locks *p, struct account_id a, struct slic
         return ERR_OVERLOAD;
     }
     struct lease *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->account = a.v;
     list_init(&l->age);
     if (token.n == sizeof(l->token.b)) {

@@ -34,9 +34,7 @@ struct process_table {
 enum err process_table_new(struct process_table **out)
 {
     struct process_table *t = mem_sparse(1, sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     (void)pthread_mutex_init(&t->lock, NULL);
     *out = t;
     return OK;
@@ -153,9 +151,7 @@ enum err process_table_put(struct process_table *t, const Pb__Process *report, u
         return ERR_LIMIT;
     }
     fresh.report = mem_alloc(fresh.report_bytes);
-    if (fresh.report == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(fresh.report);
     (void)pb__process__pack(report, fresh.report);
     (void)pthread_mutex_lock(&t->lock);
     enum err e = entry_put(t, fresh, report->uptime_ms);
@@ -200,9 +196,7 @@ enum err process_table_page(struct process_table *t, uint32_t from, uint64_t now
 {
     io->n_processes = 0;
     io->processes = arena_calloc(arena, PAGE_REPORTS, sizeof(Pb__Process *));
-    if (io->processes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->processes);
     (void)pthread_mutex_lock(&t->lock);
     enum err e = page_fill(t, from, now_ms, arena, io);
     (void)pthread_mutex_unlock(&t->lock);

@@ -35,9 +35,7 @@ struct proxy_table {
 enum err proxy_table_new(struct proxy_table **out)
 {
     struct proxy_table *t = mem_sparse(1, sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     (void)pthread_mutex_init(&t->lock, NULL);
     hmap_init(&t->entries);
     list_init(&t->by_age);

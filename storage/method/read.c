@@ -44,9 +44,7 @@ enum err method_pack_uids(struct arena *a, const struct uidset *set, ProtobufCBi
     SCOPED_BUF(b, SIZE_MAX / 2);
     TRY(uidset_encode(set, &b));
     void *copy = arena_dup(a, buf_slice(&b).p, b.len);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = pb_bytes(slice_make(copy, b.len));
     return OK;
 }

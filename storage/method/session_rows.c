@@ -54,9 +54,7 @@ static enum err row_fill(struct session_row *row, const Pb__SessionRow *s, uint6
     const char *const parts[] = {s->user, s->protocol, s->address, s->tls, s->master};
     size_t bytes = strlen(s->user) + strlen(s->protocol) + strlen(s->address) + strlen(s->tls) + strlen(s->master) + 5;
     char *at = mem_alloc(bytes);
-    if (at == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(at);
     *row = (struct session_row){.text_bytes = (uint32_t)bytes,
                                 .account = {s->account},
                                 .version = s->version,
@@ -74,9 +72,7 @@ static enum err rows_open(struct session_rows *rows, size_t place, size_t n)
     if (rows->n + n > rows->room) {
         size_t room = size_max(rows->n + n, 2 * rows->room);
         struct session_row *grown = mem_realloc(rows->at, room * sizeof(*grown));
-        if (grown == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(grown);
         rows->at = grown;
         rows->room = room;
     }

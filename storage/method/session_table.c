@@ -45,9 +45,7 @@ struct session_table {
 enum err session_table_new(struct session_table **out)
 {
     struct session_table *t = mem_zalloc(sizeof(*t));
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     (void)pthread_mutex_init(&t->lock, NULL);
     hmap_init(&t->lists);
     hmap_init(&t->kicks);
@@ -128,9 +126,7 @@ static enum err kick_add(struct session_table *t, uint64_t account, struct kick 
         return ERR_LIMIT;
     }
     struct kick *k = mem_zalloc(sizeof(*k));
-    if (k == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(k);
     k->account = account;
     list_init(&k->age);
     enum err e = hmap_insert(&t->kicks, &k->node, account);

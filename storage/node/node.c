@@ -647,9 +647,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
 enum err node_start(const struct node_config *cfg, struct node **out, struct buf *why)
 {
     struct node *n = mem_zalloc(sizeof(*n));
-    if (n == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n);
     node_init(n, cfg, why);
     enum err e = names_take(n, cfg);
     if (e != OK) {

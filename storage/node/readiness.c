@@ -456,9 +456,7 @@ static void readiness_free(struct readiness *r)
 enum err readiness_open(const struct facts *own, struct readiness **out)
 {
     struct readiness *r = mem_sparse(1, sizeof(*r) + (SHARDS_MAX + 1) * sizeof(r->shards[0]));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->own = *own;
     r->last_fault_ms = readiness_mono_ms(r);
     buf_init(&r->why, WHY_BYTES_MAX);

@@ -15,9 +15,7 @@ static enum err events_grow(struct queue_events *l)
 {
     size_t cap = u64_max(CAP_MIN, l->cap * 2);
     struct queue_event *grown = mem_realloc(l->at, cap * sizeof(*grown));
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     l->at = grown;
     l->cap = cap;
     return OK;

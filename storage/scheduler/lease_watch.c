@@ -170,9 +170,7 @@ static enum err round_run(struct round *r)
     }
     TRY(host_propose(r->sched, r->shard, PROPOSAL_WATCH, &r->results.op.base));
     w->leases = mem_dup(buf_slice(r->seen).p, r->seen->len);
-    if (w->leases == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w->leases);
     w->n = r->seen->len / sizeof(struct watched_lease);
     w->deadline_ms = r->sched->now.mono_ms + r->lease_ms / 2;
     if (r->results.op.n_results < QUEUE_BATCH_MAX) { /* else more may have lapsed */

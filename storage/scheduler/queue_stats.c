@@ -88,9 +88,7 @@ enum err queue_stats_get(const struct scheduler *sched, struct queue_stats *out)
 {
     struct queue_stats_site *sites = mem_alloc(sched->n_shards * sizeof(out->sites));
     size_t n = 0;
-    if (sites == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(sites);
     *out = (struct queue_stats){.relays = sched->n_owners, .oldest_ms = SCHEDULER_NEVER};
     for (uint32_t i = 0; i < sched->n_shards; i++) {
         const struct scheduler_shard *sh = &sched->shards[i];

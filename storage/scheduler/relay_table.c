@@ -19,9 +19,7 @@ static enum err relay_new(struct scheduler *sched, uint64_t id, struct relay_sta
         return ERR_LIMIT;
     }
     struct relay_state *relay = mem_sparse(1, sizeof(*relay) + (SHARDS_MAX + 1) * sizeof(relay->run_queues[0]));
-    if (relay == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(relay);
     relay->id = id;
     relay->known_since_ms = sched->now.mono_ms;
     relay->full_since_ms = SCHEDULER_NEVER;

@@ -41,9 +41,7 @@ static enum err work_item_read(struct work_item *item, const struct list *items,
 enum err work_item_add(struct list *items, const struct store *s, struct shard_id shard, const struct parcel *p)
 {
     struct work_item *item = mem_alloc(sizeof(*item));
-    if (item == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item);
     *item = (struct work_item){.work = PB__QUEUE_WORK__INIT, .ref = rows_ref(p)};
     item->work.shard = shard.v;
     item->work.ref = &item->ref;

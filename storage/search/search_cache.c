@@ -94,9 +94,7 @@ static void block_return(const struct search_cache_cursor *c)
 enum err search_cache_new(size_t bytes_max, struct search_cache **out)
 {
     struct search_cache *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     pthread_mutex_init(&c->lock, NULL);
     hmap_init(&c->by_key);
     list_init(&c->by_age);

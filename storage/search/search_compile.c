@@ -74,9 +74,7 @@ enum err search_check_depth(struct slice packed)
 static enum err compile_uids(struct search *s, struct search_key *k)
 {
     struct uidset *grown = mem_realloc(s->sets, (s->n_sets + 1) * sizeof(*grown));
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     s->sets = grown;
     k->set = s->n_sets++;
     uidset_init(&s->sets[k->set]);
@@ -98,9 +96,7 @@ static enum err compile_text(struct search *s, struct search_key *k)
     /* Characters without width alone are found nowhere. The empty text would be found everywhere. */
     TRY(msg_casemap(s->canonical.len > 0 ? buf_slice(&s->canonical) : pb_slice(k->pb->text), &mapped));
     void *copy = arena_dup(s->arena, buf_slice(&mapped).p, mapped.len);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     k->needle = slice_make(copy, mapped.len);
     return OK;
 }
@@ -123,17 +119,13 @@ static enum err query_cache(struct search *s, struct search_key *k, uint32_t col
     if (s->cursors == NULL) {
         s->cursors = arena_calloc(s->arena, SEARCH_COLUMNS, sizeof(struct search_cache_cursor *));
     }
-    if (s->cursors == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->cursors);
     k->cursor = s->cursors[column];
     if (k->cursor != NULL) {
         return OK;
     }
     k->cursor = arena_zalloc(s->arena, sizeof(*k->cursor));
-    if (k->cursor == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(k->cursor);
     k->cursor->cache = s->cache;
     k->cursor->key = s->cache_key;
     k->cursor->key.column = column;
@@ -192,9 +184,7 @@ static enum err compile_children(struct search *s, const struct keyword_table *k
         return ERR_LIMIT;
     }
     k->children = arena_calloc(s->arena, pb->n_children + 1, sizeof(*k->children));
-    if (k->children == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(k->children);
     k->n_children = pb->n_children;
     for (size_t i = 0; i < pb->n_children; i++) {
         TRY(compile_key(s, pb->children[i], keywords, depth + 1, &k->children[i]));
@@ -292,9 +282,7 @@ static enum err sort_children(struct search *s, struct search_key *k)
 {
     struct search_key *sorted = arena_calloc(s->arena, k->n_children + 1, sizeof(*sorted));
     size_t n = 0;
-    if (sorted == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(sorted);
     for (int cost = 0; cost < COSTS; cost++) {
         for (size_t i = 0; i < k->n_children; i++) {
             if (k->children[i].cost == cost) {
@@ -402,16 +390,12 @@ enum err search_compile(struct search *s, const Pb__SearchKey *key, const struct
         return ERR_INVAL;
     }
     s->root = arena_zalloc(s->arena, sizeof(*s->root));
-    if (s->root == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->root);
     TRY(compile_key(s, key, keywords, 1, s->root));
     TRY(narrow_by_key(s, s->root));
     TRY(order_keys(s, s->root));
     s->active = arena_calloc(s->arena, s->n_texts + 1, sizeof(struct search_key *));
-    if (s->active == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->active);
     return OK;
 }
 

@@ -280,9 +280,7 @@ struct search_source {
 enum err search_source_new(const struct store *store, struct search_source **out)
 {
     struct search_source *source = mem_zalloc(sizeof(*source));
-    if (source == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(source);
     source->search.store = store;
     search_init(&source->search);
     *out = source;

@@ -11,9 +11,7 @@ enum err text_numbers_grow(struct text_numbers *v)
 {
     size_t room = size_max(v->room + v->room / 2, 256);
     uint32_t *grown = mem_realloc(v->at, room * sizeof(*grown));
-    if (grown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grown);
     v->at = grown;
     v->room = room;
     return OK;
@@ -123,9 +121,7 @@ static enum err slots_grow(struct text_zone_builder *z)
 {
     size_t n = size_max(2 * z->n_slots, SLOTS_MIN);
     uint32_t *slots = mem_calloc(n, sizeof(*slots));
-    if (slots == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(slots);
     mem_free(z->slots);
     z->slots = slots;
     z->n_slots = n;

@@ -239,9 +239,7 @@ enum err text_builder_read(struct text_builder *b, const struct store *shard, st
     SCOPED(text_walk_close) struct text_walk w = {.last = 0};
     uint32_t email;
     enum err e;
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     TRY(search_source_new(shard, &c->source));
     TRY(email_reader_open(&c->emails, shard, a));
     TRY(text_walk_open(&w, shard, a, *io_email, last));

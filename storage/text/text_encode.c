@@ -85,9 +85,7 @@ static void sort_by_digit(const uint32_t *from, size_t n, unsigned shift, uint32
 static enum err sort_by_term(struct text_numbers *postings)
 {
     uint32_t *other = mem_alloc(postings->n * sizeof(*other));
-    if (other == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(other);
     sort_by_digit(postings->at, postings->n, TEXT_PLACE_BITS, other);
     sort_by_digit(other, postings->n, TEXT_PLACE_BITS + DIGIT_BITS, postings->at);
     mem_free(other);

@@ -35,9 +35,7 @@ static enum err query_open(struct text_query *q, struct account_id a, uint64_t m
     q->rows = text_rows_of(q->txn, q->shard->prefix, a);
     TRY(text_heads_load(&q->rows, &q->heads));
     q->segments = mem_calloc(q->heads.n, sizeof(*q->segments));
-    if (q->segments == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(q->segments);
     for (size_t i = 0; i < q->heads.n; i++) {
         emails += q->heads.at[i].emails;
     }
@@ -81,9 +79,7 @@ static enum err segment_answer(const struct text_query *q, const struct text_hea
 {
     TRY(text_segment_open(&s->segment, &q->rows, h, q->shard));
     s->answers = mem_calloc(h->emails, sizeof(*s->answers));
-    if (s->answers == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->answers);
     for (size_t i = 0; i < q->n_needles; i++) {
         for (unsigned zone = 0; zone < TEXT_ZONES; zone++) {
             if ((q->needles[i].zones >> zone & 1) != 0) {

@@ -132,9 +132,7 @@ static enum err heads_add(struct text_heads *heads, struct text_head h)
 {
     if ((heads->n & (heads->n - 1)) == 0) {
         struct text_head *grown = mem_realloc(heads->at, size_max(2 * heads->n, 1) * sizeof(h));
-        if (grown == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(grown);
         heads->at = grown;
     }
     heads->at[heads->n++] = h;

@@ -33,9 +33,7 @@ static enum err work_open(struct work *w, struct kv *index, const struct store *
     w->shard = shard;
     w->last_email = (uint32_t)u64_min(u64_minus(w->account.next_email, 1), TEXT_NUMBER_MAX);
     w->change = mem_zalloc(sizeof(*w->change));
-    if (w->change == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w->change);
     buf_init(&w->change->content, TEXT_SEGMENT_BYTES_MAX);
     memcpy(w->change->owner.prefix, shard->prefix, STORE_PREFIX_BYTES);
     w->change->owner.account = a;

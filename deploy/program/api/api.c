@@ -59,9 +59,7 @@ static enum err api_init(struct api *a, struct buf *why)
 enum err api_open(const struct api_config *cfg, struct api **out, struct buf *why)
 {
     struct api *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->cfg = *cfg;
     buf_init(&a->openapi, API_ANSWER_BYTES_MAX);
     enum err e = api_init(a, why);

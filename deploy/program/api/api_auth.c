@@ -31,9 +31,7 @@ static enum err api_auth_start(struct api_auth *a, const struct config *c, struc
 enum err api_auth_open(const struct config *c, struct backend *backend, struct api_auth **out, struct buf *why)
 {
     struct api_auth *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     enum err e = api_auth_start(a, c, backend, why);
     if (e != OK) {
         api_auth_close(a);
@@ -121,9 +119,7 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
     TRY(backend_message_copy(&given->base, &id->arena, &copy));
     const Pb__TokenState *state = (const Pb__TokenState *)(const void *)copy;
     const char *login = verb_token_login(&id->arena, state->token);
-    if (login == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(login);
     id->login = login;
     id->bearer.token = state->token;
     id->principal = (struct verb_principal){.role = verb_token_role(state->token),

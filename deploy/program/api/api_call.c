@@ -98,9 +98,7 @@ enum err api_call_new(struct api *a, const struct api_route *route, const struct
                       const struct network_address *client, struct api_call **out)
 {
     SCOPED(api_call_drop) struct api_call *call = mem_zalloc(sizeof(*call));
-    if (call == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(call);
     call->api = a;
     api_result_init(&call->result);
     api_answer_init(&call->answer);

@@ -32,9 +32,7 @@ struct api_clients {
 enum err api_clients_new(uint64_t tenant_rate, uint64_t stranger_rate, struct api_clients **out)
 {
     struct api_clients *all = mem_sparse(1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     all->tenant_rate = tenant_rate;
     all->stranger_rate = stranger_rate;
     *out = all;

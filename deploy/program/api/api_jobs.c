@@ -124,9 +124,7 @@ static enum err job_begin(struct api_jobs *all, struct api_call **io_call, uint6
 {
     const struct verb_principal *who = (*io_call)->caller.principal;
     struct api_job *j = mem_alloc(sizeof(*j));
-    if (j == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(j);
     *j = (struct api_job){.all = all, .request = request, .call = *io_call};
     j->work =
         (struct api_work){.client = api_client_of_principal(who).key, .bytes = j->call->work_bytes, .run = job_work};
@@ -304,9 +302,7 @@ static void jobs_write(void *arg)
 enum err api_jobs_open(uint32_t threads, struct backend *backend, struct api_jobs **out)
 {
     struct api_jobs *all = mem_zalloc(sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     (void)pthread_mutex_init(&all->lock, NULL);
     list_init(&all->jobs);
     all->backend = backend;

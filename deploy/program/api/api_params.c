@@ -85,9 +85,7 @@ static enum err query_bind(const struct api_request *r, struct api_params *param
         }
         TRY(escape_check(&params->binding, NULL, e));
         const char *copy = arena_slice_str(params->binding.arena, buf_slice(&name));
-        if (copy == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(copy);
         TRY(pair_bind(r->route, params, copy, buf_slice(&value)));
     }
 }

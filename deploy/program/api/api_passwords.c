@@ -61,9 +61,7 @@ enum err api_passwords_open(const struct config *c, struct backend *backend, str
                             struct buf *why)
 {
     struct api_passwords *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->backend = backend;
     enum err e = passwords_start(p, c, why);
     if (e != OK) {

@@ -158,9 +158,7 @@ enum err api_queue_open(const char *name, uint32_t threads, struct api_queue **o
     struct api_queue *q = mem_zalloc(sizeof(*q));
     const struct pool_config cfg = {
         .name = name, .threads = threads, .niceness = NICENESS, .owner = q, .take = turn_take, .run = turn_work};
-    if (q == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(q);
     hmap_init(&q->clients);
     list_init(&q->turns);
     q->half = u32_max(threads / 2, 1);

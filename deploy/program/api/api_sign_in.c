@@ -135,9 +135,7 @@ static enum err session_begin(struct verb *v, Pb__OpTokenSet *op)
 /* The line names who signs in, although the request came from nobody. */
 static enum err sign_in_audit(struct verb *v, const char *subject, const char *login, const Pb__Token *session)
 {
-    if (login == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(login);
     v->audit->words.login = (char *)(uintptr_t)login;
     verb_token_audit(v, subject, NULL, session);
     return OK;
@@ -314,9 +312,7 @@ static enum err totp_add_run(struct verb *v)
     TRY(verb_password_confirm(v, "password", mailbox));
     TRY(verb_totp_begin(v, mailbox, secret));
     const char *label = uri_text(&v->arena, mailbox);
-    if (label == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(label);
     const char *issuer = mail_address_domain(label);
     VERB_FIELDS(v, {"secret", .text = secret},
                 {"uri", .text = arena_printf(&v->arena, "otpauth://totp/%s:%s?secret=%s&issuer=%s", issuer, label,

@@ -87,9 +87,7 @@ static enum err nameless_add(struct verb *v, const Pb__Damage *d, uint64_t node,
     } else {
         line = arena_printf(&v->arena, "a row of node %llu itself", (unsigned long long)node);
     }
-    if (line == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(line);
     io->at[io->n++] = line;
     return OK;
 }

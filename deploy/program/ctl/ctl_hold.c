@@ -118,9 +118,7 @@ static enum err hold_begin(struct ctl_hold *h)
 enum err ctl_hold_open(const struct verb *v, struct ctl_hold **out)
 {
     struct ctl_hold *h = mem_zalloc(sizeof(*h));
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->verb = *v;
     h->verb.audit = NULL;
     arena_init(&h->verb.arena, v->arena.limit_bytes);

@@ -83,9 +83,7 @@ enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool *
 {
     struct ctl_damage all = {.n = 0};
     bool *renews = arena_calloc(&v->arena, set->shards + 1, sizeof(*renews));
-    if (renews == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(renews);
     if (backup_set_lacks(set)) {
         TRY(ctl_damage_find(v, &all));
     }

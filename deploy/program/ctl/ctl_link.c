@@ -233,9 +233,7 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
     SCOPED(round_fini)
     struct round r = {
         .parent = l, .turns = mem_calloc(n + 1, sizeof(struct turn)), .step = step, .user = user, .why = why};
-    if (r.turns == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r.turns);
     (void)!verb_map(&l->verb, &map); /* without it the order is only less good */
     uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(map, first, r.turns, n), THREADS_MAX);
     if (s->bytes_per_s > 0) {

@@ -35,9 +35,7 @@ struct ctl_out {
 enum err ctl_out_new(enum verb_form form, struct ctl_out **out)
 {
     struct ctl_out *o = mem_zalloc(sizeof(*o));
-    if (o == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(o);
     o->form = form;
     o->json = (struct verb_json){&o->cell, .row_lines = true, .escape_bidi = ctl_text_reader() == CTL_FOR_PEOPLE};
     buf_init(&o->cell, form == FORM_JSON ? SIZE_MAX / 2 : CELL_BYTES_MAX);

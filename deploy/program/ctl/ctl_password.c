@@ -126,9 +126,7 @@ enum err ctl_password(struct arena *arena, const char *what, struct slice *out)
     }
     uint8_t *copy = arena_dup(arena, line, n);
     explicit_bzero(line, sizeof(line));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, n);
     return OK;
 }

@@ -87,9 +87,7 @@ static enum err folder_add(struct account_run *r, struct folders *all, const Pb_
         return OK;
     }
     struct folder *more = mem_realloc(all->list, (all->n + 1) * sizeof(*more));
-    if (more == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(more);
     all->list = more;
     more[all->n] = (struct folder){
         .name = arena_dup(&r->names, m->name, strlen(m->name) + 1), .mailbox = m->mailbox, .subscribed = m->subscribed};
@@ -176,9 +174,7 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
     struct mail_counts counts = {0};
     const char *prefix = r->asked->prefix;
     char *name = arena_printf(&r->names, "%s%s%s", prefix, prefix[0] != '\0' ? "/" : "", f->name);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     enum err e = folder_make(r, f, name);
     if (e != OK) {
         return restore_account_explain(r, e, "the folder cannot be made:", name);

@@ -168,13 +168,9 @@ static enum err lines_keep(struct arena *arena, struct ctl_damage_lines *io)
     io->at = arena_dup(arena, io->at, (io->n + 1) * sizeof(*io->at));
     for (size_t i = 0; io->at != NULL && i < io->n; i++) {
         io->at[i] = arena_strdup(arena, io->at[i]);
-        if (io->at[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(io->at[i]);
     }
-    if (io->at == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->at);
     return OK;
 }
 

@@ -75,9 +75,7 @@ static enum err fit_nodes_read(struct fit *f)
     f->replicas = verb_replicas(map);
     f->n_nodes = 0;
     f->nodes = arena_calloc(&f->arena, map->n_nodes + 1, sizeof(*f->nodes));
-    if (f->nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->nodes);
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
         struct fit_node n = {.id = row->node, .zone = name_hash(row->zone), .takes = !row->draining && !row->away};
@@ -177,9 +175,7 @@ static enum err cluster_read(struct fit *f, const struct restore_sizes *sizes)
         arena_reset(&f->arena);
         f->n_shards = sizes->shards;
         f->shards = arena_calloc(&f->arena, f->n_shards + 1, sizeof(*f->shards));
-        if (f->shards == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(f->shards);
         for (uint32_t i = 0; i <= f->n_shards; i++) {
             f->shards[i].bytes = sizes->bytes[i] + sizes->bytes[i] / PAGES_SHARE;
         }

@@ -64,9 +64,7 @@ static int by_date_and_size(const void *a, const void *b)
 static enum err have_add(struct mail_run *r, const Pb__ReadFetchResult *page)
 {
     struct have *more = mem_realloc(r->have, (r->n_have + page->rows + 1) * sizeof(*more));
-    if (more == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(more);
     r->have = more;
     for (uint32_t i = 0; i < page->rows; i++) {
         more[r->n_have++] = (struct have){.internal_s = (int64_t)get_le64(fetch_column_value(page, FETCH_INTERNAL, i)),

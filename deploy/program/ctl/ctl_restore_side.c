@@ -48,9 +48,7 @@ enum err mail_side_call(const struct mail_side *s, enum method method, const Pro
     }
     size_t n = protobuf_c_message_get_packed_size(message);
     uint8_t *packed = arena_alloc(s->arena, n + 1);
-    if (packed == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(packed);
     protobuf_c_message_pack(message, packed);
     return saved_call(s, method, slice_make(packed, n), out_reply, attach);
 }

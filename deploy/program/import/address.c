@@ -15,9 +15,7 @@ enum err import_address_fold(struct arena *a, struct slice address, const char *
     }
     TRY(import_go_on(e)); /* a domain that IDNA does not know stays as the directory folds it */
     *out = dir_name_text(a, &name);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -73,9 +71,7 @@ static enum err address_complete(struct import_set *s, const struct import_row *
     if (whole != NULL && !mail_address_has_at(text) && domain.n > 0) {
         whole = arena_printf(&s->scratch, "%s@%.*s", whole, (int)domain.n, (const char *)domain.p);
     }
-    if (whole == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(whole);
     const char *problem = address_problem(r, slice_str(whole), syntax);
     if (problem != NULL) {
         return import_bad(s, r->line, "%s is no address: %s", import_shown(s, slice_str(whole)), problem);

@@ -45,9 +45,7 @@ static enum err map_line_take(struct import_set *s, struct import_lines *lines, 
     arena_reset(&s->scratch);
     TRY(logical_line_take(lines, &out->number, &joined));
     const char *copy = arena_slice_str(&s->scratch, buf_slice(&joined));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     struct slice text = import_trim(slice_str(copy));
     size_t n = import_find_any(text, s->options.format == IMPORT_ALIASES ? ":" : " \t");
     out->key = quotes_remove(import_trim(slice_sub(text, 0, n)));

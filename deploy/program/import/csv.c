@@ -22,9 +22,7 @@ static enum err quotes_undouble(struct slice text, struct arena *a, struct slice
 {
     uint8_t *to = arena_alloc(a, text.n + 1);
     size_t n = 0;
-    if (to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(to);
     for (size_t i = 0; i < text.n; i++) {
         to[n++] = text.p[i];
         i += text.p[i] == '"';

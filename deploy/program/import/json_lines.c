@@ -122,9 +122,7 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
         return import_bad(s, row->line, "the key %s means the same as another one", import_shown(s, key));
     }
     const char *copy = arena_slice_str(&s->scratch, buf_slice(&text));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     row->cells[column.field] = slice_str(copy);
     if (!import_is_password(column.field)) {
         row->cells[column.field] = import_trim(slice_str(copy));

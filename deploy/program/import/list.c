@@ -24,9 +24,7 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
 {
     const char *whole = sender_complete(s, text);
     const char *folded;
-    if (whole == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(whole);
     if (!mail_address_has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
         return import_bad(s, line, "%s is an IP address, and a list has mail addresses and domains",
                           import_shown(s, text));
@@ -40,9 +38,7 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
         return import_bad(s, line, "%s is a pattern, and a list has addresses and domains", import_shown(s, text));
     }
     char *made = arena_printf(&s->scratch, "%.*s@%s", (int)local, whole, mail_address_domain(folded));
-    if (made == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made);
     for (size_t i = 0; i < local; i++) {
         made[i] = (char)ascii_lower((uint8_t)made[i]);
     }

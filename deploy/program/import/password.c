@@ -163,9 +163,7 @@ static enum err lock_take(struct import_set *s, const struct import_row *r, stru
     } else if (marked && (prefix.n > 0 || is_locked_hash(s, r, rest))) {
         const char *unlocked = arena_printf(&s->scratch, "%.*s%.*s", (int)prefix.n, (const char *)prefix.p, (int)rest.n,
                                             (const char *)rest.p);
-        if (unlocked == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(unlocked);
         *out_locked = true;
         *io_text = slice_str(unlocked);
     } else if (names_scheme(text)) {
@@ -229,8 +227,6 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     out->clear = h.kind == HASH_CLEAR;
     out->unsalted = hash_is_unsalted(&h);
     out->password = arena_slice_str(&s->scratch, buf_slice(&formatted));
-    if (out->password == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->password);
     return OK;
 }

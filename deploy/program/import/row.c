@@ -125,9 +125,7 @@ static enum err inactive_merge(struct import_set *s, const struct import_row *r,
     for (struct slice item = item_take(r, &list); item.n > 0 && e->inactive.n < DIR_TARGETS_MAX;
          item = item_take(r, &list)) {
         const char *target = arena_slice_str(&s->scratch, item);
-        if (target == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(target);
         TRY(import_text_append(s, target, &e->inactive.items, &e->inactive.n));
     }
     return OK;
@@ -169,9 +167,7 @@ static enum err login_merge(struct import_set *s, uint32_t line, struct slice it
         return import_bad(s, line, "%s is no login name: " LOGIN_NAME_RULE, import_shown(s, item));
     }
     const char *name = arena_slice_str(&s->scratch, item);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     const struct import_entry *owner = import_login_find(s, name);
     if (owner == e) {
         return OK;
@@ -242,9 +238,7 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
     e->clear = said->clear;
     e->unsalted = said->unsalted;
     e->password = arena_strdup(&s->arena, said->password);
-    if (e->password == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(e->password);
     return OK;
 }
 

@@ -90,9 +90,7 @@ enum err import_text_append(struct import_set *s, const char *text, char ***io_t
     size_t n = *io_n;
     if ((n & (n - 1)) == 0) { /* the array is full at each power of two */
         char **more = arena_calloc(&s->arena, 2 * n + 1, sizeof(*more));
-        if (more == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(more);
         for (size_t i = 0; i < n; i++) {
             more[i] = (*io_texts)[i];
         }
@@ -166,9 +164,7 @@ enum err import_login_add(struct import_set *s, const char *name, struct import_
 {
     char folded[LOGIN_NAME_BYTES_MAX + 1];
     struct login_name *added = named_add(s, &s->entries_by_login, login_fold(name, folded), sizeof(*added));
-    if (added == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(added);
     added->entry = e;
     return import_text_append(s, name, &e->login_names.items, &e->login_names.n);
 }
@@ -178,9 +174,7 @@ static enum err domain_get(struct import_set *s, const char *name, uint32_t line
     struct import_domain *d = import_domain_find(s, name);
     if (d == NULL) {
         d = named_add(s, &s->domains_by_name, name, sizeof(*d));
-        if (d == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(d);
         d->index = s->n_domains;
         d->line = line;
         TRY(pointer_add(&s->domains, d, &s->n_domains));
@@ -194,9 +188,7 @@ enum err import_entry_get(struct import_set *s, const char *address, uint32_t li
     struct import_entry *e = import_entry_find(s, address);
     if (e == NULL) {
         e = named_add(s, &s->entries_by_address, address, sizeof(*e));
-        if (e == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(e);
         e->index = s->n_entries;
         e->line = line;
         TRY(domain_get(s, mail_address_domain(address), line, &e->domain));

@@ -367,9 +367,7 @@ static enum err survey_init(struct survey *s, struct buf *why)
 enum err survey_open(const struct config *c, const struct rpc_tls *tls, struct survey **out, struct buf *why)
 {
     struct survey *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->cfg = c;
     s->tls = tls;
     s->first_seed = JOIN_NOBODY;

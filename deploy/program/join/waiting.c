@@ -123,9 +123,7 @@ enum err waiting_open(const struct config *c, const struct rpc_tls *tls, const s
                       const struct join_survey *last, struct waiting **out, struct buf *why)
 {
     struct waiting *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->cfg = c;
     (void)pthread_mutex_init(&w->lock, NULL);
     waiting_update(w, plan, last);

@@ -98,9 +98,7 @@ static enum err cluster_scripts_read(struct cluster_reader *r, struct arena *are
     struct script_info *infos;
     TRY(script_store_list(r->backend, &r->account, arena, &infos, &io->n_scripts));
     io->scripts = arena_calloc(arena, io->n_scripts + 1, sizeof(*io->scripts));
-    if (io->scripts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->scripts);
     for (size_t i = 0; i < io->n_scripts; i++) {
         io->scripts[i] = (struct reader_script){.name = infos[i].name, .active = infos[i].active};
         TRY(script_store_get(r->backend, &r->account, infos[i].name, arena, &io->scripts[i].text));
@@ -240,9 +238,7 @@ static enum err cluster_list_read(struct cluster_reader *r, const struct reader_
         .cap = now->messages,
         .arena = arena};
     l.list.messages = arena_calloc(arena, l.cap + 1, sizeof(*l.list.messages));
-    if (l.list.messages == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.list.messages);
     if (now->messages > 0) {
         const uint32_t pop3 = strcmp(folder->name, "INBOX") == 0 ? FETCH_COL_POP3 : 0;
         TRY(uidset_add_range(&all, 1, now->uidnext - 1));
@@ -399,9 +395,7 @@ enum err cluster_reader_open_account(struct verb *v, const struct account_ref *a
                                           .bodies = cluster_bodies,
                                           .close = cluster_close};
     struct cluster_reader *r = mem_alloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     *r = (struct cluster_reader){.base = {&ops}, .backend = v->backend, .account = *account};
     *out = &r->base;
     return OK;

@@ -162,9 +162,7 @@ static enum err change_add(struct folder_import *f, const Pb__ImportedChange *ch
         TRY(changes_flush(f));
     }
     f->changes[f->n_changes] = arena_dup(&f->arena, change, sizeof(*change));
-    if (f->changes[f->n_changes] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->changes[f->n_changes]);
     f->n_changes++;
     f->n_keywords += change->n_keywords;
     f->changes_bytes += protobuf_c_message_get_packed_size(&change->base);
@@ -184,9 +182,7 @@ static enum err message_update(struct folder_import *f, const struct reader_mess
     }
     if (import_pop3_entry(m, &entry) && (m->place != copy->place || !slice_eq_str(pb_slice(entry.uidl), copy->uidl))) {
         change.pop3 = arena_dup(&f->arena, &entry, sizeof(entry));
-        if (change.pop3 == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(change.pop3);
     }
     if (!change.set_flags && change.pop3 == NULL) {
         return OK;
@@ -358,9 +354,7 @@ static enum err mailbox_sync(struct folder_import *f)
     const size_t problems_before = j->problems;
     const struct reader_message **wanted = arena_calloc(&f->arena, f->source.n + 1, sizeof(void *));
     size_t n;
-    if (wanted == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(wanted);
     TRY(mailbox_put(f));
     TRY(chosen_uids_note(f));
     const bool sizes_known = size_check_copies(&f->sizes, &f->source, &f->import->copy, &f->copy) == OK;

@@ -317,9 +317,7 @@ static enum err late_folders_import(struct late_import *l)
     struct account_job *j = l->job;
     TRY(job_fail(j, job_folders_read(j, true, &l->marks), NULL, "the imported folders cannot be listed"));
     l->folders = arena_calloc(&j->arena, j->at_source.n_folders, sizeof(*l->folders));
-    if (l->folders == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->folders);
     for (size_t i = 0; i < j->at_source.n_folders; i++) {
         if (!j->at_source.folders[i].noselect) {
             l->folders[l->n] = (struct late_folder){.folder = &j->at_source.folders[i], .late = PB__LATE__INIT};

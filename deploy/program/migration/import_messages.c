@@ -161,9 +161,7 @@ static enum err outgoing_body_set(struct message_batch *b, struct slice octets, 
 static enum err outgoing_add(struct message_batch *b, const struct reader_message *m, struct slice octets)
 {
     struct outgoing *o = arena_alloc(&b->arena, sizeof(*o));
-    if (o == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(o);
     *o = (struct outgoing){.op = PB__OP_IMPORT_MESSAGE__INIT, .err = ERR_SHUTDOWN /* it is not sent */};
     o->op.account = b->job->ref.id.v;
     o->op.hold_id = b->job->hold_id;

@@ -45,9 +45,7 @@ static enum err entries_make(struct folder_rights *f, const struct reader_right 
         return ERR_LIMIT;
     }
     f->entries = arena_calloc(&f->job->verb->arena, n + 1, sizeof(*f->entries));
-    if (f->entries == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->entries);
     for (f->n = 0; f->n < n; f->n++) {
         f->entries[f->n] = acl_entry_parse(&lines[f->n]);
         if (f->entries[f->n].kind == ACL_USER) {

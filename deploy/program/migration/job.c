@@ -191,9 +191,7 @@ enum err job_folders_read(struct account_job *j, bool late, struct job_folders *
         return OK;
     }
     out->list = arena_dup(&j->arena, buf_slice(&all).p, all.len);
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     qsort(out->list, out->n, sizeof(void *), imported_names_compare);
     return OK;
 }

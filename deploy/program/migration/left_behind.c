@@ -42,9 +42,7 @@ static enum err copied_folders_list(struct account_job *j, const struct disk_fol
     }
     io->n_copied = 0;
     io->copied = arena_calloc(io->arena, j->at_source.n_folders + j->n_skipped + 1, sizeof(*io->copied));
-    if (io->copied == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->copied);
     for (const struct reader_folder *f = j->at_source.folders; f < j->at_source.folders + j->at_source.n_folders; f++) {
         const Pb__ImportedFolder *copy = job_folder_find(&stored, f->name);
         const char *origin = folder_origin(f, disk);
@@ -80,9 +78,7 @@ static enum err files_count_beside_imap(struct account_job *j, const Pb__Source 
     if (mixed_reader_folders(j->source, other, io->arena, &disk.layouts[1], &ignored) != OK && e != OK) {
         io->note = arena_printf(io->arena, "%.*s; the mail is counted only by IMAP", (int)reason.len,
                                 (const char *)buf_slice(&reason).p);
-        if (io->note == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(io->note);
         return OK;
     }
     io->beside_imap = true;

@@ -116,9 +116,7 @@ enum err lists_keywords_split(const char *keywords, struct arena *arena, char **
     struct slice rest = slice_str(keywords);
     char **list = arena_calloc(arena, rest.n / 2 + 1, sizeof(*list));
     size_t n = 0;
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     while (rest.n > 0) {
         const struct slice keyword = piece_cut(&rest, ' ');
         if (keyword.n == 0) {
@@ -165,9 +163,7 @@ enum err lists_places_reduce(struct reader_list *io_list, struct arena *arena)
 {
     struct reader_message **order = lists_pop3_order(io_list, arena);
     size_t placed = io_list->n;
-    if (order == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(order);
     while (placed > 0 && (placed == io_list->n || order[placed - 1]->uid < order[placed]->uid)) {
         order[--placed]->place = 0;
     }

@@ -20,9 +20,7 @@ static enum err maildir_owner_try(struct account_job *j, const char *address, co
     struct stat theirs;
     SCOPED_BUF(ignored, JOB_WHY_BYTES_MAX);
     SCOPED_DIR(dir);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     TRY(verb_account_find(j->verb, address, &user));
     TRY(verb_account_read(j->verb, (struct shard_id){user->shard}, (struct account_id){user->account}, &row));
     if (user->account != j->ref.id.v && row->remote != NULL && selection_has_source(row->remote)) {

@@ -216,9 +216,7 @@ enum err mixed_reader_wrap(const Pb__Source *source, const struct reader_options
     static const struct reader_ops ops = {mixed_account, mixed_list,  mixed_pop3,   mixed_bodies,
                                           mixed_rights,  mixed_close, mixed_measure};
     struct mixed_reader *r = mem_alloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     *r = (struct mixed_reader){
         .base = {&ops}, .server = *io_reader, .given = source, .source = *source, .options = *options};
     r->source.scripts = r->source.active_script = (char *)(uintptr_t) "";

@@ -63,9 +63,7 @@ static enum err run_sources_load(struct run *r)
         last = name;
     }
     r->shared_prefix = shared_names_prefix(r->verb, &r->arena);
-    if (r->shared_prefix == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->shared_prefix);
     return verb_sources_open(r->verb, &r->sources);
 }
 

@@ -49,9 +49,7 @@ static enum err gathering_add(struct gathering *g, const char *name, uint32_t sh
 {
     const struct selected_account a = {
         arena_strdup(&g->selection->arena, name), {shard}, {id}, PB__REMOTE__INIT, named};
-    if (a.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a.name);
     return buf_append(&g->accounts, &a, sizeof(a));
 }
 
@@ -66,9 +64,7 @@ static enum err domain_gather(struct verb *v, const char *domain, struct gatheri
     const char *stored;
     TRY(verb_missing(v, verb_domain_find(v, domain, &stored), domain, VERB_NO_SUCH_DOMAIN));
     stored = arena_strdup(&g->selection->arena, stored);
-    if (stored == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(stored);
     return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, stored, listed_user_gather, g);
 }
 
@@ -110,9 +106,7 @@ static enum err file_gather(struct verb *v, struct gathering *g)
     while (rest.n > 0) {
         SCOPED_ARENA(arena, FILE_BYTES_MAX);
         const char *line = arena_slice_str(&arena, piece_take(&rest, '\n'));
-        if (line == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(line);
         if (line[0] != '\0' && line[0] != '#') {
             TRY(line_gather(v, line, g));
         }
@@ -156,9 +150,7 @@ static enum err states_read(struct verb *v, struct selection *s)
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     struct verb_batch_item *items = arena_calloc(&arena, s->n + 1, sizeof(*items));
     size_t n = 0;
-    if (items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(items);
     for (size_t i = 0; i < s->n; i++) {
         if (s->accounts[i].id.v != 0) {
             items[n++] = (struct verb_batch_item){s->accounts[i].shard, s->accounts[i].id, i};
@@ -195,9 +187,7 @@ static enum err selection_fill(struct verb *v, selection_filter filter, struct s
         return OK;
     }
     s->accounts = arena_dup(&s->arena, buf_slice(&g.accounts).p, g.accounts.len);
-    if (s->accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->accounts);
     s->n = g.accounts.len / sizeof(*s->accounts);
     TRY(states_read(v, s));
     selection_reduce(s, filter);

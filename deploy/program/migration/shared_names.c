@@ -23,9 +23,7 @@ const char *shared_names_prefix(struct verb *v, struct arena *arena)
 static enum err shared_owner_try(struct account_job *j, const char *name, const char **out_address)
 {
     const Pb__ResolvedTarget *user;
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     const enum err e = verb_login_user_find(j->verb, name, &user);
     if (e == ERR_INVAL || (e == OK && strcmp(mail_address_domain(user->name), mail_address_domain(j->ref.name)) != 0)) {
         return ERR_NOTFOUND;
@@ -69,9 +67,7 @@ static enum err subscription_translate(struct account_job *j, const struct reade
         rest = slice_str("INBOX");
     }
     *io_name = arena_printf(&j->arena, "%s/%s/%.*s", j->run->shared_prefix, owner, (int)rest.n, (const char *)rest.p);
-    if (*io_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io_name);
     return OK;
 }
 
@@ -85,9 +81,7 @@ enum err shared_names_translate(struct account_job *j, const struct reader_optio
     }
     TRY(namespace_parse(a->prefix, (const char[]){a->separator, '\0'}, &names, &why));
     const char *prefix = namespace_stored_name(names, a->shared_prefix, &j->arena);
-    if (prefix == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(prefix);
     const size_t bytes = strlen(prefix);
     for (const char **name = a->subscriptions; name < a->subscriptions + a->n_subscriptions; name++) {
         if (strncmp(*name, prefix, bytes) == 0) {

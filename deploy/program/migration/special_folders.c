@@ -19,9 +19,7 @@ enum err special_folders_name(struct account_job *j, struct folder_namespace nam
         pb__special_folder__init(&rows[i]);
         rows[i].special_use = source->uses[i]->special_use;
         rows[i].name = namespace_stored_name(names, source->uses[i]->name, arena);
-        if (rows[i].name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(rows[i].name);
         io->special_folders[io->n_special_folders++] = &rows[i];
     }
     return OK;

@@ -349,9 +349,7 @@ enum err switch_accounts(struct run *r)
     TRY(run_each(r, "accounts imported", n, n, account_prepare, &s));
     TRY(run_each(r, "accounts checked for shared folders", n, n, account_partners_find, &s));
     s.order = partners_order(&s.partners);
-    if (s.order == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s.order);
     while (early < n && !s.order[early].last) {
         early++;
     }

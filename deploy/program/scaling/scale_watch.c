@@ -226,9 +226,7 @@ enum err scale_watch_start(const struct config *c, struct node *n, struct scale_
         return OK;
     }
     struct scale_watch *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->cfg = c;
     w->node = n;
     w->pods = UINT32_MAX;

@@ -69,9 +69,7 @@ static enum err user_add(struct setup *s, struct setup_user *u)
         return user_add_asking(s, words);
     }
     u->password = password_make_up(s);
-    if (u->password == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(u->password);
     TRY(ctl_step(s, words, u->password, NULL));
     u->show_password = true;
     return OK;

@@ -66,9 +66,7 @@ static enum err dns_name_take(struct setup *s, const char *what, const char *tex
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' is not a full %s", text, what);
     }
     *out = arena_slice_str(&s->arena, ascii);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -105,9 +103,7 @@ static enum err user_complete(struct setup *s, const char *domain, struct setup_
     } else {
         TRY(dns_name_take(s, "domain", mail_address_domain(u->address), &theirs));
     }
-    if (u->address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(u->address);
     if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !address_is_good(u->address)) {
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' cannot be a user of %s", u->address, s->answers.domain);
     }
@@ -142,9 +138,7 @@ static enum err passwords_read(struct setup *s, const char *file, size_t n, cons
                            i + 1, PASSWORD_BYTES_MAX);
         }
         out[i] = arena_slice_str(&s->arena, line);
-        if (out[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(out[i]);
     }
     if (slice_trim(rest).n > 0) {
         return EXPLAIN(&s->why, ERR_INVAL, "%s has more lines than the %zu that are needed", file, n);
@@ -177,9 +171,7 @@ enum err answers_complete(struct setup *s)
     const char *domain;
     TRY(dns_name_take(s, "domain, such as example.org", a->domain, &domain));
     const char *hostname = hostname_default(s, domain);
-    if (hostname == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(hostname);
     if (s->terminal) {
         TRY(questions_ask(s, hostname));
     }

@@ -104,9 +104,7 @@ static enum err file_remember(struct setup *s, const char *path)
     }
     TRY(file_read(path, &old, &s->why));
     const char *copy = arena_slice_str(&s->arena, buf_slice(&old));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     was.content = slice_make(copy, old.len);
     ASSERT(s->n_replaced < SETUP_REPLACED_MAX);
     s->replaced[s->n_replaced++] = was;
@@ -152,9 +150,7 @@ static enum err key_file_set(struct edit *e, const char *key, const char *path, 
     struct stat now;
     struct stat like = e->server;
     like.st_mode = mode;
-    if (path == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(path);
     TRY(key_set(e, key, path));
     if (file_has(path, content) && stat(path, &now) == 0 && now.st_uid == like.st_uid) {
         return OK;

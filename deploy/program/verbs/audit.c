@@ -12,9 +12,7 @@
 enum err verb_audit_new(const struct verb *v, struct verb_audit **out)
 {
     struct verb_audit *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     arena_init(&a->arena, ARENA_BYTES);
     pb__audit__init(&a->words);
     a->words.verb = (char *)(uintptr_t)v->name;
@@ -35,13 +33,9 @@ void verb_audit_free(struct verb_audit *a)
 
 static enum err text_copy(struct verb_audit *a, const char *text, char **out)
 {
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     char *copy = arena_slice_str(&a->arena, slice_sub(slice_str(text), 0, TEXT_BYTES));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }
@@ -99,9 +93,7 @@ static enum err change_add(struct verb *v, const char *subject, const char *befo
         return ERR_LIMIT;
     }
     Pb__AuditChange *change = arena_alloc(&a->arena, sizeof(*change));
-    if (change == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(change);
     pb__audit_change__init(change);
     TRY(text_copy(a, subject, &change->subject));
     TRY(text_copy(a, before, &change->before));

@@ -261,9 +261,7 @@ static enum err arg_take(struct verb *v, struct arena *arena, const struct verb_
     if (texts->n == 0) {
         texts->list = arena_calloc(arena, repeated ? v->n_args : 1, sizeof(*texts->list));
     }
-    if (texts->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(texts->list);
     texts->list[texts->n++] = (char *)(uintptr_t)arg->text;
     return OK;
 }

@@ -44,9 +44,7 @@ const char *zone_type_name(enum dns_type type)
 /* Takes a text that was just allocated. */
 static enum err keep(const char *text, const char **out)
 {
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = text;
     return OK;
 }

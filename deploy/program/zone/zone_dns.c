@@ -36,9 +36,7 @@ enum err zone_dns_addresses(const struct zone_dns *dns, struct slice host, struc
     TRY(zone_dns_lookup(dns, host, DNS_A, &v4));
     TRY(zone_dns_lookup(dns, host, DNS_AAAA, &v6));
     struct zone_addresses all = {.list = arena_calloc(dns->arena, v4.n_records + v6.n_records, sizeof(*all.list))};
-    if (all.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all.list);
     addresses_add(&all, &v4);
     addresses_add(&all, &v6);
     *out = all;

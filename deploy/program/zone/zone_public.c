@@ -32,9 +32,7 @@ enum err zone_host_parse(const char *text, struct arena *arena, const char **out
     }
     TRY(domain_name_parse(arena, name, DOMAIN_DNS, &ascii));
     const char *copy = arena_slice_str(arena, ascii);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }
@@ -104,9 +102,7 @@ enum err zone_mx_parse(const char *text, struct arena *arena, struct zone_hosts 
     struct zone_hosts hosts = {.n = 0};
     for (struct slice item = item_take(&text); item.n > 0; item = item_take(&text)) {
         const char *name = arena_slice_str(arena, item);
-        if (name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(name);
         if (hosts.n == ZONE_MX_MAX || zone_host_parse(name, arena, &hosts.list[hosts.n++]) != OK) {
             return EXPLAIN(why, ERR_INVAL, "public.mx takes up to %d full host names", ZONE_MX_MAX);
         }

@@ -434,9 +434,7 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
 {
     SCOPED(append_fini) struct append ap = {.s = s, .cmd = cmd};
     const char *tag = arena_slice_str(cmd->arena, cmd->tag); /* the frame's text gives way to the next line */
-    if (tag == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(tag);
     cmd->tag = slice_str(tag);
     cmd->about = IMAP_ABOUT_TARGET;
     TRY(imap_locate(s, args->mailbox, cmd->arena, &ap.to));

@@ -82,9 +82,7 @@ static enum err parse_section(struct slice encoded, struct arena *arena, struct 
     TRY(url_unescape(encoded, &text));
     TRY(buf_append_u8(&text, ']'));
     const char *kept = arena_slice_str(arena, buf_slice(&text)); /* the names of fields point into it */
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     imap_cursor_init(&c, slice_str(kept), arena, &imap_limits_default);
     if (!imap_parse_section(&c, &arg) || !imap_parse_end(&c)) {
         return ERR_INVAL;

@@ -35,9 +35,7 @@ static enum err find_mailbox(struct imap_session *s, struct reading *r, struct a
         return OK;
     }
     char *name = arena_strdup(arena, r->url.mailbox);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     namespace_exchange(s->account.names, name);
     share_spelling_unescape(imap_escaped_prefix(s), name);
     TRY(imap_locate(s, name, arena, &at));

@@ -3,9 +3,7 @@
 static enum err capability_run(struct imap_session *s, struct imap_command *cmd)
 {
     const char *text = imap_capabilities(s, cmd->arena);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     imap_out_str(&s->out, "* ");
     imap_out_str(&s->out, text);
     imap_out_str(&s->out, "\r\n");

@@ -21,9 +21,7 @@ static enum err compress_run(struct imap_session *s, struct imap_command *cmd)
         return imap_no(cmd, "COMPRESSIONACTIVE", "DEFLATE is active already");
     }
     struct imap_compress *compress = imap_compress_new();
-    if (compress == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(compress);
     struct imap_reply reply = {.text = "DEFLATE active"};
     imap_write_reply(s, cmd->tag, cmd->descriptor, &reply);
     imap_out_flush(&s->out);

@@ -126,9 +126,7 @@ static enum err filter_compile(struct filtering *f, struct slice text)
     }
     TRY(e);
     struct slice kept = slice_make(arena_dup(&f->arena, buf_slice(&program).p, program.len), program.len);
-    if (kept.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept.p);
     f->scripts[0] = (struct sieve_script){.location = SIEVE_PERSONAL, .name = "", .program = kept};
     return OK;
 }
@@ -140,9 +138,7 @@ static enum err filter_load_named(struct filtering *f, const struct filter_args 
         return ERR_NOTFOUND;
     }
     const char *name = arena_slice_str(&f->arena, a->text);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     if (a->source == FILTER_GLOBAL) {
         return script_store_load_global(s->cfg->backend, &s->account, name, &f->arena, f->scripts);
     }

@@ -13,9 +13,7 @@ static void out_namespace(struct imap_out *o, const char *prefix)
 static enum err namespace_run(struct imap_session *s, struct imap_command *cmd)
 {
     const char *prefix = arena_printf(cmd->arena, "%s/", s->cfg->shared_prefix);
-    if (prefix == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(prefix);
     imap_out_str(&s->out, "* NAMESPACE");
     out_namespace(&s->out, imap_personal_prefix(s));
     if (backend_has(s->cfg->backend, FEATURE_SHARES)) {

@@ -32,9 +32,7 @@ enum err imap_notify_open(struct imap_session *s)
         return OK;
     }
     struct imap_notify *n = mem_zalloc(sizeof(*n));
-    if (n == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n);
     n->conn = conn_handle_ref(s->conn);
     if (n->conn == NULL) {
         mem_free(n);
@@ -96,9 +94,7 @@ enum err imap_notify_keep(struct imap_session *s, const struct imap_notify_spec 
         return OK;
     }
     uint8_t *text = mem_alloc(spec->text.n);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     memcpy(text, spec->text.p, spec->text.n);
     notify_take(s, spec, text);
     return OK;
@@ -136,9 +132,7 @@ enum err imap_notify_watch(struct imap_session *s, const struct account_ref *acc
         return OK;
     }
     struct imap_notify_source *source = mem_zalloc(sizeof(*source));
-    if (source == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(source);
     enum err e = backend_watch_add(s->cfg->backend, account, s->conn, &source->watch);
     if (e != OK) {
         mem_free(source);

@@ -214,9 +214,7 @@ static enum err own_event_prefix(const struct imap_session *s, Pb__FolderEvent *
         return imap_client_entry(s, &s->account, e->folder, arena);
     }
     e->old_name = (char *)(uintptr_t)imap_client_name(s, &s->account, e->old_name, arena);
-    if (e->old_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(e->old_name);
     return imap_client_info(s, &s->account, e->folder, arena);
 }
 
@@ -241,9 +239,7 @@ static enum err name_add(const struct imap_notify_pass *p, struct shared_names *
                          protobuf_c_boolean *subscribed, struct arena *arena)
 {
     *io_name = (char *)(uintptr_t)imap_client_name(p->s, &p->source->account, *io_name, arena);
-    if (*io_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io_name);
     list->names[list->n] = *io_name;
     list->subscribed[list->n++] = subscribed;
     return OK;

@@ -126,9 +126,7 @@ static enum err owner_is_wanted(struct imap_session *s, const struct imap_notify
                                 struct arena *arena, bool *out)
 {
     const char *root = imap_notify_root(s, owner, arena);
-    if (root == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(root);
     *out = spec_reaches(spec, root, true);
     return OK;
 }

@@ -47,9 +47,7 @@ enum err sort_batch_add(struct sort_batch *b, struct slice rows, const struct ui
         n++;
     }
     struct sort_page *page = mem_alloc(sizeof(*page) + rows.n);
-    if (page == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(page);
     page->next = b->pages;
     page->n = n;
     memcpy(page->rows, rows.p, rows.n);
@@ -223,22 +221,16 @@ size_t sort_merge_bytes(const struct sort_table *old, size_t n, size_t batch_byt
 enum err sort_table_merge(const struct sort_table *old, const struct sort_batch *b, struct sort_table *io_table)
 {
     io_table->rows = mem_alloc(old->bytes + b->bytes);
-    if (io_table->rows == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io_table->rows);
     struct item *items = mem_alloc(2 * b->n * sizeof(*items));
-    if (items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(items);
     items_fill(b, items);
     items_sort(&(struct sorter){.spare = items + b->n}, items, b->n, 0);
     table_fill(io_table, old, items, b->n);
     mem_free(items);
     /* The rows of expunged messages have left room, which the table's size does not count. */
     uint8_t *shorter = mem_realloc(io_table->rows, io_table->bytes);
-    if (shorter == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shorter);
     io_table->rows = shorter;
     return OK;
 }

@@ -128,9 +128,7 @@ static enum err entry_extend(struct sort_work *w, struct slice criteria, const s
 {
     SCOPED(entry_release) struct sort_entry *old = w->entry;
     w->entry = sort_entry_new(&old->key);
-    if (w->entry == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w->entry);
     fiber_yield();
     TRY(uids_to_keep(w, &old->table, &w->entry->table.uids));
     return read_and_merge(w, &old->table, criteria, missing, &w->entry->table);

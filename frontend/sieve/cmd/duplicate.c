@@ -78,9 +78,7 @@ static enum err duplicate_query(struct sieve_call *call, struct slice key, bool 
 {
     static const struct sieve_state_kind kind = {sizeof(struct duplicate_answers), NULL};
     struct duplicate_answers *answers = sieve_state(call, &kind);
-    if (answers == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answers);
     for (uint32_t i = 0; i < answers->n; i++) {
         if (slice_eq(answers->keys[i], key)) {
             *out_seen = answers->seen[i];

@@ -51,9 +51,7 @@ static enum err environment_test(struct sieve_call *call, bool *out_result)
     if (slice_ieq_str(call->positions[0].text, "imap.mailbox")) {
         value = call->eval->host->client_name(call->eval->host->user, value, call->scratch);
     }
-    if (value == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(value);
     return sieve_compare_one(call, slice_str(value), &call->positions[1], out_result);
 }
 

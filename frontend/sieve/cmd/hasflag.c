@@ -31,9 +31,7 @@ static enum err hasflag_begin(struct sieve_call *call, const struct sieve_argume
     }
     struct sieve_argument split = {.strings = arena_dup(call->scratch, words.base, words.len),
                                    .n_strings = (uint32_t)(words.len / sizeof(struct slice))};
-    if (split.strings == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(split.strings);
     return sieve_compare_begin(call, &split);
 }
 

@@ -94,9 +94,7 @@ static enum err include_fetched(struct sieve_call *call)
     TRY(err);
     TRY(sieve_text_keep(call, name, &fetched.script.name));
     struct sieve_included *kept = arena_dup(call->eval->arena, &fetched, sizeof(fetched));
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     machine->included = kept;
     return sieve_eval_script(machine, &kept->script, call);
 }

@@ -142,9 +142,7 @@ static enum err take_notified(struct sieve_call *call, struct mailto_addresses *
 static enum err address_notification(struct sieve_call *call, struct mailto *uri, struct sieve_generated *generated)
 {
     const char **to = arena_calloc(call->eval->arena, count_notified(uri), sizeof(*to));
-    if (to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(to);
     generated->to = to;
     TRY(take_notified(call, &uri->addresses[MAILTO_TO], to, generated));
     TRY(take_notified(call, &uri->addresses[MAILTO_CC], to, generated));

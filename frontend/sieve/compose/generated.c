@@ -206,9 +206,7 @@ enum err generated_put_body(struct buf *out, const char *subtype, struct slice t
 enum err generated_keep(const struct buf *written, struct arena *arena, struct sieve_generated *io_generated)
 {
     const void *copy = arena_dup(arena, buf_slice(written).p, written->len);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     io_generated->text = slice_make(copy, written->len);
     return OK;
 }
@@ -216,9 +214,7 @@ enum err generated_keep(const struct buf *written, struct arena *arena, struct s
 enum err generated_send_to(const char *address, struct arena *arena, struct sieve_generated *io_generated)
 {
     io_generated->to = arena_dup(arena, &address, sizeof(address));
-    if (io_generated->to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io_generated->to);
     io_generated->n_to = 1;
     return OK;
 }

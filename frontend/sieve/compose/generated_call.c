@@ -123,9 +123,7 @@ enum err generated_call_send(struct sieve_call *call, struct sieve_generated gen
     TRY(generated_keep(text, arena, &generated));
     if (sieve_has_tag(call, "fcc")) {
         generated.fcc = arena_zalloc(arena, sizeof(*generated.fcc));
-        if (generated.fcc == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(generated.fcc);
         TRY(sieve_copy_read(call, sieve_tag(call, "fcc"), generated.fcc));
     }
     return sieve_action_add(call, &(struct sieve_action){.kind = SIEVE_ACTION_GENERATED, .generated = generated});

@@ -34,9 +34,7 @@ static enum err mailto_unescape(struct mailto_reader *r, struct slice text, stru
 {
     uint8_t *plain = arena_zalloc(r->arena, text.n + 1);
     size_t n = 0;
-    if (plain == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(plain);
     for (size_t i = 0; i < text.n; i++) {
         if (text.p[i] == '%' && hex_octet(text, i + 1) >= 0) {
             plain[n++] = (uint8_t)hex_octet(text, i + 1);

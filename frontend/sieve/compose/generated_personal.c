@@ -101,9 +101,7 @@ struct address_set {
 static enum err address_set_make(struct sieve_call *call, size_t room, struct address_set *out)
 {
     *out = (struct address_set){.all = arena_calloc(call->scratch, room, sizeof(struct slice))};
-    if (out->all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->all);
     return OK;
 }
 
@@ -209,9 +207,7 @@ static enum err add_recipients(struct sieve_call *call, struct address_set *set,
             continue;
         }
         const char *copy = arena_slice_str(call->scratch, address.all);
-        if (copy == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(copy);
         TRY(address_set_add(call, set, slice_str(copy)));
     }
     return OK;

@@ -93,9 +93,7 @@ enum err generated_sender_untagged(struct slice sender, struct arena *arena, str
     }
     const char *address = arena_printf(arena, "%.*s@%.*s", (int)path.local.n, (const char *)path.local.p,
                                        (int)path.domain.n, (const char *)path.domain.p);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     *out = slice_str(address);
     return OK;
 }

@@ -19,9 +19,7 @@ enum err sieve_mail_new(const struct sieve_message *message, struct arena *arena
                         struct sieve_mail **out)
 {
     struct sieve_mail *mail = arena_alloc(arena, sizeof(*mail));
-    if (mail == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mail);
     *mail = (struct sieve_mail){
         .message = message,
         .arena = arena,
@@ -98,9 +96,7 @@ static enum err field_forms_make(struct sieve_mail *mail, struct sieve_field *fi
     if (field->forms == NULL) {
         field->forms = arena_zalloc(arena_of_field(mail, field), sizeof(*field->forms));
     }
-    if (field->forms == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(field->forms);
     return OK;
 }
 
@@ -228,9 +224,7 @@ static enum err header_version_choose(struct sieve_mail *mail, struct slice head
         }
     }
     struct sieve_mail_version *version = arena_alloc(mail->arena, sizeof(*version));
-    if (version == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(version);
     TRY(sieve_mail_keep(mail->arena, header, &version->header));
     version->older = mail->versions;
     mail->versions = version;

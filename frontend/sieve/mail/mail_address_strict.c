@@ -65,9 +65,7 @@ static bool strict_at_end(struct msg_lex *l)
 static enum err strict_text_new(struct arena *arena, size_t bytes, struct msg_text *out)
 {
     *out = (struct msg_text){.b = arena_alloc(arena, bytes), .cap = bytes};
-    if (out->b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->b);
     return OK;
 }
 
@@ -76,9 +74,7 @@ static enum err strict_spell(struct slice local, struct slice domain, struct are
     SCOPED_BUF(all, SIZE_MAX / 4);
     TRY(mail_address_write(local, domain, MAIL_QUOTE_KEEP_DOTS, &all));
     *out = arena_slice_str(arena, buf_slice(&all));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

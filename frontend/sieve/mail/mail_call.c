@@ -28,9 +28,7 @@ enum err sieve_call_mail(struct sieve_call *call, struct sieve_mail **out)
 {
     static const struct sieve_state_kind kind = {sizeof(struct sieve_mail *), kept_view_fini};
     struct sieve_mail **kept = sieve_state(call, &kind);
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     if (*kept == NULL) {
         TRY(sieve_mail_new(call->eval->message, call->eval->arena, &call->eval->budget, kept));
     }
@@ -42,9 +40,7 @@ enum err sieve_call_loop(struct sieve_call *call, struct sieve_loop **out)
 {
     static const struct sieve_state_kind kind = {sizeof(struct sieve_loop), NULL};
     struct sieve_loop *loop = sieve_state(call, &kind);
-    if (loop == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(loop);
     *out = loop;
     return OK;
 }

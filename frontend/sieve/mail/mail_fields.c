@@ -51,9 +51,7 @@ static enum err field_name_enter(struct sieve_fields *fields, const struct sieve
     TRY(field_name_seek(fields, name, &link));
     if (*link == NULL) {
         *link = arena_zalloc(fields->arena, sizeof(**link));
-        if (*link == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(*link);
         (*link)->name = name;
     }
     *out = *link;
@@ -71,9 +69,7 @@ static enum err field_take(struct sieve_fields *fields, struct slice *io_rest, s
     }
     TRY(sieve_budget_spend(fields->budget, line.n));
     struct sieve_field *field = arena_alloc(fields->arena, sizeof(*field));
-    if (field == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(field);
     value = msg_trim(value);
     *field = (struct sieve_field){
         .line = line.p,
@@ -121,9 +117,7 @@ static enum err fields_put_rest(struct sieve_fields *fields, struct slice rest)
 {
     struct sieve_field whole = {.line = rest.p, .line_bytes = (uint32_t)rest.n};
     struct sieve_field *field = arena_dup(fields->arena, &whole, sizeof(whole));
-    if (field == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(field);
     field_put_below(fields, fields->bottom, field);
     return OK;
 }
@@ -133,9 +127,7 @@ enum err sieve_fields_read(struct sieve_fields *fields, struct slice block)
     struct sieve_fields read = *fields;
     read.n_buckets = 4 + block.n / BYTES_PER_BUCKET;
     read.buckets = arena_calloc(read.arena, read.n_buckets, sizeof(struct sieve_field_group *));
-    if (read.buckets == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(read.buckets);
     enum err err = OK;
     for (unsigned n = 0; err == OK && n < FIELDS_MAX; n++) {
         err = field_put_last(&read, &block);

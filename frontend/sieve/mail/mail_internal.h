@@ -65,9 +65,7 @@ MUST_CHECK enum err sieve_sink_collect(struct sieve_sink *sink, struct slice pie
 MUST_CHECK static inline enum err sieve_mail_keep(struct arena *arena, struct slice text, struct slice *out)
 {
     const void *copy = arena_dup(arena, text.p, text.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = slice_make(copy, text.n);
     return OK;
 }

@@ -108,9 +108,7 @@ static enum err outline_make(struct sieve_mail *mail)
     TRY(msg_outline_finish(o.parser, mail->arena, &outline));
     TRY(sieve_budget_spend(mail->budget, (uint64_t)PART_STEPS * outline.n_parts));
     mail->part_caches = arena_calloc(mail->arena, outline.n_parts, sizeof(*mail->part_caches));
-    if (mail->part_caches == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(mail->part_caches);
     mail->outline = outline;
     return OK;
 }
@@ -162,9 +160,7 @@ static enum err part_header_load(struct sieve_mail *mail, const struct msg_part 
     TRY(sieve_mail_stream(mail, part->header_off, u32_min(part->header_bytes, PART_HEADER_BYTES_MAX), &sink));
     TRY(sieve_mail_keep(&mail->part_headers, buf_slice(&read), &block));
     struct sieve_fields *fields = arena_alloc(&mail->part_headers, sizeof(*fields));
-    if (fields == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(fields);
     *fields = (struct sieve_fields){.arena = &mail->part_headers, .budget = mail->budget, .in_part = true};
     TRY(sieve_fields_read(fields, block));
     mail->part_caches[part->index].fields = fields;

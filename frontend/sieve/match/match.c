@@ -94,9 +94,7 @@ static enum err matcher_prepare(struct sieve_matcher *m, const struct slice *key
 {
     TRY(matcher_choose_form(m, keys, n_keys));
     m->task.state = mem_zalloc(m->method->state_bytes);
-    if (m->task.state == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->task.state);
     m->method->init(&m->task);
     size_t room = KEYS_BYTES_MAX;
     for (uint32_t i = 0; i < n_keys; i++) {
@@ -114,9 +112,7 @@ static enum err matcher_new(struct sieve_match how, bool reads, const struct sli
     TRY(sieve_match_check(how, out_why));
     TRY(sieve_budget_spend(budget, STEPS_OF_MATCHER));
     struct sieve_matcher *m = mem_zalloc(sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     m->task = (struct match_task){.how = how, .budget = budget};
     m->reads = reads;
     m->method = methods[how.type];

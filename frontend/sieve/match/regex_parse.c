@@ -63,9 +63,7 @@ static bool regex_skips(struct regex_parser *p, const char *one_of)
 static enum err regex_node_new(struct regex_parser *p, enum regex_kind kind, struct regex_node **out)
 {
     struct regex_node *node = arena_zalloc(p->arena, sizeof(*node));
-    if (node == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(node);
     node->kind = kind;
     *out = node;
     return OK;

@@ -81,9 +81,7 @@ static struct scan_move *scan_wide_move(struct scan_memory *m, uint16_t from, ui
 static enum err scan_memory_new(struct nfa_scan *s)
 {
     s->memory = mem_zalloc(sizeof(*s->memory));
-    if (s->memory == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->memory);
     buf_init(&s->memory->states, STATES_MAX * sizeof(struct scan_state));
     buf_init(&s->memory->lists, LISTS_BYTES_MAX);
     return OK;

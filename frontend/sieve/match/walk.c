@@ -9,9 +9,7 @@ enum err nfa_walk_init(struct nfa_walk *w, const struct nfa *nfa)
     size_t size = nfa_size(nfa);
     w->nfa = nfa;
     w->waiting = mem_calloc(4 * size, sizeof(uint32_t));
-    if (w->waiting == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w->waiting);
     w->reached_in = w->waiting + size;
     w->waits_in = w->reached_in + size;
     w->stack = w->waits_in + size;

@@ -140,9 +140,7 @@ static enum err string_token(struct sieve_lexer *lexer, struct slice source, esc
     }
     size_t n = string_unescape(source, is_escape, NULL);
     uint8_t *value = arena_alloc(lexer->arena, n);
-    if (value == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(value);
     string_unescape(source, is_escape, value);
     lexer->token.kind = SIEVE_TOKEN_STRING;
     lexer->token.text = slice_make(value, n);

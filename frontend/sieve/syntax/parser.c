@@ -39,9 +39,7 @@ static enum err parse_literal(struct sieve_lexer *lexer, struct sieve_literal **
     }
     struct sieve_literal literal = {.text = token->text, .line = token->line, .column = token->column};
     *out = arena_dup(lexer->arena, &literal, sizeof(literal));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return sieve_lexer_next(lexer);
 }
 
@@ -69,9 +67,7 @@ static enum err parse_word(struct sieve_lexer *lexer, struct sieve_word **out)
 {
     const struct sieve_token *token = &lexer->token;
     struct sieve_word *word = arena_alloc(lexer->arena, sizeof(*word));
-    if (word == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(word);
     *word = (struct sieve_word){.line = token->line, .column = token->column};
     *out = word;
     if (token->kind == SIEVE_TOKEN_STRING) {
@@ -120,9 +116,7 @@ static enum err parse_node(struct sieve_lexer *lexer, unsigned depth, const char
                                  "blocks and tests are nested more than %d deep", SIEVE_NESTING_MAX);
     }
     struct sieve_node *node = arena_alloc(lexer->arena, sizeof(*node));
-    if (node == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(node);
     *node = (struct sieve_node){.name = token->text, .line = token->line, .column = token->column};
     *out = node;
     TRY(sieve_lexer_next(lexer));

@@ -18,9 +18,7 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
         Pb__ResolvedTarget *t = r->targets[i];
         if (t->account != 0 && t->detail[0] != '\0') {
             t->detail = smtp_folder_find(s->cfg->backend, t, arena);
-            if (t->detail == NULL) {
-                return ERR_NOMEM;
-            }
+            TRY_ALLOC(t->detail);
         }
     }
     return OK;

@@ -33,9 +33,7 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
         const struct slice local = mail_address_split(p->secret.name).local;
         name = arena_printf(ox->arena, "%.*s%s", (int)local.n, (const char *)local.p, name);
     }
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(remote_get(&ox->store, p->account->id, ox->head.entry_ms, ox->arena, &p->remote));
     p->same = slice_eq_str(p->secret.name, name);
     return account_op_secret_renamed(ox, p->account, name, req->domain_rename, &p->secret);

@@ -85,9 +85,7 @@ static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, si
     }
     p->n = n_staged + 1;
     p->messages = arena_calloc(ox->arena, p->n, sizeof(*p->messages));
-    if (p->messages == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->messages);
     p->messages[n_staged].req = req;
     TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->messages[n_staged].mail));
     if (line_end_bytes(ox, req) > 2) {
@@ -151,9 +149,7 @@ static enum err names_add(struct op_context *ox, struct message *m, struct slice
 {
     const size_t before = *io_n;
     m->keywords = arena_calloc(ox->arena, m->req->n_keywords + 1, sizeof(*m->keywords));
-    if (m->keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->keywords);
     for (size_t k = 0; k < m->req->n_keywords; k++) {
         struct slice name = slice_str(m->req->keywords[k]);
         size_t at = 0;
@@ -183,9 +179,7 @@ static enum err plan_keywords(struct op_context *ox, struct plan *p)
         return OK;
     }
     struct slice *names = arena_calloc(ox->arena, total, sizeof(*names));
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     for (size_t i = 0; i < p->n; i++) {
         TRY(names_add(ox, &p->messages[i], names, &n));
     }

@@ -64,9 +64,7 @@ static enum err arrive_keep_prepare(struct op_context *ox, const void *request, 
         return ERR_LIMIT;
     }
     p->drop = arena_calloc(ox->arena, OP_UIDS_MAX, sizeof(*p->drop));
-    if (p->drop == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->drop);
     return arrive_keep_collect(ox, req, p);
 }
 

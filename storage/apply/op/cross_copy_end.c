@@ -55,9 +55,7 @@ static enum err rows_make(struct op_context *ox, const Pb__OpCrossCopyEnd *req, 
         return ERR_LIMIT;
     }
     out->list = arena_calloc(ox->arena, req->n_messages + 1, sizeof(*out->list));
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     for (uint32_t before = 0; out->n < req->n_messages; before = out->list[out->n++].uid) {
         const Pb__CrossCopyMessage *m = req->messages[out->n];
         struct op_row *r = &out->list[out->n];

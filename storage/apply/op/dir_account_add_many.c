@@ -77,9 +77,7 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
     }
     struct plan *p = plan;
     p->names = arena_calloc(ox->arena, req->n_names + 1, sizeof(*p->names));
-    if (p->names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->names);
     TRY(dir_op_assigner_init(ox, 0, req->shards, &p->assigner));
     p->ledger = dir_op_ledger(ox);
     for (size_t i = 0; i < req->n_names; i++) {
@@ -114,9 +112,7 @@ static enum err import_id_adopt(struct op_context *ox, const struct dir_name *n,
     setting.name = dir_name_text(ox->arena, n);
     setting.version = ox->pos.index;
     setting.import_id = &id;
-    if (setting.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(setting.name);
     TRY(dir_setting_exists(&ox->store, setting.kind, slice_str(setting.name), &has));
     if (has) {
         return OK;

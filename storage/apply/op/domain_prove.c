@@ -34,9 +34,7 @@ static enum err aside_plan(struct op_context *ox, struct plan *p)
 {
     struct dir_domain there;
     p->aside = dir_aside_name(ox->arena, p->name, p->row.proof.aside);
-    if (p->aside == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->aside);
     enum err e = dir_domain_get(&ox->store, slice_str(p->aside), &there);
     if (e == ERR_NOTFOUND) {
         p->adds_aside = true;

@@ -36,9 +36,7 @@ static enum err node_set_make(struct op_context *ox, const Pb__OpNodeSet *req, u
         return ERR_LIMIT;
     }
     p->row = arena_zalloc(ox->arena, sizeof(*p->row));
-    if (p->row == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->row);
     pb__node_row__init(p->row);
     p->row->node = id;
     p->row->peer = req->peer;
@@ -104,9 +102,7 @@ static enum err location_set(struct op_context *ox, const Pb__NodeLocation *to, 
         return OK;
     }
     Pb__NodeLocation *copy = arena_zalloc(ox->arena, sizeof(*copy)); /* without fields that we do not know */
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     pb__node_location__init(copy);
     copy->zone = to->zone;
     copy->host = to->host;

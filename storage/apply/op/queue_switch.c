@@ -31,9 +31,7 @@ static enum err trace_account(struct op_context *ox, const struct plan *p, Pb__T
     struct trace event = {.kind = kind, .ms = ox->head.entry_ms, .reason = p->reason};
     TRY(store_required(secret_get(&ox->store, p->account->id, &secret)));
     event.account_name = arena_slice_str(ox->arena, secret.name);
-    if (event.account_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(event.account_name);
     return trace_append(&ox->store, &ox->trace_end, &event);
 }
 

@@ -55,9 +55,7 @@ static enum err plan_note_run(const struct op_context *ox, const Pb__OpRemoteSet
         return ERR_PERM;
     }
     p->remote->run_error = arena_slice_str(ox->arena, slice_sub(error, 0, utf8_valid_bytes(error, &stop)));
-    if (p->remote->run_error == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->remote->run_error);
     p->remote->run_ms = ox->head.entry_ms;
     p->remote->run_bytes = req->run_bytes;
     p->changes = true;

@@ -73,9 +73,7 @@ static enum err plan_changes(struct op_context *ox, const Pb__OpRightsSet *req, 
     uint32_t parent;
     p->cap = req->subtree ? (size_t)p->account->row.nodes + 1 : 1;
     p->changes = arena_calloc(ox->arena, p->cap, sizeof(*p->changes));
-    if (p->changes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->changes);
     if (req->mailbox[0] != '\0' || !req->subtree) {
         TRY(op_name(ox, p->account, req->mailbox, &path));
         TRY(tree_find(&ox->store, p->account->id, &path, &top, &parent));

@@ -47,9 +47,7 @@ static enum err find_locations(struct op_context *ox, struct sending *s)
     const Pb__OpSend *req = s->req;
     bool travels = req->n_handoffs > 0 || s->delivery.any_away;
     s->locations = arena_calloc(ox->arena, req->n_mails + 1, sizeof(*s->locations));
-    if (s->locations == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->locations);
     for (size_t i = 0; i < req->n_mails; i++) {
         TRY(find_location(ox, req, req->mails[i], &s->locations[i]));
         s->delivery.queued = s->delivery.queued || req->mails[i]->n_parcels > 0;

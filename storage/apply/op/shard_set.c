@@ -45,9 +45,7 @@ static enum err row_before(struct op_context *ox, const Pb__OpShardSet *req, Pb_
         }
     }
     *out = arena_zalloc(ox->arena, sizeof(**out));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     pb__shard_row__init(*out);
     (*out)->shard = req->shard;
     return OK;

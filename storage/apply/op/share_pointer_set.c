@@ -100,9 +100,7 @@ static enum err anyone_store(struct op_context *ox, const Pb__OpSharePointerSet 
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__AnyoneOwners all = PB__ANYONE_OWNERS__INIT;
     all.owners = arena_calloc(ox->arena, p->stored.n + 1, sizeof(*all.owners));
-    if (all.owners == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all.owners);
     for (size_t i = 0; i < p->stored.n; i++) {
         if (i != p->at) {
             all.owners[all.n_owners++] = p->stored.list[i];

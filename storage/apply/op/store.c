@@ -80,9 +80,7 @@ static enum err event_begin(struct op_context *ox, struct plan *p)
         return OK;
     }
     uint8_t *scratch = arena_zalloc(ox->arena, more_bytes + p->rows.n * 8);
-    if (scratch == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(scratch);
     p->event->toggled_more = pb_bytes(slice_make(scratch, more_bytes));
     p->event->toggled = pb_bytes(slice_make(scratch + more_bytes, p->rows.n * 8));
     return OK;

@@ -48,9 +48,7 @@ static enum err keyword_number(struct op_context *ox, struct plan *p, struct sli
         return ERR_LIMIT;
     }
     const void *copy = arena_dup(ox->arena, name.p, name.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *io_hint = p->n_names;
     p->names[p->n_names++] = slice_make(copy, name.n);
     return OK;
@@ -78,9 +76,7 @@ static enum err take_name(struct op_context *ox, struct plan *p, const struct ke
         return OK;
     }
     p->old_name = slice_make(arena_dup(ox->arena, kept->name.p, kept->name.n), kept->name.n);
-    if (p->old_name.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->old_name.p);
     return OK;
 }
 
@@ -115,9 +111,7 @@ static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, stru
         return ERR_LIMIT;
     }
     p->list = arena_calloc(ox->arena, n + 1, sizeof(*p->list));
-    if (p->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->list);
     SCOPED_BUF(buf, SIZE_MAX / 2);
     for (size_t i = 0; i < n; i++) {
         const uint8_t *r = req->rows.data + i * ROW_BYTES;
@@ -136,9 +130,7 @@ static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, stru
 static enum err find_named(struct op_context *ox, struct plan *p, struct slice name)
 {
     const char *text = arena_slice_str(ox->arena, name);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     TRY(op_name(ox, p->account, text, &p->place.path));
     if (name_is_inbox(&p->place.path)) {
         return store_required(op_mailbox(ox, p->account, p->account->row.inbox, &p->to));

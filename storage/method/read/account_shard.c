@@ -46,9 +46,7 @@ static enum err page_search(const struct store *s, struct arena *arena, const Pb
         TRY(scan_next(&sc, &rest, &value));
     }
     answer->next = pb_bytes(slice_make(arena_dup(arena, rest.p, rest.n), rest.n));
-    if (answer->next.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer->next.data);
     return OK;
 }
 

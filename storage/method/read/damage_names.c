@@ -72,9 +72,7 @@ static enum err unless_unreadable(enum err e)
 static enum err text_set(struct naming *n, struct slice text, char **out)
 {
     char *copy = arena_slice_str(n->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }

@@ -30,14 +30,10 @@ struct lister {
 static enum err add_item(struct lister *l)
 {
     Pb__DirectoryItem *item = arena_alloc(l->rc->arena, sizeof(*item));
-    if (item == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item);
     pb__directory_item__init(item);
     item->name = arena_strdup(l->rc->arena, l->last);
-    if (item->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item->name);
     l->items[l->n++] = item;
     l->bytes += strlen(item->name) + 32;
     return OK;
@@ -104,9 +100,7 @@ static enum err add_other_spelling(struct lister *l, struct slice domain, Pb__Di
     for (size_t i = 0; i < ours.n; i++) {
         if (!slice_eq(ours.list[i], domain)) {
             item->other_spelling = arena_slice_str(l->rc->arena, ours.list[i]);
-            if (item->other_spelling == NULL) {
-                return ERR_NOMEM;
-            }
+            TRY_ALLOC(item->other_spelling);
             return OK;
         }
     }
@@ -342,9 +336,7 @@ static enum err directory_list_run(struct read_context *rc, const ProtobufCMessa
     }
     l.max = req->limit > 0 && req->limit < LIST_MAX ? req->limit : LIST_MAX;
     l.items = arena_calloc(rc->arena, l.max, sizeof(Pb__DirectoryItem *));
-    if (l.items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.items);
     enum err e = list_page(&l);
     if (e != ERR_LIMIT) {
         TRY(e);

@@ -31,9 +31,7 @@ static enum err domain_counts_fill(struct domain_listing *l, struct slice name, 
         TRY(e);
     }
     io->counts = dir_usage_message(l->arena, &d.usage);
-    if (io->counts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->counts);
     return OK;
 }
 
@@ -41,9 +39,7 @@ static enum err hosted_add(struct domain_listing *l, struct slice name, const st
 {
     struct dir_tenant owner = {.id = 0};
     Pb__HostedDomain *m = arena_alloc(l->arena, sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     if (d->tenant != 0) {
         TRY(store_required(dir_tenant_get(&l->store, d->tenant, &owner)));
     }
@@ -153,16 +149,12 @@ static enum err departure_visit(void *ctx, const struct departure *d)
 {
     struct domain_listing *l = ctx;
     Pb__HostedDomain *m = arena_alloc(l->arena, sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     pb__hosted_domain__init(m);
     m->name = arena_slice_str(l->arena, d->domain);
     m->tenant = d->tenant;
     m->generation = d->serial;
-    if (m->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->name);
     l->answer.domains[l->answer.n_domains++] = m;
     return OK;
 }
@@ -174,9 +166,7 @@ static enum err domains_run(struct read_context *rc, const ProtobufCMessage *req
     struct domain_listing l = {rc->arena, method_store(rc), req, COUNTED_ROWS_MAX, PB__READ_DOMAINS_RESULT__INIT};
     (void)attach;
     l.answer.domains = arena_calloc(rc->arena, NAME_PAGE_MAX, sizeof(*l.answer.domains));
-    if (l.answer.domains == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.answer.domains);
     if (req->account != 0) {
         TRY(store_optional(reservation_find(&l)));
     } else if (req->name[0] != '\0') {

@@ -57,9 +57,7 @@ static enum err columns_alloc(struct read_context *rc, struct fetch *f)
             continue;
         }
         f->columns[id].p = arena_alloc(rc->arena, f->rows_max * width);
-        if (f->columns[id].p == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(f->columns[id].p);
     }
     if ((f->req->columns & FETCH_COL_FLAGS) == 0) {
         return OK;
@@ -356,15 +354,11 @@ static enum err read_page(struct read_context *rc, struct fetch *f, const struct
     TRY(columns_alloc(rc, f));
     if ((f->req->columns & FETCH_COL_POP3) != 0 && row->imported != 0) {
         f->pop3 = arena_alloc(rc->arena, f->rows_max * sizeof(Pb__Pop3Entry *));
-        if (f->pop3 == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(f->pop3);
     }
     if ((f->req->columns & FETCH_COL_ESTIMATE) != 0 && row->imported != 0) {
         f->estimates = arena_alloc(rc->arena, (size_t)f->rows_max * SIZE_ESTIMATE_BYTES);
-        if (f->estimates == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(f->estimates);
     }
     if (f->changed_since != 0) {
         TRY(narrow_to_changed(f, row, uids));

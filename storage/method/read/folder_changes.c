@@ -90,9 +90,7 @@ static enum err event_add(struct page *p, Pb__FolderEvent *e)
     if (p->answer.events == NULL) {
         p->answer.events = arena_calloc(p->rc->arena, EVENTS_MAX, sizeof(Pb__FolderEvent *));
     }
-    if (p->answer.events == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->answer.events);
     if (p->answer.n_events == EVENTS_MAX) {
         return ERR_CORRUPT;
     }
@@ -182,9 +180,7 @@ static enum err mailbox_add(struct page *p, uint32_t mailbox, const struct mailb
                             Pb__MailboxChange **out)
 {
     struct reported *x = arena_alloc(p->rc->arena, sizeof(*x));
-    if (x == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x);
     pb__mailbox_change__init(&x->change);
     pb__mailbox_info__init(&x->info);
     x->change.info = &x->info;
@@ -230,9 +226,7 @@ static enum err read_mailboxes(struct page *p)
     struct slice value;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     p->answer.mailboxes = arena_calloc(p->rc->arena, PAGE_ITEMS_MAX, sizeof(Pb__MailboxChange *));
-    if (p->answer.mailboxes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->answer.mailboxes);
     key_account(&k, &p->store, p->account, ACCOUNT_MAILBOXES);
     TRY(scan_open(&sc, &p->store, &k));
     key_u32(&k, p->at.mailbox);
@@ -308,9 +302,7 @@ static enum err owner_name(struct page *p)
         return OK;
     }
     p->answer.owner = arena_slice_str(p->rc->arena, secret.name);
-    if (p->answer.owner == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->answer.owner);
     return OK;
 }
 

@@ -10,9 +10,7 @@ static enum err counts_add(struct read_context *rc, const struct store *s, Pb__R
     TRY(dir_counts_get(s, LEVEL_FIRST, &counts));
     answer->n_accounts = counts.shards;
     answer->accounts = arena_calloc(rc->arena, (size_t)counts.shards + 1, sizeof(*answer->accounts));
-    if (answer->accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer->accounts);
     for (uint32_t i = 0; i < counts.shards; i++) {
         TRY(dir_counts_of(s, &counts, (struct shard_id){i + 1}, &answer->accounts[i]));
     }

@@ -19,9 +19,7 @@ static enum err guard_count_run(struct read_context *rc, const ProtobufCMessage 
         return ERR_INVAL;
     }
     answer.others = arena_calloc(rc->arena, req->n_keys + 1, sizeof(*answer.others));
-    if (answer.others == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer.others);
     for (size_t i = 0; i < req->n_keys; i++) {
         const struct guard_count count = {.key = req->keys[i],
                                           .frontend = req->frontend,

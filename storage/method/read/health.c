@@ -24,9 +24,7 @@ static enum err held_add(struct read_context *rc, const struct store *s, struct 
     }
     TRY(secret_get(s, a, &secret));
     io->held[io->n_held] = arena_slice_str(rc->arena, secret.name);
-    if (io->held[io->n_held] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->held[io->n_held]);
     io->n_held++;
     return OK;
 }
@@ -78,9 +76,7 @@ static enum err shard_add(struct read_context *rc, struct shard_id shard, Pb__Re
 static enum err own_add(struct read_context *rc, const struct node_facts *facts, Pb__ReadHealthResult *io)
 {
     io->leads = arena_calloc(rc->arena, (size_t)facts->shards + 1, sizeof(*io->leads));
-    if (io->leads == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->leads);
     for (struct shard_id shard = {0}; shard.v <= facts->shards; shard.v++) {
         TRY(shard_add(rc, shard, io));
     }

@@ -151,9 +151,7 @@ static enum err import_folders_run(struct read_context *rc, const ProtobufCMessa
     TRY(account_get_live(&l.store, l.account, &row));
     TRY(remote_get(&l.store, l.account, rc->wall_ms, rc->arena, &l.remote));
     l.answer.folders = arena_alloc(rc->arena, PAGE_FOLDERS_MAX * sizeof(Pb__ImportedFolder *));
-    if (l.answer.folders == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.answer.folders);
     if (req->files) {
         TRY(list_files(&l, pb_slice(req->after)));
     } else if (req->late) {

@@ -46,9 +46,7 @@ static enum err columns_alloc(struct read_context *rc, struct page *p)
                {&p->internal, 8}, {&p->size, 4},      {&p->lens, 12}};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         all[i].c->p = arena_alloc(rc->arena, p->rows_max * all[i].width);
-        if (all[i].c->p == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(all[i].c->p);
     }
     return OK;
 }

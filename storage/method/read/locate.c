@@ -14,9 +14,7 @@ static enum err located(struct arena *arena, const struct dir_name *name, const 
     io->account = account->account.v;
     io->shard = account->shard.v;
     io->address = dir_name_text(arena, name);
-    if (io->address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->address);
     return OK;
 }
 
@@ -57,9 +55,7 @@ static enum err locate_by_address(const struct store *s, struct arena *arena, st
 static enum err locate_all(const struct store *s, struct arena *arena, Pb__AccountPointer **list, size_t n)
 {
     struct dir_resolved *scratch = arena_alloc(arena, sizeof(*scratch));
-    if (scratch == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(scratch);
     for (size_t i = 0; i < n; i++) {
         list[i]->shard = 0;
         enum err e =

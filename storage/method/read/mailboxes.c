@@ -66,9 +66,7 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
     if (entry.mailbox == 0) {
         info->noselect = true;
         info->name = arena_slice_str(rc->arena, name);
-        if (info->name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(info->name);
         return OK;
     }
     TRY(mailbox_get_live(s, a, entry.mailbox, row));

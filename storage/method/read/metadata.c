@@ -58,9 +58,7 @@ static enum err entry_append(struct read_context *rc, struct annotation_place at
     SCOPED_BUF(value, METADATA_VALUE_BYTES_MAX);
     TRY(store_required(annotation_get(at, name, &value)));
     entry.name = arena_slice_str(rc->arena, name);
-    if (entry.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(entry.name);
     entry.value = pb_bytes(buf_slice(&value));
     answer.entries = &one;
     answer.n_entries = 1;

@@ -25,9 +25,7 @@ static enum err add_row(struct listing *l, struct account_id a, const Pb__MoveIn
         return store_optional(e); /* not copied yet, or purged */
     }
     row->name = arena_slice_str(l->rc->arena, secret.name);
-    if (row->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(row->name);
     return OK;
 }
 

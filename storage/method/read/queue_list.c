@@ -126,9 +126,7 @@ static enum err destination_count(struct page *p, const struct parcel_row *row, 
     if (d->reason[0] == '\0' && reason[0] != '\0') {
         d->reason = arena_strdup(p->arena, reason);
     }
-    if (d->reason == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->reason);
     d->recipients += item->parcel->n_rcpts;
     d->oldest_ms = u64_min(d->oldest_ms, item->accepted_ms);
     return OK;

@@ -41,9 +41,7 @@ static enum err directory_add(struct listing *l, struct account_id a, Pb__Remove
     }
     item->directory.len = packed.len;
     item->directory.data = (uint8_t *)arena_slice_str(l->rc->arena, buf_slice(&packed));
-    if (item->directory.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(item->directory.data);
     return OK;
 }
 
@@ -110,9 +108,7 @@ static enum err removed_run(struct read_context *rc, const ProtobufCMessage *req
         return ERR_INVAL;
     }
     l.answer.accounts = arena_calloc(rc->arena, LOOK_MAX, sizeof(*l.answer.accounts));
-    if (l.answer.accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.answer.accounts);
     TRY(removed_page(&l, req->after));
     return pb_pack(&l.answer.base, meta);
 }

@@ -58,14 +58,10 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
 static enum err copy_texts(struct arena *a, const struct slice *list, size_t n, char ***out)
 {
     char **all = arena_calloc(a, n + 1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     for (size_t i = 0; i < n; i++) {
         all[i] = arena_slice_str(a, list[i]);
-        if (all[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(all[i]);
     }
     *out = all;
     return OK;
@@ -158,9 +154,7 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     Pb__ReadResolveResult forwarded = PB__READ_RESOLVE_RESULT__INIT;
     struct slice address;
     (void)attach;
-    if (found == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(found);
     TRY(address_asked(rc, req, &address));
     TRY(dir_resolve(&s, rc->arena, address, found));
     TRY(absence_check(rc, found));

@@ -44,9 +44,7 @@ static enum err session_changes_run(struct read_context *rc, const ProtobufCMess
         return ERR_LIMIT;
     }
     answer.doubtful = arena_calloc(rc->arena, req->n_changed + req->n_unchanged + 1, sizeof(*answer.doubtful));
-    if (answer.doubtful == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer.doubtful);
     for (size_t i = 0; i < req->n_changed; i++) {
         if (!shard_holds(rc, req, req->changed[i])) {
             answer.doubtful[answer.n_doubtful++] = req->changed[i]->shard;

@@ -24,15 +24,11 @@ static enum err session_add(void *ctx, const Pb__SessionRow *row)
         return ERR_LIMIT;
     }
     Pb__SessionRow *copy = arena_dup(l->arena, row, sizeof(*row));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     char **const texts[] = {&copy->user, &copy->protocol, &copy->address, &copy->tls, &copy->frontend};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         *texts[i] = arena_strdup(l->arena, *texts[i]);
-        if (*texts[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(*texts[i]);
     }
     l->answer.sessions[l->answer.n_sessions++] = copy;
     l->bytes += protobuf_c_message_get_packed_size(&copy->base);
@@ -50,9 +46,7 @@ static enum err session_list_run(struct read_context *rc, const ProtobufCMessage
         return ERR_UNSUPPORTED;
     }
     l.answer.sessions = arena_alloc(rc->arena, ANSWER_SESSIONS_MAX * sizeof(*l.answer.sessions));
-    if (l.answer.sessions == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.answer.sessions);
     enum err e = session_table_walk(rc->sessions, &at, rc->now_ms, session_add, &l);
     if (e != OK && !l.answer.more) {
         return e;

@@ -69,9 +69,7 @@ static enum err sessions_keep(struct read_context *rc, const Pb__ReadSessions *r
     const struct session_update update = {rc->shard, rc->term, req->frontend, req->name, rc->now_ms};
     kept.n_sessions = 0;
     kept.sessions = arena_alloc(rc->arena, (req->n_sessions + 1) * sizeof(*kept.sessions));
-    if (kept.sessions == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept.sessions);
     for (size_t i = 0; i < req->n_sessions; i++) {
         if (get_le64(versions + i * 8) != 0) {
             kept.sessions[kept.n_sessions++] = req->sessions[i];

@@ -23,9 +23,7 @@ static enum err respell(const struct store *s, struct arena *a, const char *give
     for (size_t i = 0; i < all.n; i++) {
         const char *text =
             arena_printf(a, "%.*s%.*s", (int)(domain - given), given, (int)all.list[i].n, (const char *)all.list[i].p);
-        if (text == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(text);
         TRY(dir_setting_name_parse(a, n->kind->id, text, n));
         enum err e = dir_setting_check_owner(s, n);
         if (e != ERR_NOTFOUND) {
@@ -40,9 +38,7 @@ static enum err follow_rename(const struct store *s, struct arena *a, uint64_t a
 {
     TRY(dir_renamed_get(s, (struct account_id){account}, a, &io->owner));
     io->text = dir_name_text(a, &io->owner);
-    if (io->text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->text);
     return OK;
 }
 

@@ -18,9 +18,7 @@ static enum err shard_size_run(struct read_context *rc, const ProtobufCMessage *
     }
     answer.n_lasts = req->n_parts;
     answer.lasts = arena_calloc(rc->arena, req->n_parts + 1, sizeof(*answer.lasts));
-    if (answer.lasts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer.lasts);
     TRY(shard_size_get(&s, &size));
     TRY(shard_size_cut(&s, size.largest, req->parts, req->n_parts, answer.lasts));
     answer.bytes = size.bytes;

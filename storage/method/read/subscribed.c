@@ -15,9 +15,7 @@ static enum err subscribed_run(struct read_context *rc, const ProtobufCMessage *
     TRY(account_get_live(&s, a, &row));
     answer.subscribed.len = req->n_names;
     answer.subscribed.data = arena_alloc(rc->arena, req->n_names + 1);
-    if (answer.subscribed.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(answer.subscribed.data);
     for (size_t i = 0; i < req->n_names; i++) {
         bool has = false;
         TRY(subscription_has(&s, a, slice_str(req->names[i]), &has));

@@ -80,9 +80,7 @@ static enum err collect_changed(struct sync *y, struct changes_walk *w)
 static enum err read_changed(struct read_context *rc, struct sync *y)
 {
     y->changed = arena_calloc(rc->arena, SYNC_ROWS_MAX, sizeof(*y->changed));
-    if (y->changed == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(y->changed);
     SCOPED(changes_walk_close) struct changes_walk w = {.mailbox = 0};
     TRY(changes_walk_open(&w, y->store, y->account, y->mailbox, y->req->since));
     return collect_changed(y, &w);

@@ -84,9 +84,7 @@ static enum err tenants_run(struct read_context *rc, const ProtobufCMessage *req
     struct tenant_listing l = {rc->arena, method_store(rc), req->search, PB__READ_TENANTS_RESULT__INIT};
     (void)attach;
     l.answer.tenants = arena_calloc(rc->arena, NAME_PAGE_MAX, sizeof(*l.answer.tenants));
-    if (l.answer.tenants == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l.answer.tenants);
     TRY(store_optional(tenants_list(rc, req, &l)));
     return pb_pack(&l.answer.base, meta);
 }

@@ -158,9 +158,7 @@ enum err even_load(struct model *m)
     struct search x = {.m = m, .hops = arena_calloc(m->arena, m->n_nodes, sizeof(*x.hops))};
     struct mean mean = {0, 0};
     unsigned searches = 0;
-    if (x.hops == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x.hops);
     for (size_t i = 0; i < m->n_eligible; i++) {
         mean.recent += m->eligible[i]->recent / (double)m->n_eligible;
         mean.average += m->eligible[i]->average / (double)m->n_eligible;

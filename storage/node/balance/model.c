@@ -349,9 +349,7 @@ static enum err shares_set(struct model *m)
 {
     double *capacities = arena_calloc(m->arena, m->n_nodes + 1, sizeof(*capacities));
     size_t n = 0;
-    if (capacities == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(capacities);
     for (size_t i = 0; i < m->n_nodes; i++) {
         if (m->nodes[i].takes && m->nodes[i].load != NULL) {
             capacities[n++] = m->nodes[i].capacity;

@@ -25,9 +25,7 @@ struct planner {
 enum err planner_new(struct planner **out)
 {
     struct planner *p = mem_sparse(1, sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     arena_init(&p->arena, ARENA_BYTES);
     *out = p;
     return OK;

@@ -92,9 +92,7 @@ static enum err copies_show(const struct model *m, const struct model_shard *s, 
             continue;
         }
         Pb__BalanceMove *move = move_new(m, s, leaver_next(s, row, &at), i < row->n ? row->nodes[i] : 0);
-        if (move == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(move);
         if (move->from != 0 || move->to != 0) {
             move_show(out, move);
         }
@@ -119,9 +117,7 @@ static enum err leader_show(const struct model *m, const struct model_shard *s, 
         return OK;
     }
     Pb__BalanceMove *move = move_new(m, s, s->load->leader.v, s->row.leader);
-    if (move == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(move);
     move->leader = true;
     move->reason = leader_reason(m, s);
     move_show(&out->overview, move);

@@ -29,9 +29,7 @@ struct conditions {
 enum err conditions_new(const struct node_common *n, struct maps *maps, struct peers *peers, struct conditions **out)
 {
     struct conditions *c = mem_sparse(1, sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->node = n;
     c->maps = maps;
     c->peers = peers;

@@ -11,9 +11,7 @@ struct leaders {
 enum err leaders_new(const struct node_common *n, struct maps *maps, struct leaders **out)
 {
     struct leaders *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     *l = (struct leaders){n, maps};
     *out = l;
     return OK;

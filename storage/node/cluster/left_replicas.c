@@ -55,9 +55,7 @@ enum err left_replicas_new(const struct node_common *n, struct node_table *table
                            struct leaders *leaders, struct left_replicas **out)
 {
     struct left_replicas *l = mem_sparse(1, sizeof(*l) + (SHARDS_MAX + 1) * sizeof(l->rows[0]));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->node = n;
     l->table = table;
     l->rpc = rpc;

@@ -250,9 +250,7 @@ static enum err ask_send(struct maps *m, const struct gossip_request *r)
     SCOPED_BUF(meta, REQUEST_BYTES_MAX);
     TRY(pb_pack(&r->map.base, &meta));
     struct ask *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->maps = m;
     a->reply.from = r->to;
     a->sent_ms = clock_mono_ms(m->node->clock);

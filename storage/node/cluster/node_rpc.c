@@ -44,9 +44,7 @@ enum err node_rpc_open(const struct node_common *n, struct node_table *table, st
                        const struct node_config *cfg, struct node_rpc **out)
 {
     struct node_rpc *o = mem_zalloc(sizeof(*o));
-    if (o == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(o);
     o->node = n;
     o->table = table;
     o->peers = peers;

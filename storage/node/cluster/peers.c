@@ -312,9 +312,7 @@ static void peer_changed(void *user, struct node_id id, bool up)
 enum err peers_new(const struct node_common *n, struct peers **out)
 {
     struct peers *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->node = n;
     pthread_mutex_init(&p->follow, NULL);
     for (size_t i = 0; i < OUTGOING_MAX; i++) {

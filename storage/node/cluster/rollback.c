@@ -25,9 +25,7 @@ static enum err stamps_read(const char *data_dir, struct stamps *out)
 enum err rollback_new(const struct node_common *n, struct rollback **out)
 {
     struct rollback *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     const enum err e = stamps_read(n->data_dir, &r->stamps);
     if (e == ERR_NOMEM) {
         mem_free(r);

@@ -107,9 +107,7 @@ static enum err content_fill(const struct tables *from, struct table_content *c)
 enum err table_content_new(const struct tables *from, struct table_content **out)
 {
     struct table_content *c = mem_sparse(1, sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     enum err e = content_fill(from, c);
     if (e != OK) {
         table_content_free(c);

@@ -75,9 +75,7 @@ static enum err health_copy(const Pb__NodeHealth *from, struct health *out)
 {
     const size_t n = size_min(from->n_hears, GOSSIP_HEARS_MAX);
     struct heard *hears = mem_calloc(n + 1, sizeof(*hears));
-    if (hears == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(hears);
     for (size_t i = 0; i < n; i++) {
         const Pb__HeardNode *h = from->hears[i];
         hears[i] = (struct heard){{h->node}, h->has_clock, ahead_bound(h->ahead_ms), rpc_ip_parse(h->ip)};

@@ -41,9 +41,7 @@ static enum err member_add(struct gossip *x, struct node_id id, struct member **
         return ERR_LIMIT;
     }
     struct member *m = mem_zalloc(sizeof(*m));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     const size_t at = member_seek(x, id);
     m->id = m->now.node = id;
     memmove(&x->members[at + 1], &x->members[at], (x->n_members - at) * sizeof(struct member *));
@@ -177,9 +175,7 @@ static enum err gossip_init(struct gossip *x)
     TRY(member_add(x, x->cfg.self, &x->self));
     x->self->health = (struct health){.sequence = x->cfg.sequence, .level = x->cfg.level};
     x->self->health.hears = mem_calloc(GOSSIP_HEARS_MAX, sizeof(struct heard));
-    if (x->self->health.hears == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x->self->health.hears);
     change_append(&x->changes, &x->self->health_change, CHANGE_HEALTH);
     x->asks_all = true;
     return OK;
@@ -188,9 +184,7 @@ static enum err gossip_init(struct gossip *x)
 enum err gossip_new(const struct gossip_config *cfg, struct gossip **out)
 {
     struct gossip *x = mem_zalloc(sizeof(*x));
-    if (x == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x);
     x->cfg = *cfg;
     if (cfg->page_bytes == 0) {
         x->cfg.page_bytes = PAGE_BYTES_DEFAULT;

@@ -339,9 +339,7 @@ static void indexer_run(void *arg)
 enum err indexer_new(const struct index_host *host, struct indexer **out)
 {
     struct indexer *x = mem_sparse(1, sizeof(*x) + (SHARDS_MAX + 1) * sizeof(x->prefixes[0]));
-    if (x == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x);
     x->host = *host;
     x->state = host->enabled ? PB__INDEX_STATE__INDEX_OPENING : PB__INDEX_STATE__INDEX_OFF;
     x->outcome = ERR_STALE;

@@ -264,9 +264,7 @@ static enum err account_pass(struct account_moves *m, struct shard_id shard, str
                              const struct move_row *row)
 {
     struct move_run *t = move_run_new(m, shard, a, row);
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t);
     enum err e = drive_account(t);
     move_run_free(t);
     return store_optional(e); /* the move has ended meanwhile */
@@ -371,9 +369,7 @@ static void moves_free(struct account_moves *m)
 enum err account_moves_start(const struct worker *w, struct account_moves **out)
 {
     struct account_moves *m = mem_sparse(1, sizeof(*m) + (SHARDS_MAX + 1) * sizeof(m->busy[0]));
-    if (m == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m);
     m->worker = *w;
     m->node = w->node;
     pthread_mutex_init(&m->pass_lock, NULL);

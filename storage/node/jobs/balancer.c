@@ -94,9 +94,7 @@ static enum err voters_find(const struct balancer *b, struct shard_id shard, str
     }
     const size_t n = size_max(load->voters, wanted.voters);
     uint64_t *nodes = arena_calloc(a, n + 1, sizeof(*nodes));
-    if (nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(nodes);
     for (size_t i = 0; i < n; i++) {
         nodes[i] = load->voters > 0 ? load->members[i] : wanted.nodes[i].v;
     }
@@ -109,9 +107,7 @@ static enum err risk_show(const struct balancer *b)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
     struct shard_voters *shards = arena_calloc(&arena, b->input.n_shards, sizeof(*shards));
-    if (shards == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shards);
     for (uint32_t i = 0; i < b->input.n_shards; i++) {
         uint64_t *nodes;
         TRY(voters_find(b, (struct shard_id){i}, &arena, &nodes, &shards[i].n));
@@ -258,9 +254,7 @@ static enum err shards_show(struct balancer *b, uint32_t from, struct arena *a, 
 {
     Pb__ReadBalanceResult page = PB__READ_BALANCE_RESULT__INIT;
     page.shards = arena_calloc(a, PAGE_SHARDS, sizeof(*page.shards));
-    if (page.shards == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(page.shards);
     for (; from < b->input.n_shards && page.n_shards < PAGE_SHARDS; from++) {
         TRY(shard_show(b, (struct shard_id){from}, a, &page.shards[page.n_shards++]));
     }
@@ -382,9 +376,7 @@ enum err balancer_new(const struct worker *by, struct writer *writer, const uint
                       struct own_location *location, struct balancer **out)
 {
     struct balancer *b = mem_sparse(1, sizeof(*b));
-    if (b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b);
     b->by = *by;
     b->writer = writer;
     b->location = location;

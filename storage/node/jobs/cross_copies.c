@@ -56,9 +56,7 @@ static void run_free(struct run *r)
 static enum err run_add(struct cross_copies *c)
 {
     struct run *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     cross_driver_init(&r->driver, c->shard, &c->after);
     propose_wait_init(&r->wait);
     r->wait.wakes = &c->job;
@@ -232,9 +230,7 @@ static void cross_copies_run(void *arg)
 enum err cross_copies_new(const struct worker *by, struct cross_copies **out)
 {
     struct cross_copies *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->worker = *by;
     *out = c;
     return OK;

@@ -27,9 +27,7 @@ struct dead_nodes {
 enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out)
 {
     *out = mem_sparse(1, sizeof(**out));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     (*out)->after_ms = replace_after_ms;
     return OK;
 }

@@ -51,9 +51,7 @@ static void growth_main(void *arg)
 enum err growth_open(const struct worker *by, struct balancer *balancer, struct growth **out)
 {
     struct growth *g = mem_sparse(1, sizeof(*g) + (SHARDS_MAX + 1) * sizeof(g->sizes[0]));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     g->worker = *by;
     g->balancer = balancer;
     if (job_start(&g->job, "pb-growth", growth_main, g) != OK) {

@@ -46,9 +46,7 @@ static enum err page_keep(struct handoff_receipts_walk *walk, const Pb__ReadHand
         return OK;
     }
     struct ended_page *page = mem_alloc(sizeof(*page) + ended->handoffs.len);
-    if (page == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(page);
     *page = (struct ended_page){walk->waiting, walk->at.from, ended->last_end, ended->handoffs.len};
     memcpy(page->names, ended->handoffs.data, ended->handoffs.len);
     walk->waiting = page;

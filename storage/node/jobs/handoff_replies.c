@@ -100,9 +100,7 @@ static void handoff_replies_run(void *arg)
 enum err handoff_replies_new(struct clock *clock, struct handoff_replies **out)
 {
     struct handoff_replies *h = mem_zalloc(sizeof(*h));
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->clock = clock;
     list_init(&h->waiting);
     pthread_mutex_init(&h->lock, NULL);

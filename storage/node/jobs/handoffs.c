@@ -244,9 +244,7 @@ enum err handoffs_deliver(const struct worker *by, struct handoffs_walk *walk, c
         return ERR_UNAVAILABLE; /* scheduled mail would leave early */
     }
     struct batch *b = batch_new(by, walk->from, prefix);
-    if (b == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b);
     enum err e = deliver_batches(b, walk, &last, stop);
     batch_free(b);
     walk->after = last.index;

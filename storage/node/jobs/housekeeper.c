@@ -80,9 +80,7 @@ static void housekeeper_free(struct housekeeper *h)
 enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
 {
     struct housekeeper *h = mem_zalloc(sizeof(*h));
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->worker = *by;
     h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
     h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));

@@ -45,9 +45,7 @@ enum err load_sender_new(const struct worker *by, struct writer *writer, const u
                          struct load_sender **out)
 {
     struct load_sender *l = mem_sparse(1, sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->by = *by;
     l->writer = writer;
     l->requests = requests;
@@ -106,9 +104,7 @@ static enum err draft_make(const struct load_sender *l, struct draft *d)
     pb__read_load_report__init(r);
     store_describe(n, r);
     r->shards = arena_alloc(&d->arena, n_shards * sizeof(*r->shards));
-    if (r->shards == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->shards);
     for (struct shard_id s = {0}; s.v < n_shards; s.v++) {
         struct volume_status st;
         bool settled;
@@ -118,9 +114,7 @@ static enum err draft_make(const struct load_sender *l, struct draft *d)
         const uint32_t requests = l->windows[s.v].term == st.term ? l->windows[s.v].requests : 0;
         const bool counted = volume_replica_counted(n->volume, s);
         Pb__ShardLoad *load = load_stats_shard(&d->arena, s, &st, volume_replica_bytes(n->volume, s), requests);
-        if (load == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(load);
         load->counting = !counted;
         r->shards[r->n_shards++] = load;
     }

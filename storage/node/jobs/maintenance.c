@@ -157,9 +157,7 @@ static enum err components_new(struct maintenance *c, const struct maintenance_c
 enum err maintenance_new(const struct maintenance_config *cfg, struct maintenance **out)
 {
     struct maintenance *c = mem_zalloc(sizeof(*c));
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c);
     c->worker = cfg->worker;
     c->node = cfg->worker.node;
     c->identity = cfg->identity;

@@ -42,9 +42,7 @@ enum err own_location_new(const struct node_config *cfg, struct own_location **o
         return ERR_LIMIT;
     }
     struct own_location *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->now = at;
     pthread_mutex_init(&l->lock, NULL);
     *out = l;

@@ -106,9 +106,7 @@ static enum err remote_send(const struct worker *by, const struct proposal_spec 
 {
     const uint32_t remote_ms = spec->remote_ms != 0 ? spec->remote_ms : REMOTE_MS;
     struct remote_step *r = mem_zalloc(sizeof(*r));
-    if (r == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r);
     r->step = s;
     r->call = (struct rpc_call){
         .head = {.method = (uint16_t)spec->method,

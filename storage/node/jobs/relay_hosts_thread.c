@@ -60,9 +60,7 @@ void relay_hosts_thread_save(struct relay_hosts_thread *t, struct scheduler *sch
 enum err relay_hosts_thread_ask(struct relay_hosts_thread *t, const Pb__QueueRelayHost *pod)
 {
     struct pod_question *q = mem_zalloc(sizeof(*q));
-    if (q == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(q);
     snprintf(q->name, sizeof(q->name), "%s", pod->name);
     snprintf(q->uid, sizeof(q->uid), "%s", pod->pod_uid);
     snprintf(q->pod_namespace, sizeof(q->pod_namespace), "%s", pod->pod_namespace);

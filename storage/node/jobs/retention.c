@@ -133,9 +133,7 @@ static void drop_oldest(const struct worker *by, struct housekeeping_kept *kept,
 
 static enum err drop_some(const struct worker *by, struct housekeeping_kept *kept, uint32_t n_shards, const bool *stop)
 {
-    if (kept == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(kept);
     if (node_table_restoring(by->cluster->table)) {
         return OK;
     }

@@ -40,9 +40,7 @@ enum err risk_gauges_set(const struct cluster *c, const struct shard_voters *sha
     struct shards_at_risk risk;
     TRY(node_table_unpack(c->table, a, &map));
     bool *down = arena_calloc(a, map.n_nodes + 1, sizeof(*down));
-    if (down == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(down);
     for (size_t i = 0; i < map.n_nodes; i++) {
         down[i] = conditions_get(c->conditions, (struct node_id){map.nodes[i]->node}).down;
     }

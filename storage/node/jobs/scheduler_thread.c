@@ -130,9 +130,7 @@ static enum err on_propose(void *ctx, const struct scheduler_proposal *p)
 {
     struct scheduler_thread *t = ctx;
     struct outcome *o = mem_alloc(sizeof(*o));
-    if (o == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(o);
     o->thread = t;
     o->ticket = p->ticket;
     const struct proposal_spec spec = {

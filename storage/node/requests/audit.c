@@ -61,9 +61,7 @@ struct line {
 enum err audit_new(const struct cluster *c, struct audit **out)
 {
     struct audit *a = mem_zalloc(sizeof(*a));
-    if (a == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a);
     a->cluster = c;
     (void)pthread_mutex_init(&a->lock, NULL);
     *out = a;
@@ -403,9 +401,7 @@ enum err audit_take(struct audit *a, struct rpc_request *r)
         return OK;
     }
     struct pending *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->audit = a;
     arena_init(&p->arena, WORDS_ARENA_BYTES);
     buf_init(&p->stamped, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES - r->attach.n);

@@ -60,9 +60,7 @@ static enum err pull_new(const struct cluster *c, struct rpc_request *r, struct 
         return ERR_INVAL;
     }
     struct pull *pull = mem_zalloc(sizeof(*pull));
-    if (pull == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(pull);
     pull->cluster = c;
     pull->request = r;
     pull->p.shard = r->head.shard;

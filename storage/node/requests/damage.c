@@ -45,9 +45,7 @@ static enum err order_encode(struct node_id self, const Pb__ReadScrub *req, stru
 static enum err order_send(const struct damage_parts *p, const Pb__ReadScrub *req)
 {
     struct order *o = mem_zalloc(sizeof(*o));
-    if (o == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(o);
     buf_init(&o->bytes, 2 * VOLUME_OFFER_BYTES_MAX);
     enum err e = order_encode(p->node->self, req, &o->bytes);
     if (e != OK) {
@@ -105,9 +103,7 @@ static enum err pass_fill(const struct scrub_pass *from, struct arena *arena, Pb
         return OK;
     }
     Pb__ScrubPass *pass = arena_alloc(arena, sizeof(*pass));
-    if (pass == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(pass);
     pb__scrub_pass__init(pass);
     pass->started_ms = from->started_ms;
     pass->ended_ms = from->ended_ms;
@@ -146,9 +142,7 @@ static enum err damage_add(const struct volume_damage *from, struct arena *arena
                                                [VOLUME_DAMAGE_WAITING] = PB__DAMAGE__STATE__WAITING,
                                                [VOLUME_DAMAGE_LOST] = PB__DAMAGE__STATE__LOST};
     Pb__Damage *d = arena_alloc(arena, sizeof(*d) + from->key_n);
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     pb__damage__init(d);
     d->has_shard = from->has_shard;
     d->shard = from->shard.v;
@@ -165,9 +159,7 @@ static enum err damage_fill(struct volume *volume, uint32_t from, struct arena *
 {
     struct volume_damage damage;
     out->damage = arena_calloc(arena, PAGE_DAMAGE_MAX, sizeof(Pb__Damage *));
-    if (out->damage == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->damage);
     while (volume_damage_get(volume, from + out->n_damage, &damage)) {
         if (out->n_damage == PAGE_DAMAGE_MAX) {
             out->damage_next = from + PAGE_DAMAGE_MAX;

@@ -40,9 +40,7 @@ static void frame_send(void *ctx, struct node_id to, struct slice frame)
 enum err linear_new(const struct cluster *c, struct readers *readers, struct linear **out)
 {
     struct linear *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l);
     l->node = c->node;
     l->cluster = c;
     l->readers = readers;
@@ -96,9 +94,7 @@ static enum err read_new(struct linear *l, struct rpc_request *r, struct linear_
         return ERR_OVERLOAD;
     }
     struct linear_read *lr = mem_zalloc(sizeof(*lr));
-    if (lr == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(lr);
     lr->linear = l;
     lr->request = r;
     lr->read.shard = r->head.shard;

@@ -48,9 +48,7 @@ enum err proposer_new(const struct cluster *c, struct writer *w, struct callers 
                       const struct propose_events *on, struct proposer **out)
 {
     struct proposer *p = mem_alloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     *p = (struct proposer){.node = c->node, .cluster = c, .writer = w, .callers = callers, .on = *on};
     *out = p;
     return OK;
@@ -311,9 +309,7 @@ static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struc
     uint32_t raw_bytes = op->raw_bytes;
     pb__op_stage_chunk__free_unpacked(op, NULL);
     struct node_write *w = write_new(p, 0, r->head.shard.v, r->head.account, r->head.method);
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->write.proposal.staged_index = staged_index;
     w->write.proposal.staged_offset = staged_offset;
     w->write.proposal.staged_raw_bytes = raw_bytes;
@@ -402,9 +398,7 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
         return ERR_UNAVAILABLE;
     }
     struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->account, spec->method);
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     if (spec->staged_index == 0) {
         struct entry_head h = {.method = (uint16_t)spec->method,
                                .shard = spec->shard,

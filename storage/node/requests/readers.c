@@ -329,9 +329,7 @@ static enum err readers_start(struct readers *p, uint32_t threads)
 enum err readers_open(const struct facts *own, struct proposer *proposer, uint32_t threads, struct readers **out)
 {
     struct readers *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->node = own->node;
     p->cluster = own->cluster;
     p->writer = own->writer;

@@ -17,9 +17,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
     r->balancer = cfg->balancer;
     r->counts = mem_sparse(SHARDS_MAX + 1, sizeof(*r->counts));
-    if (r->counts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->counts);
     TRY(audit_new(cfg->cluster, &r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     const struct facts own = {

@@ -38,9 +38,7 @@ static struct searcher *searcher_find(const struct searches *s, struct account_i
 static enum err searcher_new(struct searches *s, struct account_id a, struct searcher **out)
 {
     struct searcher *x = mem_zalloc(sizeof(*x));
-    if (x == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x);
     x->account = a;
     list_init(&x->in_ready);
     enum err e = hmap_insert(&s->accounts, &x->node, a.v);

@@ -317,9 +317,7 @@ static uint64_t own_interval_ms(struct node_id self, uint64_t interval_ms)
 enum err scrub_new(const struct node_common *n, const struct node_config *cfg, struct scrub **out)
 {
     struct scrub *s = mem_zalloc(sizeof(*s));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     s->node = n;
     s->bytes_per_s = cfg->scrub_bytes_per_s != 0 ? cfg->scrub_bytes_per_s : UINT64_MAX;
     s->interval_ms = own_interval_ms(n->self, cfg->scrub_interval_ms);

@@ -71,9 +71,7 @@ struct groups {
 enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out)
 {
     struct groups *g = mem_sparse(1, sizeof(*g));
-    if (g == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g);
     g->node = n;
     g->cluster = c;
     g->planner_rests = UINT64_MAX;

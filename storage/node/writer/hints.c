@@ -41,9 +41,7 @@ enum err hints_new(const struct node_common *n, struct shards *shards, void (*le
                    void *ctx, struct hints **out)
 {
     struct hints *h = mem_sparse(1, sizeof(*h) + (SHARDS_MAX + 1) * sizeof(h->at[0]));
-    if (h == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h);
     h->node = n;
     h->shards = shards;
     h->leads = leads;

@@ -239,9 +239,7 @@ enum err prefetcher_new(const struct node_common *n, uint64_t dedupe_ms, const s
                         struct prefetcher **out)
 {
     struct prefetcher *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->node = n;
     p->dedupe_ms = dedupe_ms;
     p->on = *on;

@@ -143,9 +143,7 @@ static enum err replicas_open(struct shards *s)
 enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each, struct shards **out)
 {
     struct shards *s = mem_sparse(1, sizeof(*s) + (SHARDS_MAX + 1) * sizeof(s->at[0]));
-    if (s == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s);
     list_init(&s->changed);
     list_init(&s->committed);
     s->node = n;

@@ -355,9 +355,7 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
                     const struct writer_events *on, struct writer **out)
 {
     struct writer *w = mem_zalloc(sizeof(*w));
-    if (w == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w);
     w->node = n;
     w->cluster = c;
     w->on = *on;

@@ -57,9 +57,7 @@ static void mail_export_fini(struct mail_export *x)
 static enum err export_text_keep(struct mail_export *x, struct slice text, struct buf *list)
 {
     const char *copy = arena_slice_str(&x->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     return buf_append(list, (const void *)&copy, sizeof(copy));
 }
 

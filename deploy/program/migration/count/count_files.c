@@ -70,9 +70,7 @@ static enum err place_below(const struct counted_directory *d, const char *name,
                             struct count_place *out)
 {
     const char *shown = arena_printf(arena, "%s/%s", d->place.shown, name);
-    if (shown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shown);
     const size_t above = strlen(d->place.shown) - strlen(d->place.name);
     *out = (struct count_place){shown, shown + above + (d->place.name[0] == '\0')};
     return OK;
@@ -212,9 +210,7 @@ static enum err link_examine(struct file_count *f, const struct counted_director
         return OK;
     }
     struct store_link *link = arena_alloc(&f->arena, sizeof(*link));
-    if (link == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(link);
     *link = (struct store_link){.target = {st.st_dev, st.st_ino}, .next = f->links};
     TRY(place_below(d, name, &f->arena, &link->place));
     f->links = link;
@@ -475,9 +471,7 @@ static enum err top_count(struct file_count *f, const char *path, size_t operato
 static enum err home_count(struct file_count *f, const char *pattern, struct pattern_path path)
 {
     const char *home = arena_slice_str(&f->arena, slice_make(path.text, home_bytes_of(pattern, path)));
-    if (home == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(home);
     if (home[0] == '\0' || access(home, R_OK) != 0) {
         return OK;
     }

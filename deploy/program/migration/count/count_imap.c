@@ -114,9 +114,7 @@ static enum err prefixes_keep(void *user, const struct imap_response *r)
     struct imap_count *s = user;
     for (size_t i = 0; r->kind == IMAP_RESPONSE_NAMESPACE && i < r->n && s->n_namespaces < IMAP_NAMESPACES_MAX; i++) {
         const char *prefix = arena_slice_str(&s->arena, r->namespaces[i].prefix);
-        if (prefix == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(prefix);
         s->namespaces[s->n_namespaces] = r->namespaces[i];
         s->namespaces[s->n_namespaces++].prefix = slice_str(prefix);
     }
@@ -151,9 +149,7 @@ static enum err server_folder_keep(void *user, const struct imap_response *r)
                                     .quoted = server_link_quoted(name, &s->arena),
                                     .named_by = s->naming,
                                     .listed = r->listed};
-    if (f.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f.name);
     if (f.quoted == NULL) {
         return OK;
     }
@@ -201,9 +197,7 @@ static void server_folders_merge(struct imap_count *s)
 
 static enum err pattern_list(struct imap_count *s, const char *pattern)
 {
-    if (pattern == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(pattern);
     const char *quoted = server_link_quoted(slice_str(pattern), &s->arena);
     if (quoted == NULL) {
         return OK;

@@ -55,9 +55,7 @@ static enum err set_file_keywords(struct file_list *s, struct listed_file *f, co
         return OK;
     }
     f->keywords = arena_slice_str(s->arena, buf_slice(list));
-    if (f->keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->keywords);
     return OK;
 }
 
@@ -89,9 +87,7 @@ enum err courier_keywords_parse(struct slice text, struct file_list *s, size_t *
     text = whole_lines(text);
     const size_t lines = size_min(lines_count(text), COURIER_KEYWORDS_MAX);
     struct slice *names = arena_calloc(s->arena, lines + 1, sizeof(*names));
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     size_t n = 0;
     for (struct slice line = piece_take(&text, '\n'); line.n > 0 && n < lines; line = piece_take(&text, '\n')) {
         names[n++] = line;
@@ -260,9 +256,7 @@ static enum err set_courier_uidl(const struct pop3_line *line, struct arena *are
         TRY(buf_printf(&uidl, "-%llu", (unsigned long long)line->uidvalidity));
     }
     record->uidl = slice_str(arena_slice_str(arena, buf_slice(&uidl)));
-    if (record->uidl.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(record->uidl.p);
     return OK;
 }
 

@@ -24,9 +24,7 @@ static enum err append_exchanged(struct slice text, uint8_t from, uint8_t to, st
 static enum err keep_text(const struct buf *text, struct arena *arena, const char **out)
 {
     const char *copy = arena_slice_str(arena, buf_slice(text));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = copy;
     return OK;
 }
@@ -103,9 +101,7 @@ enum err disk_name_subscriptions(struct slice text, bool by_courier, struct disk
                                  struct disk_subscriptions *out)
 {
     struct disk_subscriptions s = {.names = arena_calloc(arena, lines_count(text) + 1, sizeof(*s.names))};
-    if (s.names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s.names);
     uint8_t between = naming.fs ? '/' : '.';
     text = lines_begin(text);
     for (size_t number = 1; text.n > 0; number++) {

@@ -66,9 +66,7 @@ static enum err index_files(struct file_list *s)
     }
     s->mask = slots - 1;
     s->slots = arena_calloc(s->arena, slots, sizeof(struct listed_file *));
-    if (s->slots == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->slots);
     for (size_t i = 0; i < s->n; i++) {
         struct listed_file **slot = slot_of_base(s, s->files[i]->record.base);
         if (*slot == NULL || i < s->n_recorded) {
@@ -93,9 +91,7 @@ static enum err mark_file_seen(struct file_list *s, struct listed_file *f, const
 static enum err add_unrecorded(struct scan_round *r, const char *name, struct listed_file **out)
 {
     struct listed_file *f = arena_zalloc(r->scan->arena, sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     TRY(mark_file_seen(r->scan, f, name, false));
     struct slice whole = slice_str(f->name);
     f->record.base = f->record.guid = piece_cut(&whole, ':');
@@ -208,9 +204,7 @@ static enum err keep_found(const struct scan_round *r, struct file_list *out)
 {
     struct file_list s = *r->scan;
     s.files = arena_calloc(s.arena, s.n + r->n_unrecorded + 1, sizeof(struct listed_file *));
-    if (s.files == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s.files);
     s.n = 0;
     for (size_t i = 0; i < r->scan->n; i++) {
         if (r->scan->files[i]->name != NULL) {

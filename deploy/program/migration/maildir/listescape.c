@@ -46,9 +46,7 @@ enum err listescape_decode(const char *name, struct disk_naming naming, const ch
         return OK;
     }
     char *to = arena_zalloc(arena, strlen(name) + 1);
-    if (to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(to);
     const char *decoded = to;
     result.doubtful = *escape != LISTESCAPE_USUAL;
     for (const char *at = name; *at != '\0'; at++, to++) {

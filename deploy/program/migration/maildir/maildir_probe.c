@@ -154,9 +154,7 @@ static enum err maildirs_find(struct maildir_search *s, const char *path, const 
         part--;
     }
     const char *whole = arena_printf(&arena, "%s%.*s", path, (int)(part - rest), rest);
-    if (whole == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(whole);
     s->tries++;
     if (tree_open_path(whole, code == NULL && path[0] != '\0' ? strlen(path) : strlen(whole), &dir, &why) != OK) {
         return OK;
@@ -170,9 +168,7 @@ static enum err maildirs_find(struct maildir_search *s, const char *path, const 
     }
     for (const char *name = tree_next(&names); name != NULL && search_goes_on(s); name = tree_next(&names)) {
         const char *next = arena_printf(&arena, "%s%s", whole, name);
-        if (next == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(next);
         if (strncmp(name, part, (size_t)(code - part)) == 0 && (name[0] != '.' || part[0] == '.')) {
             TRY(maildirs_find(s, next, code + strcspn(code, "/")));
         }

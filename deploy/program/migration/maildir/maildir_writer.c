@@ -68,9 +68,7 @@ static enum err plan_folders(struct export_run *x)
 {
     const size_t n = x->account.n_folders;
     x->plan = arena_calloc(&x->arena, n + 1, sizeof(*x->plan));
-    if (x->plan == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x->plan);
     for (size_t i = 0; i < n; i++) {
         x->plan[i].folder = &x->account.folders[i];
         TRY(plan_folder(x, &x->plan[i]));
@@ -209,9 +207,7 @@ static enum err remove_directory(struct export_run *x, const char *path)
     const char *slash = strrchr(path, '/');
     const size_t above = slash == NULL ? 0 : (size_t)(slash - path) + 1;
     const char *parent = arena_slice_str(&x->arena, slice_make(path, above));
-    if (parent == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(parent);
     SCOPED_DIR(dir);
     TRY(tree_open(&x->w.root, parent, &dir, x->w.why));
     if (unlinkat(dir.fd, path + above, AT_REMOVEDIR) == 0) {

@@ -86,9 +86,7 @@ static void zstd_end(ZSTD_DCtx **z)
 static enum err decode_zstd(struct slice *in, struct buf *out)
 {
     SCOPED(zstd_end) ZSTD_DCtx *z = ZSTD_createDCtx();
-    if (z == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(z);
     ZSTD_inBuffer from = {in->p, in->n, 0};
     for (size_t more = 1; more > 0;) {
         uint8_t chunk[CHUNK_BYTES];

@@ -257,9 +257,7 @@ enum err pattern_path(const char *pattern, const char *address, struct arena *ar
         path.personal = x.personal;
     }
     path.text = arena_slice_str(arena, buf_slice(&text));
-    if (path.text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(path.text);
     *out = path;
     return OK;
 }

@@ -55,9 +55,7 @@ static enum err add_found_folder(struct folder_search *s, const char *name, cons
     for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         const struct reader_folder parent = {
             .name = arena_slice_str(s->arena, slice_make(name, (size_t)(slash - name))), .noselect = true};
-        if (parent.name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(parent.name);
         TRY(buf_append(&s->found, &parent, sizeof(parent)));
     }
     return OK;
@@ -81,9 +79,7 @@ static enum err find_inbox_directory(struct folder_search *s)
         }
         const char *dirname = s->settings.dirname;
         const char *path = arena_printf(s->arena, dirname[0] == '\0' ? "%s%s" : "%s/%s", name, dirname);
-        if (path == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(path);
         if (tree_open(&s->r->root, path, &dir, &ignored) == OK && (has_messages_dir(&dir) || tree_has(&dir, "new")) &&
             (s->inbox[0] == '\0' || strcmp(path, s->inbox) < 0)) {
             s->inbox = path;
@@ -220,9 +216,7 @@ static enum err keep_one_of_each_name(struct folder_search *s, struct reader_acc
     }
     account->folders = arena_dup(s->arena, all, kept * sizeof(*all));
     account->n_folders = kept;
-    if (account->folders == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(account->folders);
     return OK;
 }
 
@@ -237,9 +231,7 @@ static enum err find_special_use(const struct reading *r, struct arena *arena, s
     }
     for (size_t i = 0; i < r->source->n_uses; i++) {
         const char *name = namespace_stored_name(r->naming.ns, r->source->uses[i]->name, arena);
-        if (name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(name);
         if (strcmp(folder->name, name) == 0) {
             folder->special_use = r->source->uses[i]->special_use;
         }

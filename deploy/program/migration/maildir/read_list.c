@@ -42,9 +42,7 @@ struct folder_listing {
 static enum err keep_file_text(const struct buf *text, struct arena *arena, struct slice *out)
 {
     *out = slice_make(arena_slice_str(arena, buf_slice(text)), text->len);
-    if (out->p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->p);
     return OK;
 }
 
@@ -140,9 +138,7 @@ static enum err name_letters(struct folder_listing *l, uint32_t letters, const c
         l->last_letters = letters;
         l->last_keywords = arena_slice_str(l->arena, buf_slice(&list));
     }
-    if (l->last_keywords == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->last_keywords);
     if (l->last_keywords[0] != '\0') {
         *out = l->last_keywords;
     }
@@ -170,9 +166,7 @@ static enum err set_uidl_and_place(const struct folder_listing *l, const struct 
         return OK;
     }
     m->uidl = arena_slice_str(l->arena, buf_slice(&uidl));
-    if (m->uidl == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->uidl);
     return OK;
 }
 
@@ -234,9 +228,7 @@ static void note_unrecorded(const struct folder_listing *l, size_t n)
 static enum err list_files(struct folder_listing *l, const struct file_list *s)
 {
     l->list.messages = arena_calloc(l->arena, s->n + 1, sizeof(*l->list.messages));
-    if (l->list.messages == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->list.messages);
     size_t i = 0;
     for (; i < s->n_recorded && !l->renumbers; i++) {
         TRY(list_file(l, s->files[i], s->files[i]->record.uid));

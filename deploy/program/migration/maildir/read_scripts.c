@@ -87,9 +87,7 @@ static struct reader_script *script_by_name(const struct script_search *s, struc
 static enum err add_found_script(struct script_search *s, struct slice name, struct slice text, bool active)
 {
     const struct reader_script script = {arena_slice_str(s->arena, name), text, active};
-    if (script.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(script.name);
     s->account->scripts[s->account->n_scripts++] = script;
     return OK;
 }
@@ -211,9 +209,7 @@ enum err maildir_read_scripts(struct reading *r, struct arena *arena, struct rea
         return OK;
     }
     account->scripts = arena_calloc(arena, SCRIPTS_MAX + 1, sizeof(*account->scripts));
-    if (account->scripts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(account->scripts);
     SCOPED(script_search_fini)
     struct script_search s = {.r = r, .arena = arena, .account = account, .dir.fd = -1, .active_dir.fd = -1};
     buf_init(&s.why, FINDINGS_BYTES_MAX);

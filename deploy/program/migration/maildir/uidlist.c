@@ -117,9 +117,7 @@ enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *o
     }
     p.list.n = records.len / sizeof(*p.list.records);
     p.list.records = arena_dup(arena, buf_slice(&records).p, records.len);
-    if (p.list.records == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.list.records);
     number_places(&p);
     *out = p.list;
     return OK;

@@ -143,9 +143,7 @@ static enum err keep_or_remove_file(struct folder_writing *f, size_t which, cons
     }
     const size_t index = (size_t)(m - f->list->messages);
     f->bases[index] = arena_slice_str(f->arena, slice_make(name, strcspn(name, ":")));
-    if (f->bases[index] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->bases[index]);
     SCOPED_BUF(wanted, PATH_MAX);
     TRY(name_with_letters(f, index, &wanted));
     const char *right = (const char *)buf_slice(&wanted).p;
@@ -204,9 +202,7 @@ static enum err write_body_file(void *user, const struct reader_body *body)
     const size_t index = (size_t)(m - f->list->messages);
     const size_t bytes = body->octets.n;
     f->bases[index] = arena_printf(f->arena, "%s%zu,W=%zu", start, bytes, bytes + octets_bare_lfs(body->octets));
-    if (f->bases[index] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f->bases[index]);
     TRY(output_begin(&f->dirs[DIR_TMP], f->bases[index], body->octets, &m->internal_s, f->w->why));
     f->w->counts.added++;
     f->w->counts.bytes += bytes;
@@ -217,9 +213,7 @@ static enum err write_body_file(void *user, const struct reader_body *body)
 static enum err write_missing_files(struct folder_writing *f, const struct reader_folder *folder)
 {
     const struct reader_message **wanted = arena_calloc(f->arena, f->list->n + 1, sizeof(struct reader_message *));
-    if (wanted == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(wanted);
     size_t n = 0;
     for (size_t i = 0; i < f->list->n; i++) {
         if (f->bases[i] == NULL) {
@@ -273,9 +267,7 @@ enum err maildir_write_folder(struct writing *w, const struct reader_folder *fol
 {
     SCOPED_FOLDER_WRITING(f, .w = w, .list = list, .arena = arena);
     f.bases = arena_calloc(arena, list->n + 1, sizeof(*f.bases));
-    if (f.bases == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f.bases);
     TRY(open_message_dirs(&f, path));
     TRY(write_keywords_file(&f));
     for (size_t i = 0; i < DIRS; i++) {

@@ -115,9 +115,7 @@ enum err write_lists_uidlist(const struct reader_list *list, const char *const *
                              struct slice guid_seed, struct arena *arena, struct buf *out)
 {
     const uint32_t *numbers = pop3_numbers(list, arena);
-    if (numbers == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(numbers);
     TRY(buf_printf(out, "3 V%u N%u G%016llx%08x%08x\n", list->uidvalidity, list->uidnext,
                    (unsigned long long)hash_stable(guid_seed.p, guid_seed.n), crc32c(0, guid_seed.p, guid_seed.n),
                    list->uidvalidity));

@@ -65,15 +65,11 @@ enum err maildir_write_scripts(struct writing *w, const struct tree_dir *home, c
                                const struct reader_account *account, struct arena *arena)
 {
     const char **files = arena_calloc(arena, account->n_scripts + 1, sizeof(*files));
-    if (files == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(files);
     const char *active = NULL;
     for (size_t i = 0; i < account->n_scripts; i++) {
         files[i] = file_of_script(w, account->scripts[i].name, arena);
-        if (files[i] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(files[i]);
         TRY(output_replace(scripts, files[i], account->scripts[i].text, w->why));
         if (account->scripts[i].active) {
             active = files[i];

@@ -56,9 +56,7 @@ static enum err namespaces_take(void *user, const struct imap_response *r)
         struct imap_namespace *n = &w->namespaces[w->n_namespaces++];
         *n = r->namespaces[i];
         n->prefix = slice_str(arena_slice_str(w->arena, n->prefix));
-        if (n->prefix.p == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(n->prefix.p);
     }
     return OK;
 }
@@ -78,9 +76,7 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
 {
     SCOPED_BUF(reason, SOURCE_WHY_BYTES);
     w->namespaces = arena_calloc(w->arena, IMAP_NAMESPACES_MAX, sizeof(*w->namespaces));
-    if (w->namespaces == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(w->namespaces);
     if ((w->client->offers & OFFERS_NAMESPACE) != 0) {
         TRY(imap_client_run(w->client, "NAMESPACE", NULL, NULL, namespaces_take, w, why));
     } else {
@@ -161,9 +157,7 @@ static enum err shared_prefix_find(const struct folder_walk *w, struct reader_ac
             n->prefix.p[n->prefix.n - 1] == (uint8_t)io->separator &&
             client_name_decode(n->prefix, io->separator, &decoded) == OK) {
             io->shared_prefix = arena_printf(w->arena, "%s%c", (const char *)buf_slice(&decoded).p, io->separator);
-            if (io->shared_prefix == NULL) {
-                return ERR_NOMEM;
-            }
+            TRY_ALLOC(io->shared_prefix);
             break;
         }
         buf_reset(&decoded);
@@ -188,9 +182,7 @@ static enum err listed_name_make(struct folder_walk *w, const struct imap_respon
         return ERR_NOMEM;
     }
     const char *shown = namespace_client_name(w->names, stored, w->arena);
-    if (shown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shown);
     *out = (struct listed_name){
         .folder = {.name = stored, .noselect = r->listed.noselect, .special_use = r->listed.special_use},
         .own = {.quoted_name = quoted},
@@ -252,9 +244,7 @@ static enum err names_read(struct folder_walk *w, const char *command, const cha
     }
     TRY(e);
     struct listed_name *names = arena_alloc(w->arena, w->listed.len + sizeof(*names));
-    if (names == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(names);
     *out_n = w->listed.len / sizeof(*names);
     if (*out_n > 0) {
         memcpy(names, buf_slice(&w->listed).p, w->listed.len);
@@ -300,9 +290,7 @@ static enum err own_folders_read(struct folder_walk *w, struct reader_account *a
     }
     TRY(names_read(w, "LIST", options, &names, &n, why));
     a->folders = arena_calloc(w->arena, n + 1, sizeof(*a->folders));
-    if (a->folders == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a->folders);
     for (size_t i = 0; i < n; i++) {
         folder_add(w, &names[i], a);
     }
@@ -320,9 +308,7 @@ static enum err subscribed_names_read(struct folder_walk *w, struct reader_accou
     w->subscriptions = true;
     TRY(names_read(w, "LSUB", NULL, &names, &n, why));
     a->subscriptions = arena_calloc(w->arena, n + 1, sizeof(*a->subscriptions));
-    if (a->subscriptions == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a->subscriptions);
     for (size_t i = 0; i < n; i++) {
         if (i == 0 || strcmp(names[i - 1].folder.name, names[i].folder.name) != 0) {
             a->subscriptions[a->n_subscriptions++] = names[i].folder.name;
@@ -355,9 +341,7 @@ static enum err status_keep(struct reader_folder *folder, const struct imap_coun
     put_le32(stamp + 8, counts->messages);
     put_le64(stamp + 12, counts->highestmodseq);
     const void *copy = arena_dup(arena, stamp, sizeof(stamp));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     folder->stamp = slice_make(copy, sizeof(stamp));
     return OK;
 }
@@ -476,9 +460,7 @@ static enum err acl_take(void *user, const struct imap_response *r)
         return OK;
     }
     a->rights = arena_calloc(a->arena, r->n + 1, sizeof(*a->rights));
-    if (a->rights == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a->rights);
     for (const struct reader_right *right = r->rights; right < r->rights + r->n; right++) {
         if (names_owner_or_master(a->account, right->identifier) ||
             (a->by_courier && strcmp(right->identifier, "administrators") == 0)) {

@@ -31,9 +31,7 @@ static enum err listing_keywords_keep(struct message_listing *l, const char *key
 {
     if (keywords != NULL && (l->last_keywords == NULL || strcmp(l->last_keywords, keywords) != 0)) {
         l->last_keywords = arena_strdup(l->arena, keywords);
-        if (l->last_keywords == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(l->last_keywords);
     }
     *out = NULL;
     if (keywords != NULL) {
@@ -77,9 +75,7 @@ static enum err listing_begin(struct message_listing *l, size_t n)
         l->room = n + 1;
         l->messages = arena_alloc(l->arena, l->room * sizeof(*l->messages));
     }
-    if (l->messages == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->messages);
     memset(l->messages, 0, n * sizeof(*l->messages));
     l->n = n;
     l->lost_keywords = 0;
@@ -152,9 +148,7 @@ static enum err details_miss(void *user, size_t i, enum err e, const char *reaso
     if (e != ERR_EXPUNGED) {
         l->messages[i].own = arena_strdup(l->arena, reason);
     }
-    if (l->messages[i].own == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(l->messages[i].own);
     return OK;
 }
 
@@ -268,9 +262,7 @@ enum err imap_client_bodies(struct imap_client *c, const struct reader_message *
                                       .message = body_message,
                                       .take = body_take,
                                       .miss = body_miss};
-    if (b.messages == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b.messages);
     for (size_t i = 0; i < n; i++) {
         b.messages[fetch.n] = wanted[i];
         if (wanted[i]->own != NULL) {

@@ -128,9 +128,7 @@ static enum err pop3_uidls_read(struct pop3_reading *p, struct buf *why)
         } else {
             m->uidl = arena_slice_str(p->arena, text);
         }
-        if (m->uidl == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(m->uidl);
     }
     p->known = p->pop3_side;
     return pop3_listing_end(p, why);

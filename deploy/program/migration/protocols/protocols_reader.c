@@ -85,9 +85,7 @@ enum err protocols_reader_open(struct sources *sources, const Pb__Source *source
                        "the source has no master user (--user), and --passwords gives no password for this account");
     }
     struct protocols_reader *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->reader.ops = &without_pop3;
     if (source->pop3 != NULL) {
         p->reader.ops = &with_pop3;

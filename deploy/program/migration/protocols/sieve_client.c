@@ -86,9 +86,7 @@ static enum err sieve_line_read(struct sieve_reading *s, struct sieve_line *out,
         return server_link_fail(&s->link, ERR_LIMIT, "the scripts are too large", slice_str(""), why);
     }
     out->text.p = (const uint8_t *)arena_slice_str(s->arena, out->text);
-    if (out->text.p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->text.p);
     return OK;
 }
 
@@ -147,9 +145,7 @@ enum err sieve_client_scripts(const struct source_account *account, struct arena
         .account = account,
         .arena = arena,
         .scripts = arena_calloc(arena, SOURCE_SCRIPTS_MAX, sizeof(struct reader_script))};
-    if (s.scripts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s.scripts);
     TRY(server_link_log_in(&s.link, account, &source_managesieve, why));
     TRY(sieve_names_read(&s, why));
     for (size_t i = 0; i < s.n; i++) {

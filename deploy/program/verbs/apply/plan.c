@@ -99,9 +99,7 @@ static enum err steps_make(struct verb_plan *p)
         most += json_object_size(p->wanted.entries[kind]) + json_object_size(p->present.entries[kind]);
     }
     p->steps = mem_zalloc(most * sizeof(*p->steps));
-    if (p->steps == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p->steps);
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
         TRY(kind_steps_add(p, kind));
     }

@@ -59,9 +59,7 @@ enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name,
         return import_address_fold(&v->arena, slice_str(name), out);
     }
     const char *whole = arena_printf(&v->arena, "@%s", name);
-    if (whole == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(whole);
     TRY(import_address_fold(&v->arena, slice_str(whole), &whole));
     *out = whole + 1;
     return OK;
@@ -126,8 +124,6 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
         TRY(document_list_take(v, kind, document, io));
     }
     io->entries[STATE_TENANT] = json_pack("{sO}", tenant, document);
-    if (io->entries[STATE_TENANT] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->entries[STATE_TENANT]);
     return OK;
 }

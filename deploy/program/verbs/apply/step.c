@@ -50,9 +50,7 @@ enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *membe
     snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
     struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL, name};
     *out = (struct verb_nested_end){.why = "out of memory"};
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     if (s->present != NULL) { /* in its stored spelling */
         n.subject = json_string_value(json_object_get(s->present, k->key));
     }

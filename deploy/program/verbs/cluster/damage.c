@@ -49,9 +49,7 @@ enum err verb_damage_list(struct verb *v, uint64_t node, Pb__Damage ***out, size
     Pb__ReadScrub req = PB__READ_SCRUB__INIT;
     Pb__Damage **all = arena_calloc(&v->arena, VOLUME_DAMAGE_MAX, sizeof(Pb__Damage *));
     size_t n = 0;
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     do {
         Pb__ReadScrubResult *page;
         TRY(verb_scrub(v, node, &req, &page));
@@ -193,9 +191,7 @@ enum err verb_unsound_find(struct verb *v, struct verb_unsound *out)
     const Pb__ReadMapResult *map;
     TRY(verb_map(v, &map));
     *out = (struct verb_unsound){.nodes = arena_calloc(&v->arena, map->n_states + 1, sizeof(Pb__ReadScrubResult *))};
-    if (out->nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->nodes);
     if (map->n_states == 0) { /* a single server is in no table of nodes */
         out->n += verb_scrub(v, map->node, &req, &out->nodes[0]) == OK;
     }

@@ -188,9 +188,7 @@ static void replicas_list(struct verb *v, const struct verb_unsound *u)
 enum err verb_scrub_status(struct verb *v, const struct verb_node_list *nodes)
 {
     struct verb_unsound unsound = {.nodes = arena_calloc(&v->arena, nodes->n, sizeof(Pb__ReadScrubResult *))};
-    if (unsound.nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(unsound.nodes);
     const enum err failed = nodes_list(v, nodes, &unsound);
     replicas_list(v, &unsound);
     verb_list(v, "damage");

@@ -348,9 +348,7 @@ static enum err import_source_find(struct verb *v, struct verb_import *job)
                             "there is no such source (see `pillarbox ctl source list`)");
     }
     job->source = arena_strdup(&job->set.arena, source->name);
-    if (job->source == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(job->source);
     return OK;
 }
 

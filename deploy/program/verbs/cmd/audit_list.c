@@ -56,9 +56,7 @@ static enum err value_is_shown(struct verb *v, const Pb__AuditScope *scope, stru
                                bool *out)
 {
     const char *name = arena_slice_str(&v->arena, value);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     if (slice_eq_str(key, "tenant")) {
         *out = value.n == 0 || strcmp(name, scope->tenant_name) == 0;
         return OK;
@@ -103,9 +101,7 @@ static enum err text_hide(struct verb *v, const Pb__AuditScope *scope, char **io
     SCOPED_BUF(shown, STATE_BYTES_MAX);
     TRY(state_hide(v, scope, *io, &shown));
     *io = arena_slice_str(&v->arena, buf_slice(&shown));
-    if (*io == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io);
     return OK;
 }
 

@@ -72,9 +72,7 @@ static enum err group_count(struct verb *v, const struct verb_kept *kept, void *
         g = &all->list[all->n++];
         *g = (struct deleted_group){kept->key.mailbox, arena_slice_str(&all->arena, kept->mailbox), kept->key.ms};
     }
-    if (g->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g->name);
     g->last_ms = kept->key.ms;
     g->messages++;
     g->bytes += kept->size;
@@ -89,9 +87,7 @@ static enum err deleted_list_run(struct verb *v)
     SCOPED(deleted_groups_fini) struct deleted_groups all = {.n = 0};
     arena_init(&all.arena, 64 * 1024 * 1024);
     all.list = arena_alloc(&all.arena, GROUPS_MAX * sizeof(*all.list));
-    if (all.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all.list);
     TRY(verb_kept_open(v, &walk));
     walk.request.no_headers = true;
     TRY(verb_kept_all(v, &walk, group_count, &all));

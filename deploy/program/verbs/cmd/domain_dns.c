@@ -99,9 +99,7 @@ static enum err try_reader(struct verb *v, const char *local, const char *domain
 {
     const Pb__ReadResolveResult *r;
     const char *address = arena_printf(&v->arena, "%s@%s", local, domain);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     TRY(verb_resolve(v, address, &r));
     /* Of a relayed domain's addresses only postmaster is sure to exist. */
     if (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0)) {

@@ -239,9 +239,7 @@ static enum err stranger_check(struct verb *v, const Pb__DirectoryItem *item, vo
     }
     const char *old_name =
         arena_printf(&v->arena, "%.*s%s", (int)mail_address_split_str(item->name).local.n, item->name, r->names.from);
-    if (old_name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(old_name);
     if (mail_address_valid(slice_str(old_name), MAIL_ADDRESS_STORED)) {
         TRY(verb_alias_get(v, old_name, &alias));
     }
@@ -590,9 +588,7 @@ static enum err spelled_once(struct verb *v, const char *stored)
     TRY(dir_domain_spellings(&v->arena, slice_str(stored), &all));
     for (size_t i = 0; i < all.n; i++) {
         const char *found = arena_slice_str(&v->arena, all.list[i]);
-        if (found == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(found);
         TRY(verb_domain_find(v, found, &found));
         if (strcmp(found, stored) != 0) {
             return verb_fail(v, ERR_EXISTS, "domain", "%s is stored in two spellings; merge them first",

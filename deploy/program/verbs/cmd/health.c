@@ -142,9 +142,7 @@ static enum err health_run(struct verb *v)
 {
     struct health_survey s;
     struct findings *f = arena_zalloc(&v->arena, sizeof(*f));
-    if (f == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(f);
     f->arena = &v->arena;
     enum err e = health_ask(v, &s);
     if (e != OK) {

@@ -67,9 +67,7 @@ static void new_issuer_fini(struct new_issuer *n)
 static enum err issuer_name_read(struct verb *v, char **out)
 {
     char *name = arena_strdup(&v->arena, verb_text(v, "name"));
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     if (strlen(name) > NAME_BYTES_MAX || name[0] == '-' || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
         return verb_fail(v, ERR_INVAL, "name", "a name has up to 63 letters, digits, '-' and '_'");
@@ -86,14 +84,10 @@ static enum err issuer_domains_parse(struct verb *v, struct verb_set *out)
     struct slice rest = slice_str(verb_text(v, "domains"));
     char **list = arena_calloc(&v->arena, rest.n + 1, sizeof(char *));
     size_t n = 0;
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     do {
         const char *domain = arena_slice_str(&v->arena, piece_take(&rest, ','));
-        if (domain == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(domain);
         if (domain[0] == '\0') {
             return verb_fail(v, ERR_INVAL, "domains", "--domains takes domains, with commas between them");
         }

@@ -89,9 +89,7 @@ static enum err host_unknown(struct verb *v)
             names = arena_printf(&v->arena, "%s%s%s", names, n++ == 0 ? "; relays have fallen silent on " : ", ",
                                  verb_safe(&v->arena, r->host->name));
         }
-        if (names == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(names);
     }
     return verb_fail(v, ERR_NOTFOUND, "host", "no relay has called from '%s'%s",
                      verb_safe(&v->arena, verb_text(v, "host")), names);

@@ -106,9 +106,7 @@ static enum err item_read(struct verb *v, const struct list_param *p, struct sli
                          (const char *)item.p);
     }
     char *copy = arena_slice_str(&v->arena, buf_slice(&text));
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     (*p->items)[(*p->n_items)++] = copy;
     return OK;
 }
@@ -117,9 +115,7 @@ static enum err list_read(struct verb *v, const struct list_param *p)
 {
     struct slice rest = slice_str(verb_text(v, p->name));
     *p->items = arena_calloc(&v->arena, rest.n, sizeof(char *));
-    if (*p->items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*p->items);
     while (rest.n > 0) {
         TRY(item_read(v, p, piece_take(&rest, ',')));
     }

@@ -61,9 +61,7 @@ static enum err owners_read(struct verb *v, const char *domain, struct verb_text
     size_t n;
     TRY(shares_anyone_owners(v->backend, domain, &v->arena, &owners, &n));
     out->list = arena_calloc(&v->arena, n + 1, sizeof(*out->list));
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     for (size_t i = 0; i < n; i++) {
         if (strcmp(mail_address_domain(owners[i].name), domain) == 0) {
             out->list[out->n++] = owners[i].name;

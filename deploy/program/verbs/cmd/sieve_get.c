@@ -39,9 +39,7 @@ static enum err sieve_get_run(struct verb *v)
     }
     const bool active = verb_scripts_named(&all, name)->active;
     const char *copy = arena_slice_str(&v->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     verb_version(v, verb_script_version(text, active));
     VERB_FIELDS(v, {"name", .text = name}, {"text", .text = copy}, {"active", .flag = active});
     return OK;

@@ -107,9 +107,7 @@ static enum err brackets_drop(struct arena *arena, const char **io_address)
         return OK;
     }
     *io_address = arena_slice_str(arena, slice_make(word + 1, strlen(word) - 2));
-    if (*io_address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io_address);
     return OK;
 }
 

@@ -133,9 +133,7 @@ static enum err master_password_read(struct verb *v, Pb__Source *s)
     TRY(verb_fail_why(v, verb_read(v, "password_file", &text, &why), &why));
     TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, "password_file"), &text, &why), &why));
     s->password = arena_slice_str(&v->arena, buf_slice(&text));
-    if (s->password == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->password);
     return OK;
 }
 
@@ -162,9 +160,7 @@ static enum err authorities_read(struct verb *v, Pb__Source *s)
     TRY(verb_fail_why(v, verb_read(v, "ca_file", &pem, &why), &why));
     TRY(verb_fail_why(v, authorities_try(buf_slice(&pem), &why), &why));
     s->ca = (ProtobufCBinaryData){pem.len, arena_dup(&v->arena, buf_slice(&pem).p, pem.len)};
-    if (s->ca.data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->ca.data);
     return OK;
 }
 
@@ -189,9 +185,7 @@ static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
 {
     struct slice rest = slice_str(verb_text(v, "skip_folders"));
     s->skip_folders = arena_calloc(&v->arena, rest.n + 1, sizeof(char *));
-    if (s->skip_folders == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->skip_folders);
     while (rest.n > 0) {
         const struct slice name = piece_take(&rest, ',');
         if (name.n == 0 || slice_ieq_str(name, "INBOX")) {
@@ -257,9 +251,7 @@ static enum err uses_read(struct verb *v, Pb__Source *s)
 {
     struct slice rest = slice_str(verb_text(v, "uses"));
     s->uses = arena_calloc(&v->arena, rest.n + 1, sizeof(Pb__SourceUse *));
-    if (s->uses == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->uses);
     for (; rest.n > 0; s->n_uses++) {
         TRY(use_read(v, piece_take(&rest, ','), &s->uses[s->n_uses]));
     }

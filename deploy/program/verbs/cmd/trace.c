@@ -54,9 +54,7 @@ static enum err filter_take(struct verb *v, Pb__ReadTrace *req)
         req->until_ms = u64_max(verb_number(v, "until"), 1); /* 0 would mean any time */
     }
     req->message_id = arena_slice_str(&v->arena, trace_id_bare(slice_str(verb_text_or(v, "message_id", ""))));
-    if (req->message_id == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(req->message_id);
     TRY(side_take(v, "from", &req->from));
     TRY(side_take(v, "to", &req->to));
     return verb_queue_scope(v, &req->scope);

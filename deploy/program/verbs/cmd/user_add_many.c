@@ -28,9 +28,7 @@ static enum err numbered_name(struct verb *v, size_t i, void *user, char **out)
 {
     const struct numbered *all = user;
     *out = arena_printf(&v->arena, "u%04zu@%s", i + 1, all->domain);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

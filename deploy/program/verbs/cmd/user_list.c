@@ -42,9 +42,7 @@ static enum err listed_accounts_read(struct verb *v, Pb__DirectoryItem *const *i
 {
     const struct verb_batch_reader reader = {.threads = VERB_CALLERS, .user = out, .visit = listed_account_note};
     struct verb_batch_item *batch = arena_calloc(&v->arena, n + 1, sizeof(*batch));
-    if (batch == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(batch);
     for (size_t i = 0; i < n; i++) {
         batch[i] = (struct verb_batch_item){{items[i]->shard}, {items[i]->account}, i};
     }
@@ -69,9 +67,7 @@ static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_
 {
     struct listed_account *accounts = arena_calloc(&v->arena, n + 1, sizeof(*accounts));
     unsigned hidden = FORMS_ALL;
-    if (accounts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(accounts);
     if (verb_given(v, "usage") || verb_form(v) == FORM_DATA) {
         TRY(listed_accounts_read(v, items, n, accounts));
         hidden = 0;

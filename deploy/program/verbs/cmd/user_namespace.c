@@ -28,9 +28,7 @@ static enum err slashed_warn(struct verb *v, const Pb__MailboxInfo *m, void *use
         return OK;
     }
     const char *shown = namespace_client_name(s->names, m->name, &v->arena);
-    if (shown == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shown);
     verb_warn(v, "clients see the folder \"%s\" as \"%s\", and mbsync skips names with a '/'; rename it",
               verb_safe(&v->arena, m->name), verb_safe(&v->arena, shown));
     return OK;

@@ -126,9 +126,7 @@ static enum err report_add(struct report *r, const char *name, uint32_t shard, u
 {
     struct user user = {.name = arena_strdup(&r->names, name)};
     const struct verb_batch_item item = {{shard}, {account}, r->users.len / sizeof(user)};
-    if (user.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(user.name);
     TRY(buf_append(&r->accounts, &item, sizeof(item)));
     return buf_append(&r->users, &user, sizeof(user));
 }

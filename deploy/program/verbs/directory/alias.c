@@ -18,9 +18,7 @@ enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets
     TRY(dir_name_parse_alias(&v->arena, slice_str(address), &name));
     req.what = PB__READ_DIRECTORY_LIST__WHAT__ALIASES;
     req.alias = dir_name_text(&v->arena, &name);
-    if (req.alias == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(req.alias);
     req.domain = (char *)(uintptr_t)mail_address_domain(req.alias);
     *out = (struct verb_targets){.n = 0};
     /* An older node begins at the domain's first alias, and is asked until its list has passed the address. */
@@ -47,9 +45,7 @@ enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets
 enum err verb_alias_get_domain(struct verb *v, const char *domain, struct verb_targets *out)
 {
     const char *address = arena_printf(&v->arena, "@%s", domain);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     return verb_alias_get(v, address, out);
 }
 
@@ -81,9 +77,7 @@ enum err verb_targets_add(struct verb *v, struct verb_targets *t, const char *ad
     if (t->n == 0) {
         t->list = arena_calloc(&v->arena, DIR_TARGETS_MAX, sizeof(*t->list));
     }
-    if (t->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(t->list);
     t->list[t->n++] = (char *)(uintptr_t)address;
     return OK;
 }

@@ -36,9 +36,7 @@ struct search {
 static enum err set_add(struct search *s, struct hmap *set, uint64_t key)
 {
     struct hmap_node *node = arena_alloc(&s->nodes, sizeof(*node));
-    if (node == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(node);
     return hmap_insert(set, node, key);
 }
 

@@ -12,9 +12,7 @@ const struct verb_cell verb_forward_fields[] = {
 enum err verb_forward_of(struct verb *v, const char *user, const struct verb_targets *alias, struct verb_forward *out)
 {
     struct verb_targets others = {.list = arena_calloc(&v->arena, alias->n + 1, sizeof(*others.list))};
-    if (others.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(others.list);
     for (size_t i = 0; i < alias->n; i++) {
         if (!verb_name_same(v, alias->list[i], user)) {
             others.list[others.n++] = alias->list[i];

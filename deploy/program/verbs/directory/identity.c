@@ -79,9 +79,7 @@ static enum err grants_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         *identities = *op->setting->identities;
     }
     char **grants = arena_calloc(&v->arena, identities->n_grants + change->addresses.n, sizeof(char *));
-    if (grants == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(grants);
     for (size_t i = 0; i < identities->n_grants; i++) {
         grants[i] = identities->grants[i];
     }
@@ -149,9 +147,7 @@ static enum err grants_replace_edit(struct verb *v, Pb__OpSettingSet *op, void *
     TRY(verb_precondition(v, true, verb_version_of_texts(0, seen.list, seen.n)));
     pb__identities__init(made);
     made->grants = arena_calloc(&v->arena, old.n + change->addresses.n + 1, sizeof(char *));
-    if (made->grants == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made->grants);
     for (size_t i = 0; i < old.n; i++) {
         if (!grants_have(seen, old.list[i]) || grants_have(change->addresses, old.list[i])) {
             made->grants[made->n_grants++] = old.list[i];

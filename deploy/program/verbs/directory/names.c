@@ -26,9 +26,7 @@ enum err verb_domain_find(struct verb *v, const char *domain, const char **out)
         const Pb__ReadResolveResult *r;
         const char *spelling = arena_slice_str(&v->arena, all.list[i]);
         const char *probe = spelling == NULL ? NULL : arena_printf(&v->arena, "postmaster@%s", spelling);
-        if (probe == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(probe);
         TRY(verb_resolve(v, probe, &r));
         if (r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
             /* An older node answers without the spelling, since it knows only this one. */
@@ -49,9 +47,7 @@ enum err verb_domain_new(struct verb *v, const char *domain, const char **out)
     }
     TRY(e);
     *out = arena_slice_str(&v->arena, ascii);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -67,9 +63,7 @@ enum err verb_name(struct verb *v, const char *address, char **out)
         TRY(e);
     }
     *out = arena_printf(&v->arena, "%.*s%s", (int)(strlen(address) - parts.domain.n), address, domain);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -92,9 +86,7 @@ static enum err address_canonical(struct verb *v, const char *address, struct sl
     TRY(e);
     const char *text = arena_printf(&v->arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n,
                                     (const char *)domain.p);
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     *out = slice_str(text);
     return OK;
 }

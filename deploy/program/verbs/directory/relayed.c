@@ -74,9 +74,7 @@ static struct verb_set names_of(const Pb__Setting *setting)
 static enum err bucket_name(struct verb *v, const char *domain, uint32_t bucket, const char **out)
 {
     *out = dir_setting_bucket_name(&v->arena, slice_str(domain), bucket);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -93,9 +91,7 @@ enum err verb_relayed_list(struct verb *v, const char *domain, struct verb_set *
         n += buckets[i].n;
     }
     char **all = arena_calloc(&v->arena, n + 1, sizeof(*all));
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     for (size_t i = 0, filled = 0; i < DIR_SETTING_BUCKETS; i++) {
         for (size_t k = 0; k < buckets[i].n; k++) {
             all[filled++] = buckets[i].list[k];
@@ -127,9 +123,7 @@ static enum err buckets_size(struct verb *v, const struct verb_set *names, struc
             return ERR_LIMIT;
         }
         io[i].given.list = arena_calloc(&v->arena, counts[i] + 1, sizeof(char *));
-        if (io[i].given.list == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(io[i].given.list);
     }
     return OK;
 }

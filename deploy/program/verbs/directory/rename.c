@@ -62,9 +62,7 @@ static enum err address_make(struct verb *v, const struct verb_rename *r, const 
     const char *rest = address + replaced;
     *out = arena_printf(&v->arena, "%.*s%.*s@%s", (int)mail_address_split_str(r->to).local.n, r->to,
                         (int)mail_address_split_str(rest).local.n, rest, mail_address_domain(r->to));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 
@@ -345,9 +343,7 @@ static enum err sender_renamed(struct verb *v, const struct verb_rename *r, cons
         return verb_rename_address(v, r, sender, out);
     }
     const char *domain = arena_printf(&v->arena, "@%s", sender);
-    if (domain == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(domain);
     TRY(verb_rename_address(v, r, domain, out));
     *out = *out == domain ? sender : *out + 1;
     return OK;
@@ -372,9 +368,7 @@ static enum err senders_renamed(struct verb *v, const struct verb_rename *r, con
 {
     struct verb_targets made = {.list = arena_calloc(&v->arena, 2 * old->n + 1, sizeof(char *))};
     bool changed = false;
-    if (made.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made.list);
     for (size_t i = 0; i < old->n; i++) {
         const char *sender;
         TRY(sender_renamed(v, r, old->list[i], &sender));

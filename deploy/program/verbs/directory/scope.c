@@ -24,18 +24,14 @@ enum err verb_in_view(struct verb *v, const char *name, bool *out)
     }
     const char *neighbour = arena_printf(&v->arena, "%.*s@%s", (int)mail_address_split_str(who->scope).local.n,
                                          who->scope, mail_address_domain(name));
-    if (neighbour == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(neighbour);
     return verb_in_scope(v, neighbour, out);
 }
 
 enum err verb_names_in_view(struct verb *v, struct verb_texts names, struct verb_texts *out)
 {
     struct verb_texts seen = {.list = arena_calloc(&v->arena, names.n + 1, sizeof(char *))};
-    if (seen.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(seen.list);
     for (size_t i = 0; i < names.n; i++) {
         bool in_view;
         TRY(verb_in_view(v, names.list[i], &in_view));
@@ -81,9 +77,7 @@ static enum err walk_domains_read(struct verb *v, const struct name_walk *w, Pb_
     const Pb__ReadDomainsResult *r;
     TRY(verb_tenant_domains(v, w->tenant, w->domains_after, DOMAINS_AT_ONCE, &r));
     io->domains = arena_calloc(&v->arena, r->n_domains + 1, sizeof(*io->domains));
-    if (io->domains == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->domains);
     for (; io->n_domains < r->n_domains; io->n_domains++) {
         io->domains[io->n_domains] = r->domains[io->n_domains]->name;
     }
@@ -205,9 +199,7 @@ static enum err user_name_add(struct verb *v, const Pb__DirectoryItem *item, voi
     struct user_names *names = user;
     const char *name = arena_strdup(&names->texts, item->name);
     (void)v;
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     return buf_append(&names->list, &name, sizeof(name));
 }
 

@@ -38,9 +38,7 @@ bool verb_set_same(const struct verb_set *a, const struct verb_set *b)
 enum err verb_set_add(struct verb *v, struct verb_set *io, const struct verb_set *other)
 {
     char **both = arena_calloc(&v->arena, io->n + other->n + 1, sizeof(*both));
-    if (both == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(both);
     for (size_t i = 0; i < io->n; i++) {
         both[i] = io->list[i];
     }
@@ -54,9 +52,7 @@ enum err verb_set_add(struct verb *v, struct verb_set *io, const struct verb_set
 enum err verb_set_remove(struct verb *v, struct verb_set *io, const struct verb_set *other)
 {
     struct verb_set left = {.list = arena_calloc(&v->arena, io->n + 1, sizeof(char *))};
-    if (left.list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(left.list);
     for (size_t i = 0; i < io->n; i++) {
         if (!verb_set_has(other, io->list[i])) {
             left.list[left.n++] = io->list[i];

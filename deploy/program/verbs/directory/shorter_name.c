@@ -42,9 +42,7 @@ static enum err shorter_name_find(struct verb *v, const char *address, const Pb_
         return ERR_NOTFOUND;
     }
     const char *shorter = arena_printf(&v->arena, "%.*s%s", (int)at, address, address + local.n);
-    if (shorter == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(shorter);
     TRY(verb_resolve(v, shorter, out));
     return (*out)->name_bytes > 0 ? OK : ERR_NOTFOUND;
 }

@@ -59,18 +59,14 @@ static enum err alias_edit(struct verb *v, const struct verb_targets *old, struc
     }
     TRY(aliasing_check(v, a, old));
     const char *target = arena_printf(&v->arena, "@%s", a->target);
-    if (target == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(target);
     return verb_targets_add(v, made, target);
 }
 
 enum err verb_alias_domain_set(struct verb *v, const char *domain, const char *target)
 {
     const char *address = arena_printf(&v->arena, "@%s", domain);
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(address);
     TRY(verb_require(v, FEATURE_RECIPIENTS));
     return verb_alias_change(v, address, alias_edit, &(struct aliasing){domain, target});
 }

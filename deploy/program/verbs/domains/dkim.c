@@ -123,15 +123,11 @@ static enum err generate_one(struct verb *v, struct verb_dkim *d, Pb__DkimKey__A
         }
     }
     Pb__DkimKey *key = arena_alloc(&v->arena, sizeof(*key));
-    if (key == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(key);
     pb__dkim_key__init(key);
     key->algorithm = algorithm;
     key->selector = selector_new(v, key, d->now_s);
-    if (key->selector == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(key->selector);
     TRY(dkim_key_generate(&v->arena, key));
     return dkim_ring_add(&d->ring, key, d->now_s, &v->arena);
 }

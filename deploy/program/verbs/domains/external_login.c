@@ -34,9 +34,7 @@ enum err verb_external_secret_read(struct verb *v, const char *param, char **io)
     TRY(verb_fail_why(v, verb_read(v, param, &file, &why), &why));
     TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, param), &file, &why), &why));
     *io = arena_slice_str(&v->arena, buf_slice(&file));
-    if (*io == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io);
     return OK;
 }
 
@@ -52,9 +50,7 @@ enum err verb_external_authorities_read(struct verb *v, ProtobufCBinaryData *io)
     TRY(verb_fail_why(v, tls_client_new_trusting(buf_slice(&pem), &client, &why), &why));
     tls_client_free(client);
     *io = (ProtobufCBinaryData){pem.len, arena_dup(&v->arena, buf_slice(&pem).p, pem.len)};
-    if (io->data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->data);
     return OK;
 }
 
@@ -70,9 +66,7 @@ static enum err issuer_domain_keep(struct verb *v, const Pb__Setting *setting, v
     struct verb_issuer_domains *all = user;
     struct verb_issuer_domain *d = arena_zalloc(&all->arena, sizeof(*d));
     (void)v;
-    if (d == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d);
     d->domain = arena_strdup(&all->arena, setting->name);
     d->name = arena_strdup(&all->arena, setting->domain_issuer->name);
     d->url = arena_strdup(&all->arena, setting->domain_issuer->url);
@@ -112,9 +106,7 @@ enum err verb_issuer_domains_of(struct verb *v, const struct verb_issuer_domains
         n += names_issuer(d, issuer);
     }
     *out = (struct verb_set){.list = arena_calloc(&v->arena, n + 1, sizeof(char *))};
-    if (out->list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->list);
     for (const struct verb_issuer_domain *d = all->first; d != NULL; d = d->next) {
         if (names_issuer(d, issuer)) {
             out->list[out->n++] = d->domain;

@@ -37,9 +37,7 @@ enum err verb_public_settings(struct verb *v, struct autoconfig_settings *out)
     TRY(verb_fail_why(v, verb_public_get(v, &config, &values, &why), &why));
     TRY(verb_fail_why(v, public_settings(&values, &config, &v->arena, out, &why), &why));
     out->host = arena_strdup(&v->arena, out->host); /* it may be the configuration's */
-    if (out->host == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(out->host);
     return OK;
 }
 

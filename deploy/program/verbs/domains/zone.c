@@ -57,9 +57,7 @@ static enum err data_describe(const void *of, struct buf *out)
 enum err verb_zone_say(struct verb *v, const struct zone_record *r)
 {
     const char *data = verb_text_of(&v->arena, data_describe, r);
-    if (data == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(data);
     verb_say(v, "%s. IN %s %s", r->name, zone_type_name(r->type), data);
     return OK;
 }

@@ -56,9 +56,7 @@ static enum err page_append(struct asking *a, const Pb__ReadHealthResult *page, 
     (void)pthread_mutex_lock(&a->lock);
     Pb__Process **all = arena_calloc(a->arena, io->n_processes + page->n_processes + 1, sizeof(Pb__Process *));
     (void)pthread_mutex_unlock(&a->lock);
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(all);
     for (size_t i = 0; i < io->n_processes; i++) {
         all[i] = io->processes[i];
     }
@@ -102,9 +100,7 @@ static enum err node_ask(struct verb *v, size_t i, void *user)
 static enum err members_list(struct verb *v, struct health_survey *s)
 {
     s->nodes = arena_calloc(&v->arena, s->map->n_nodes + 1, sizeof(*s->nodes));
-    if (s->nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->nodes);
     for (size_t i = 0; i < s->map->n_nodes; i++) {
         const Pb__NodeRow *row = s->map->nodes[i];
         if (verb_node_is_member(row)) {

@@ -121,14 +121,10 @@ static enum err node_complete(struct health_node *n, struct arena *arena)
     n->host = n->row->location != NULL ? n->row->location->host : "";
     n->zone = dir_node_zone(n->row);
     n->name = node_name(arena, n);
-    if (n->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n->name);
     const char *where = n->name[0] != '\0' ? n->name : n->row->peer;
     n->title = arena_printf(arena, "node %" PRIu64 " (%s)", n->id, where);
-    if (n->title == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(n->title);
     return OK;
 }
 
@@ -161,17 +157,13 @@ static enum err process_add(struct health_survey *s, const Pb__Process *report, 
                                .name = name_make(arena, report->name, SIZE_MAX),
                                .up = report->silent_ms < PROCESS_SILENT_MS};
     const char *role = report->role == PB__PROCESS__ROLE__API ? "API" : health_role_name(report->role);
-    if (p.name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.name);
     if (report->pod || report->listen[0] == '\0') {
         p.title = arena_printf(arena, "%s %s", role, p.name);
     } else {
         p.title = arena_printf(arena, "%s %s (%s)", role, p.name, report->listen);
     }
-    if (p.title == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.title);
     s->processes[s->n_processes++] = p;
     return OK;
 }
@@ -213,9 +205,7 @@ static enum err processes_merge(struct health_survey *s, struct arena *arena)
     const Pb__Process *before = NULL;
     s->n_processes = 0;
     s->processes = arena_calloc(arena, n + 1, sizeof(*s->processes));
-    if (s->processes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(s->processes);
     qsort(s->processes, reports_list(s, s->processes), sizeof(*s->processes), by_run);
     for (size_t i = 0; i < n; i++) {
         const Pb__Process *report = s->processes[i].report;
@@ -246,9 +236,7 @@ static void led_mark(const struct health_node *n, const Pb__ReadMapResult *map, 
 static enum err leaderless_count(struct health_survey *s, struct arena *arena)
 {
     bool *led = arena_calloc(arena, s->map->n_leaders + 1, sizeof(*led));
-    if (led == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(led);
     for (size_t i = 0; i < s->n_nodes; i++) {
         led_mark(&s->nodes[i], s->map, led);
     }

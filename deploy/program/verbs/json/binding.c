@@ -41,9 +41,7 @@ static enum err arg_append(struct verb_binding *b, const struct verb_param *p, c
     if (b->n_args == b->args_max) {
         const size_t max = size_max(2 * b->args_max, VERB_PARAMS_MAX);
         struct verb_arg *args = arena_calloc(b->arena, max, sizeof(*args));
-        if (args == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(args);
         for (size_t i = 0; i < b->n_args; i++) {
             args[i] = b->args[i];
         }
@@ -75,9 +73,7 @@ static enum err time_bind(struct verb_binding *b, const struct verb_param *p, co
         memcpy(ms, fraction, strnlen(fraction, strlen(ms)));
         text = arena_printf(b->arena, "@%.*s.%s", whole, text, ms);
     }
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     return arg_append(b, p, text);
 }
 
@@ -111,9 +107,7 @@ enum err verb_bind_text(struct verb_binding *b, const struct verb_param *p, stru
         return verb_bind_fail(b, verb_member_name(p), "it is given twice");
     }
     const char *copy = arena_slice_str(b->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *value = slice_str(copy);
     return copy_bind(b, p, copy);
 }
@@ -217,9 +211,7 @@ static enum err object_bind(struct verb_binding *b, const char *nest, json_t *ob
         const char *key = json_object_iter_key(it);
         json_t *value = json_object_iter_value(it);
         const char *name = arena_printf(b->arena, "%s%.*s%s", nest, nest[0] != '\0', ".", key);
-        if (name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(name);
         const struct verb_param *p = verb_member_find(b->def, name);
         if (strchr(key, '.') != NULL || (p == NULL && !is_nest(b->def, name))) {
             b->unknown = true;

@@ -23,9 +23,7 @@ enum err verb_app_passwords_read(struct verb *v, const char *address, const Pb__
 enum err verb_app_password_set(struct verb *v, const Pb__ResolvedTarget *user, Pb__OpAppPasswordSet *op)
 {
     const char *protocols = verb_protocol_words(v, op->password->protocols);
-    if (protocols == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(protocols);
     const char *words = arena_printf(&v->arena, "name=%s protocols=%s expires=%" PRId64, op->password->name, protocols,
                                      op->password->expires_s);
     if (op->remove) {

@@ -23,9 +23,7 @@ static enum err grant_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     }
     pb__domain_masters__init(&c->made);
     c->made.masters = arena_calloc(&v->arena, old->n_masters + 1, sizeof(*c->made.masters));
-    if (c->made.masters == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(c->made.masters);
     for (size_t i = 0; i < old->n_masters; i++) {
         if (old->masters[i] != c->master) {
             c->made.masters[c->made.n_masters++] = old->masters[i];

@@ -94,9 +94,7 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
     struct queue_change *ch = change;
     Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
     op.refs = arena_calloc(&v->arena, r->n_items + 1, sizeof(Pb__QueueRef *));
-    if (op.refs == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(op.refs);
     for (size_t i = 0; i < r->n_items; i++) {
         const Pb__QueueItem *item = r->items[i];
         char *recipient = item->parcel->rcpts[0]->address;

@@ -92,9 +92,7 @@ static enum err item_row(struct verb *v, const Pb__QueueItem *item)
     char why[VERB_QUEUE_REPLY_BYTES];
     char site[17];
     char **to = arena_calloc(&v->arena, parcel->n_rcpts + 1, sizeof(*to));
-    if (to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(to);
     for (size_t i = 0; i < parcel->n_rcpts; i++) {
         to[i] = parcel->rcpts[i]->address;
     }

@@ -98,9 +98,7 @@ enum err verb_queue_read_begin(struct verb *v, struct verb_queue_read *r)
 {
     TRY(verb_shards(v, &r->shards));
     r->missing = arena_calloc(&v->arena, (size_t)r->shards + 1, sizeof(*r->missing));
-    if (r->missing == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(r->missing);
     enum err e = verb_require(v, FEATURE_HANDOFF_LIST);
     r->handoffs = e == OK;
     if (e != ERR_UNSUPPORTED) {

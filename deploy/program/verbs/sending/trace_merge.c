@@ -51,9 +51,7 @@ static enum err source_open(struct verb *v, struct shard_id shard, void *user)
     if (m->sources == NULL) {
         m->sources = arena_calloc(&v->arena, (size_t)v->shards + 1, sizeof(*m->sources));
     }
-    if (m->sources == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(m->sources);
     struct source *s = &m->sources[m->n_sources++];
     s->shard = shard;
     TRY(source_read_page(v, m->req, s));

@@ -117,9 +117,7 @@ enum err verb_trace_page(struct verb *v, const Pb__ReadTrace *req)
         p.req.until_ms = get_be64(p.before);
     }
     p.events = mem_zalloc(p.room * sizeof(*p.events));
-    if (p.events == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p.events);
     TRY(verb_trace_shards(v, newest_take_shard, &p));
     return newest_give(v, &p);
 }

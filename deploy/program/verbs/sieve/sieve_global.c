@@ -33,9 +33,7 @@ enum err verb_sieve_global_list(struct verb_sieve *s, struct verb_scripts *out)
     TRY(verb_setting_get(s->verb, KIND, s->owner, &setting));
     Pb__GlobalScripts all = globals_of(setting);
     struct script_info *list = arena_calloc(&s->verb->arena, all.n_scripts + 1, sizeof(*list));
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     for (size_t i = 0; i < all.n_scripts; i++) {
         list[i] = global_describe(all.scripts[i]);
     }
@@ -79,9 +77,7 @@ static enum err globals_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     const char *after = "";
     size_t at = 0;
     size_t n = 0;
-    if (list == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(list);
     while (at < old.n_scripts && strcmp(old.scripts[at]->name, ch->script.name) < 0) {
         list[n++] = old.scripts[at++];
     }

@@ -124,8 +124,6 @@ enum err verb_sieve_message_read(struct verb *v, const char **io_from, struct sp
     if (*io_from == NULL) {
         *io_from = sender_guess(&v->arena, out, of_mbox);
     }
-    if (*io_from == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*io_from);
     return return_path_set(out, *io_from);
 }

@@ -155,9 +155,7 @@ static enum err action_describe(struct verb *v, const struct sieve_job *job, con
     }
     d->action = "reject";
     d->target = arena_slice_str(&v->arena, slice_trim(a->reason));
-    if (d->target == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(d->target);
     return OK;
 }
 

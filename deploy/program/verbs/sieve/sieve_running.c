@@ -79,9 +79,7 @@ static enum err redirect_add(struct arena *arena, struct slice address, struct v
         return OK;
     }
     io->redirects[io->n] = arena_slice_str(arena, address);
-    if (io->redirects[io->n] == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->redirects[io->n]);
     io->n++;
     return OK;
 }
@@ -95,9 +93,7 @@ static enum err include_add(struct graph *g, bool global, struct slice name)
         included = &g->nodes[g->n++];
         included->global = true;
         included->script.name = arena_slice_str(g->arena, name);
-        if (included->script.name == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(included->script.name);
     }
     if (included != NULL) {
         g->loading->includes[included - g->nodes] = true;
@@ -176,9 +172,7 @@ static enum err folder_add(struct arena *arena, const char *folder, struct verb_
 {
     if ((io->n & (io->n - 1)) == 0) {
         char **list = arena_calloc(arena, 2 * io->n + 1, sizeof(*list));
-        if (list == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(list);
         for (size_t i = 0; i < io->n; i++) {
             list[i] = io->list[i];
         }
@@ -225,9 +219,7 @@ static enum err graph_open(struct graph *g)
         return ERR_CORRUPT;
     }
     g->nodes = arena_calloc(g->arena, NODES_MAX, sizeof(*g->nodes));
-    if (g->nodes == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(g->nodes);
     for (g->n = 0; g->n < g->n_own; g->n++) {
         g->nodes[g->n].script.name = list[g->n].name;
         g->nodes[g->n].script.active = list[g->n].active;
@@ -261,9 +253,7 @@ enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit vis
     struct graph g = {.sieve = s, .arena = &arena};
     TRY(graph_open(&g));
     struct verb_running_script *scripts = arena_calloc(&arena, g.n_own + 1, sizeof(*scripts));
-    if (scripts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(scripts);
     TRY(scripts_describe(&g, scripts));
     for (struct verb_running_script *script = scripts; script < scripts + g.n_own; script++) {
         if (!verb_script_sends_mail(script)) {

@@ -135,9 +135,7 @@ struct source_option {
 static enum err source_options_describe(const void *of, struct buf *out)
 {
     for (const struct source_option *o = of; o->name != NULL; o++) {
-        if (o->value == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(o->value);
         if (o->applies && o->is_flag) {
             TRY(buf_printf(out, " --%s", o->name));
         } else if (o->applies && o->value[0] != '\0') {

@@ -47,9 +47,7 @@ enum err verb_claims_get(struct verb *v, const Pb__Tenant *tenant, const Pb__Dom
 {
     Pb__Setting *setting;
     const char *name = claims_name(v, tenant);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_CLAIMS, name, &setting));
     *out = NULL;
     if (setting != NULL) {
@@ -155,9 +153,7 @@ static enum err claims_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 static enum err claims_write(struct verb *v, struct claims_change *c)
 {
     const char *name = claims_name(v, c->tenant);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_CLAIMS, name, claims_edit, c);
 }
 
@@ -192,9 +188,7 @@ enum err verb_contest_add(struct verb *v, const char *domain)
 {
     Pb__DomainClaims none = PB__DOMAIN_CLAIMS__INIT;
     const char *name = dir_setting_bucket_name(&v->arena, slice_str(domain), 0);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_CLAIMS, name, contest_edit, &none);
     return e == ERR_EXISTS ? OK : e;
 }
@@ -203,9 +197,7 @@ enum err verb_contest_exists(struct verb *v, const char *domain, bool *out)
 {
     Pb__Setting *setting;
     const char *name = dir_setting_bucket_name(&v->arena, slice_str(domain), 0);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_CLAIMS, name, &setting));
     *out = setting != NULL;
     return OK;

@@ -32,9 +32,7 @@ static enum err owner_words(struct verb *v, uint64_t id, const char **out)
         return OK;
     }
     *out = arena_printf(&v->arena, "the tenant %s", tenant->name);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

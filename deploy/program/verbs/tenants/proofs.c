@@ -228,9 +228,7 @@ static enum err mx_is_borrowed(const struct proof_round *r, const struct zone_dn
         return OK;
     }
     const char *name = arena_printf(dns->arena, WILDCARD_PROBE "%s", strchr(domain, '.'));
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(name);
     TRY(zone_dns_lookup(dns, slice_str(name), DNS_MX, &beside));
     *out = mx_names_us(r, &beside);
     return OK;

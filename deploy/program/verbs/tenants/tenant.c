@@ -60,9 +60,7 @@ static enum err ownerless_find(struct verb *v, const char *domain, const Pb__Hos
     const char *stored;
     TRY(verb_domain_find(v, domain, &stored));
     Pb__HostedDomain *found = arena_alloc(&v->arena, sizeof(*found));
-    if (found == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(found);
     pb__hosted_domain__init(found);
     found->name = (char *)(uintptr_t)stored;
     *out = found;

@@ -42,9 +42,7 @@ enum err console_url(const struct config *c, struct arena *a, const char **out)
         url =
             arena_printf(a, "%s://%s%.*s", scheme, c->hostname, (int)(first.p + first.n - colon), (const char *)colon);
     }
-    if (url == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(url);
     *out = url;
     return OK;
 }

@@ -114,9 +114,7 @@ enum err verb_rights_take(struct verb *v, Pb__Token *io)
         login = own->name;
     }
     io->name = arena_printf(&v->arena, "%.*s", LOGIN_BYTES_MAX, login);
-    if (io->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->name);
     return OK;
 }
 
@@ -128,9 +126,7 @@ static enum err networks_narrow(struct verb *v, Pb__Token *io)
     struct networks wanted;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     const char *text = verb_texts_join(v, verb_texts(v, "networks"), ",");
-    if (text == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(text);
     if (strlen(text) > NETWORKS_BYTES_MAX || strpbrk(text, " \t\r\n\v\f") != NULL ||
         networks_parse(text, &wanted, &why) != OK || wanted.n == 0) {
         return verb_refuse(v, "networks", "expected networks such as 192.0.2.0/24, of up to %d bytes together",
@@ -184,15 +180,11 @@ enum err verb_rights_values(struct verb *v, const Pb__Token *t, struct verb_valu
     struct slice rest = slice_str(t->networks);
     char **networks = arena_calloc(&v->arena, rest.n + 1, sizeof(*networks));
     size_t n = 0;
-    if (networks == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(networks);
     while (rest.n > 0) {
         const struct slice network = piece_take(&rest, ',');
         networks[n] = arena_slice_str(&v->arena, network);
-        if (networks[n] == NULL) {
-            return ERR_NOMEM;
-        }
+        TRY_ALLOC(networks[n]);
         n += network.n > 0;
     }
     *out++ = verb_text_value("role", verb_role_name(verb_token_role(t)));

@@ -50,9 +50,7 @@ static enum err batches_run(struct verb *v, uint32_t threads, struct verb_batch_
     SCOPED_ARENA(arena, ARENA_BYTES);
     struct batches b = {items, arena_calloc(&arena, n + 1, sizeof(*b.starts)), step, user};
     size_t count = 0;
-    if (b.starts == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(b.starts);
     if (n == 0) {
         return OK;
     }

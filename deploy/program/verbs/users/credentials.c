@@ -70,9 +70,7 @@ static enum err password_of_hash(struct verb *v, const struct password_hash *h, 
         text = buf_slice(&formatted);
     }
     const char *copy = arena_slice_str(&v->arena, text);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(copy);
     *out = (struct verb_password){slice_make(copy, text.n), h->kind != HASH_CLEAR, hash_is_unsalted(h)};
     return OK;
 }

@@ -251,9 +251,7 @@ static enum err domain_rights_check(struct verb *v, struct verb_import *job, str
     const struct import_domain *d = entries[0]->domain;
     struct verb_import_attempt attempt;
     bool refused = false;
-    if (ids == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ids);
     for (size_t i = 0; i < n; i++) {
         ids[i] = job->found[entries[i]->index].account.v;
     }
@@ -278,9 +276,7 @@ static enum err reserved_rights_check(struct verb *v, struct verb_import *job, s
 {
     struct import_entry **reserved = arena_calloc(&job->set.arena, n_max + 1, sizeof(struct import_entry *));
     size_t n = 0;
-    if (reserved == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(reserved);
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0 && job->found[i].account.v != 0) {
             reserved[n++] = import_entry_at(&job->set, i);
@@ -354,9 +350,7 @@ static enum err ids_adopt(struct verb *v, struct verb_import *job)
     const struct verb_batch_maker maker = {
         .threads = VERB_CALLERS, .user = &a, .name = adopter_name, .quota = adopter_quota, .reserve = adopter_id};
     size_t n = 0;
-    if (a.entries == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(a.entries);
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if ((verb_import_changes(job, i) & CHANGE_ID_NEW) != 0) {
             a.entries[n++] = import_entry_at(&job->set, i);
@@ -370,9 +364,7 @@ static enum err id_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     const struct import_entry *e = user;
     Pb__ImportId *made = arena_alloc(&v->arena, sizeof(*made));
-    if (made == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made);
     pb__import_id__init(made);
     if (op->setting->import_id != NULL) {
         *made = *op->setting->import_id;

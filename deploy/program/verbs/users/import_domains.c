@@ -108,9 +108,7 @@ static enum err domain_look_up(struct verb *v, struct verb_import *job, const st
     }
     TRY(e);
     ours->stored = arena_strdup(&job->set.arena, stored);
-    if (ours->stored == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(ours->stored);
     if (job->create_domains) {
         TRY(keys_check(v, job, d));
     }

@@ -44,9 +44,7 @@ enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, 
 {
     int local = (int)mail_address_split_str(e->address).local.n;
     *out = arena_printf(&v->arena, "%.*s@%s", local, e->address, job->domains[e->domain->index].stored);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

@@ -196,9 +196,7 @@ static enum err holders_read(struct verb *v, struct verb_import *job)
 {
     const struct verb_batch_reader reader = {.threads = VERB_CALLERS, .user = job, .visit = holder_visit};
     struct verb_batch_item *items = arena_calloc(&job->set.arena, job->holders.n + 1, sizeof(*items));
-    if (items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(items);
     for (size_t i = 0; i < job->holders.n; i++) {
         const struct verb_import_holder *h = verb_import_holder_at(job, i);
         items[i] = (struct verb_batch_item){h->shard, h->account, i};
@@ -244,9 +242,7 @@ static enum err move_doubt(struct verb *v, const struct verb_import *job, const 
     char *to;
     TRY(verb_import_stored_name(v, job, h->moves_to, &to));
     const char *displaced = verb_import_former_name(&v->arena, to, h->account);
-    if (displaced == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(displaced);
     if (h->was_missing && !verb_name_same(v, displaced, h->name)) {
         *out_why = "who was missing from the panel";
         return OK;
@@ -391,9 +387,7 @@ static enum err holder_count(struct verb_import *job, const struct verb_import_h
     }
     c->users_displaced++;
     const char *former = verb_import_former_name(&job->set.arena, h->name, h->account);
-    if (former == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(former);
     return import_note(&job->set, h->successor->line, "%s %s; its mailbox is disabled, and kept as %s", h->address,
                        displacement_cause(h), former);
 }

@@ -8,9 +8,7 @@
 static enum err owner_note(struct verb_import *job, const struct import_entry *claimant, const char *owner)
 {
     job->found[claimant->index].login_owner = arena_strdup(&job->set.arena, owner);
-    if (job->found[claimant->index].login_owner == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(job->found[claimant->index].login_owner);
     return OK;
 }
 

@@ -83,9 +83,7 @@ static enum err digest_add(struct verb *v, const struct verb_import *job, const 
         return OK;
     }
     io->imported = arena_alloc(&v->arena, sizeof(*io->imported));
-    if (io->imported == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(io->imported);
     pb__import_digest__init(io->imported);
     return OK;
 }
@@ -181,9 +179,7 @@ enum err verb_import_credentials(struct verb *v, const struct verb_import *job, 
                                  const char *hash, Pb__Credentials **out)
 {
     Pb__Credentials *made = arena_alloc(&v->arena, sizeof(*made));
-    if (made == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(made);
     pb__credentials__init(made);
     if (hash == NULL) {
         hash = e->password;

@@ -89,9 +89,7 @@ static enum err accounts_compare(struct verb *v, struct verb_import *job)
         .threads = verb_import_threads(job), .credentials = true, .user = job, .visit = account_visit};
     struct verb_batch_item *items = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*items));
     size_t n = 0;
-    if (items == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(items);
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if (!import_entry_at(&job->set, i)->bad && job->found[i].account.v != 0) {
             items[n++] = (struct verb_batch_item){job->found[i].shard, job->found[i].account, i};

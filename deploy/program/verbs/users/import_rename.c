@@ -27,9 +27,7 @@ static enum err rename_finish(struct verb *v, const char *name, struct shard_id 
     }
     TRY(verb_rename_init(v, row->name, name, &names));
     const char *former = verb_import_former_name(&v->arena, names.from, account);
-    if (former == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(former);
     if (!verb_name_same(v, former, names.to)) {
         TRY(verb_rename_references(v, &names));
     }
@@ -40,17 +38,13 @@ static enum err rename_finish(struct verb *v, const char *name, struct shard_id 
 static enum err holder_rename(struct verb *v, struct verb_import *job, struct verb_import_holder *h, const char *to,
                               struct verb_rename *names)
 {
-    if (to == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(to);
     TRY(verb_rename_init(v, h->name, to, names));
     names->keep_old = verb_is_scoped(v); /* a customer could keep the alias, so it needs room under the limit */
     enum err e = verb_rename_in_directory(v, names, h->shard, h->account);
     TRY(verb_tenant_refusal(v, e, names->to, (struct verb_growth){.aliases = 1}));
     h->name = arena_strdup(&job->set.arena, names->to);
-    if (h->name == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(h->name);
     return rename_finish(v, h->name, h->shard, h->account);
 }
 

@@ -150,9 +150,7 @@ enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufC
     d.forward = forward.list;
     d.n_forward = forward.n;
     uint8_t *packed = arena_alloc(&v->arena, pb__user_directory__get_packed_size(&d) + 1);
-    if (packed == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(packed);
     *out = (ProtobufCBinaryData){.len = pb__user_directory__pack(&d, packed), .data = packed};
     return OK;
 }

@@ -75,9 +75,7 @@ static enum err local_part_complete(struct verb *v, const char *owner, const cha
     if (*out != NULL && (other[0] == '\0' || verb_account_find(v, *out, &user) != OK)) {
         *out = arena_printf(&v->arena, "%s@%s", local, mail_address_domain(owner));
     }
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(*out);
     return OK;
 }
 

@@ -78,9 +78,7 @@ static void page_free(struct page **p)
 enum err verb_users_walk(struct verb *v, const char *domain, verb_users_visit visit, void *user)
 {
     SCOPED(page_free) struct page *p = mem_zalloc(sizeof(*p));
-    if (p == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(p);
     p->visit = visit;
     p->user = user;
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, name_gather, p));
