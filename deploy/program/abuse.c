@@ -1,6 +1,6 @@
 #include "deploy/program/abuse.h"
 
-#include "deploy/program/routing.h"
+#include "deploy/config/parts/routing.h"
 #include "proto/base/explain.h"
 
 static enum err lists_read(const struct config *c, struct abuse_config *cfg, struct buf *why)

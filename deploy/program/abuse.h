@@ -1,7 +1,7 @@
 /* Turns the keys abuse.* into a frontend's abuse controls. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "frontend/abuse/abuse.h"
 
 /* ERR_INVAL, ERR_LIMIT with the reason in why. */

@@ -3,8 +3,8 @@
  * swap of a link by which Kubernetes updates a secret, on any file system. */
 #pragma once
 
+#include "deploy/config/config.h"
 #include "deploy/program/certificate_expiry.h"
-#include "deploy/program/config.h"
 
 struct certificate_watch;
 

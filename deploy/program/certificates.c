@@ -1,9 +1,9 @@
 #include "deploy/program/certificates.h"
 
+#include "deploy/config/parts/open_ports.h"
+#include "deploy/config/parts/public_site.h"
+#include "deploy/config/parts/routing.h"
 #include "deploy/program/certificate_files.h"
-#include "deploy/program/open_ports.h"
-#include "deploy/program/public_site.h"
-#include "deploy/program/routing.h"
 #include "frontend/autoconfig/autoconfig.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"

@@ -2,7 +2,7 @@
  * they change. One thread opens, reloads and closes. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "frontend/acme/acme.h"
 #include "frontend/net/tls.h"
 

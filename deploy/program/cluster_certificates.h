@@ -1,7 +1,7 @@
 /* A running role's TLS between processes (cluster_tls.h), kept current while its files change. */
 #pragma once
 
-#include "deploy/program/cluster_tls.h"
+#include "deploy/config/parts/cluster_tls.h"
 
 struct certificate_watch;
 

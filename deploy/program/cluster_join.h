@@ -3,7 +3,7 @@
  * join/join.h does without the operator. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 struct node_identity;
 struct rpc_tls;

@@ -1,6 +1,6 @@
 #include "deploy/program/incoming.h"
 
-#include "deploy/program/routing.h"
+#include "deploy/config/parts/routing.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"

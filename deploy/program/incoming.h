@@ -1,7 +1,7 @@
 /* What a frontend needs to verify and to filter mail from other servers. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "frontend/filter/filter.h"
 #include "frontend/filter/rspamd_learn.h"
 #include "frontend/imap/imap.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_words.h"
-#include "deploy/program/installed.h"
+#include "deploy/admin/ctl/ctl_words.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"

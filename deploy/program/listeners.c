@@ -4,7 +4,7 @@
 
 #include "frontend/net/server.h"
 #include "frontend/limits/networks.h"
-#include "deploy/program/config_keys.h"
+#include "deploy/config/config_keys.h"
 #include "deploy/program/roles.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"

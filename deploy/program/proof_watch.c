@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/routing.h"
-#include "deploy/program/verbs/tenants/proofs.h"
+#include "deploy/admin/verbs/tenants/proofs.h"
+#include "deploy/config/parts/routing.h"
 #include "frontend/backend/gateways.h"
 #include "proto/base/clock.h"
 #include "proto/base/job.h"

@@ -3,7 +3,7 @@
  * not do this: they may change no domain. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 struct node;
 struct proof_watch;

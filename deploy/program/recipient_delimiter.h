@@ -2,7 +2,7 @@
  * the frontend that has started last decides: in a rolling update that one has the new key. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "frontend/backend/backend.h"
 #include "proto/base/job.h"
 #include "proto/message/detail.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "deploy/program/kubernetes.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 

@@ -1,7 +1,7 @@
 /* Tells a storage node whether the pod of a silent relay is dead, by asking the API server (cluster.watch_pods). */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "storage/node/node_config.h"
 
 /* The configuration outlives the node. */

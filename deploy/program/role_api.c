@@ -2,16 +2,16 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "deploy/program/api/api.h"
+#include "deploy/admin/api/api.h"
+#include "deploy/config/config_keys.h"
+#include "deploy/config/parts/open_ports.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/commands.h"
-#include "deploy/program/config_keys.h"
-#include "deploy/program/open_ports.h"
 #include "deploy/program/process_reporter.h"
 #include "deploy/program/roles.h"
-#include "frontend/admin/admin.h"
 #include "frontend/backend/gateway.h"
 #include "frontend/backend/gateways.h"
+#include "frontend/health/admin.h"
 #include "frontend/limits/networks.h"
 #include "frontend/net/server.h"
 #include "proto/base/explain.h"

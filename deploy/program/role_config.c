@@ -1,16 +1,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "deploy/config/config_load.h"
+#include "deploy/config/parts/cluster_tls.h"
+#include "deploy/config/parts/public_profile.h"
+#include "deploy/config/parts/reports.h"
+#include "deploy/config/parts/routing.h"
 #include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
-#include "deploy/program/cluster_tls.h"
-#include "deploy/program/config_load.h"
 #include "deploy/program/incoming.h"
-#include "deploy/program/public_profile.h"
 #include "deploy/program/recipient_delimiter.h"
-#include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/routing.h"
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/imap_capability.h"
 #include "proto/base/explain.h"

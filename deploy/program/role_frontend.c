@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "frontend/admin/admin.h"
+#include "frontend/health/admin.h"
 #include "frontend/autoconfig/autoconfig.h"
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/imap.h"
@@ -21,12 +21,12 @@
 #include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
-#include "deploy/program/memory_limit.h"
-#include "deploy/program/open_ports.h"
+#include "deploy/config/memory_limit.h"
+#include "deploy/config/parts/open_ports.h"
 #include "deploy/program/process_reporter.h"
-#include "deploy/program/public_profile.h"
+#include "deploy/config/parts/public_profile.h"
 #include "deploy/program/recipient_delimiter.h"
-#include "deploy/program/reports.h"
+#include "deploy/config/parts/reports.h"
 #include "deploy/program/roles.h"
 #include "frontend/abuse/srs_rate.h"
 #include "proto/base/explain.h"

@@ -2,11 +2,11 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "frontend/admin/admin.h"
+#include "frontend/health/admin.h"
 #include "frontend/net/server.h"
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/join/join.h"
-#include "deploy/program/open_ports.h"
+#include "deploy/config/parts/open_ports.h"
 #include "deploy/program/proof_watch.h"
 #include "deploy/program/relay_pods.h"
 #include "deploy/program/roles.h"

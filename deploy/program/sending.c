@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "deploy/config/parts/routing.h"
+#include "deploy/config/server_config.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/routing.h"
-#include "deploy/program/server_config.h"
 #include "frontend/relay/relay.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/bom.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "deploy/program/kubernetes.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"
 #include "proto/base/log.h"

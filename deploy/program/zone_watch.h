@@ -2,7 +2,7 @@
  * node. While the Node object cannot be read, the zone stays as it is. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 struct node;
 struct zone_watch;

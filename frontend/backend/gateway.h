@@ -1,4 +1,4 @@
-/* A backend for an operator (deploy/program/verbs). Its calls go to one node, the gateway, which passes them on to the
+/* A backend for an operator (deploy/admin/verbs). Its calls go to one node, the gateway, which passes them on to the
  * leaders: that needs no map, no thread and no other address than the node's socket. They are the same calls as a
  * frontend's, with three differences:
  * - They wait for the connection, and are repeated every 200 ms. At the deadline the last error is returned as it is.

@@ -4,7 +4,7 @@
 The data directory that `pillarbox all` wrote becomes the first node of a cluster. One node becomes three, three become five that hold three replicas of each
 shard; a shard is moved and transferred; five become three and those become one again, whose directory `pillarbox all` opens at the end. All of it with the
 load of nodes_faults.py: every answer is kept, each message is there once, both frontends agree."""
-# Covers: storage/node/cluster deploy/program/verbs/cluster
+# Covers: storage/node/cluster deploy/admin/verbs/cluster
 
 import os
 import re

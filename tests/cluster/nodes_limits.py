@@ -3,7 +3,7 @@
 
 A user sends through both frontends at once while the leader of his shard is killed. Exactly as many messages as his limit allows are
 accepted without a hold, and his domain's total has counted exactly these."""
-# Covers: storage/queue deploy/program/verbs/sending
+# Covers: storage/queue deploy/admin/verbs/sending
 
 import json
 import os

@@ -4,7 +4,7 @@
 A login that one frontend has verified needs no hash on the others, also after the shard's leader was killed and after all frontends were restarted.
 A new password, a disabled or removed user and a kick end sessions on both frontends, also while the leader of the user's shard dies.
 Failed logins, first attempts of greylisted mail and known good senders hold on the other frontend, after new leaders have taken over."""
-# Covers: frontend/auth frontend/limits storage/abuse deploy/program/verbs/logins
+# Covers: frontend/auth frontend/limits storage/abuse deploy/admin/verbs/logins
 
 import base64
 import os

@@ -3,7 +3,7 @@
 
 `ctl queue stop` names that shard and still stops those behind it. All queue commands and `ctl trace` walk the shards in this way.
 Mail that was accepted for that shard shows in `queue status`, `queue list`, the API and the metrics, until the shard is back."""
-# Covers: deploy/program/verbs/sending
+# Covers: deploy/admin/verbs/sending
 
 import json
 import re

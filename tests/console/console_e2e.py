@@ -2,7 +2,7 @@
 """The console in headless Chromium, against the real program: console_e2e.py (short | long | TASK)...
 
 run.js drives the browser, and this process answers its calls of world.py."""
-# Covers: deploy/console/** deploy/program/api
+# Covers: deploy/console/** deploy/admin/api
 
 import json
 import os

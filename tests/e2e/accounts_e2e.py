@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Users and domains that are renamed, removed users that come back, default quotas, and single targets of aliases."""
-# Covers: deploy/program/verbs/users deploy/program/verbs/directory deploy/program/verbs/domains storage/directory
+# Covers: deploy/admin/verbs/users deploy/admin/verbs/directory deploy/admin/verbs/domains storage/directory
 
 import concurrent.futures
 import contextlib

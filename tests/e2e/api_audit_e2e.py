@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What customers and providers read through the API: audit lines, the trace, the queue and the last hour; and cluster.api_ca."""
-# Covers: deploy/program/api storage/audit
+# Covers: deploy/admin/api storage/audit
 
 import json
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The HTTP API as a billing system uses it, and the conventions that hold for all routes."""
-# Covers: deploy/program/api deploy/program/verbs/json deploy/program/verbs/tenants deploy/program/verbs/apply frontend/http
+# Covers: deploy/admin/api deploy/admin/verbs/json deploy/admin/verbs/tenants deploy/admin/verbs/apply frontend/http
 
 import concurrent.futures
 import imaplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What others feel of one tenant's flood. It measures PB_RELEASE_BIN, if there is one."""
-# Covers: deploy/program/api
+# Covers: deploy/admin/api
 
 import concurrent.futures
 import http.client

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The process `pillarbox api`: its start and its end, TLS, proxies, and the loss of storage nodes."""
-# Covers: deploy/program/api frontend/http deploy/program/verbs/tokens
+# Covers: deploy/admin/api frontend/http deploy/admin/verbs/tokens
 
 import json
 import os

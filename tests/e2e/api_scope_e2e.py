@@ -3,7 +3,7 @@
 and with another tenant's names in each parameter (deploy/docs/operating/tokens.md).
 
 A new route needs nothing here if its parameters have the usual names. Else it fails until VALUES, SAMPLES or FREE know it."""
-# Covers: deploy/program/api deploy/program/verbs deploy/program/verbs/tenants deploy/program/verbs/tokens
+# Covers: deploy/admin/api deploy/admin/verbs deploy/admin/verbs/tenants deploy/admin/verbs/tokens
 
 import base64
 import hashlib

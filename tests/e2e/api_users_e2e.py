@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Users, aliases, identities, limits and shares through the API, and what a customer may not learn or do by them."""
-# Covers: deploy/program/api deploy/program/verbs/users deploy/program/verbs/apply deploy/program/verbs/directory
+# Covers: deploy/admin/api deploy/admin/verbs/users deploy/admin/verbs/apply deploy/admin/verbs/directory
 
 import base64
 import concurrent.futures

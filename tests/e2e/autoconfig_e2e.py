@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What frontends serve on https.listen, its records in `domain dns`, and the health checks that the admin port takes."""
-# Covers: frontend/autoconfig frontend/http frontend/admin deploy/program/zone
+# Covers: frontend/autoconfig frontend/http frontend/health deploy/admin/zone
 
 import http.client
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Accounts move in from a real Courier, by its files and by IMAP and POP3."""
-# Covers: deploy/program/migration deploy/program/migration/maildir deploy/program/migration/protocols
+# Covers: deploy/admin/migration deploy/admin/migration/maildir deploy/admin/migration/protocols
 
 import glob
 import json

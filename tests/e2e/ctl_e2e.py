@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What a transcript (ctl_record_e2e.py) cannot show: terminals, lost output, long lists and large mailboxes; the commands of ctl.md."""
-# Covers: deploy/program/ctl deploy/program/ctl/cmd deploy/program/verbs
+# Covers: deploy/admin/ctl deploy/admin/ctl/cmd deploy/admin/verbs
 
 import json
 import os

@@ -5,7 +5,7 @@
     PB_VERBS='queue|trace' ctl_record_e2e.py  these verbs with PB_BIN; transcripts without them are left out
     PB_RECORD=1 ctl_record_e2e.py             writes the transcripts anew instead of comparing them
 """
-# Covers: deploy/program/ctl deploy/program/ctl/cmd deploy/program/verbs/** tests/data/ctl
+# Covers: deploy/admin/ctl deploy/admin/ctl/cmd deploy/admin/verbs/** tests/data/ctl
 
 import concurrent.futures
 import difflib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Customers of one server stay apart: none can speak for another or for the server, or use up what all share."""
-# Covers: frontend/sign frontend/mail deploy/program/verbs/domains deploy/program/verbs/sending
+# Covers: frontend/sign frontend/mail deploy/admin/verbs/domains deploy/admin/verbs/sending
 
 import re
 import smtplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail that leaves is verified by dkimpy against the records that `ctl domain dns` printed, and those records by a real DNS."""
-# Covers: frontend/sign deploy/program/zone deploy/program/verbs/domains
+# Covers: frontend/sign deploy/admin/zone deploy/admin/verbs/domains
 
 import base64
 import itertools

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ctl health` finds what the alert rules find. Conditions that another suite causes anyway are looked for there."""
-# Covers: deploy/program/verbs/health deploy/integrations/prometheus
+# Covers: deploy/admin/verbs/health deploy/integrations/prometheus
 
 import concurrent.futures
 import itertools
@@ -45,7 +45,7 @@ def running(verdict):
 
 class Rules(unittest.TestCase):
     def test_each_rule_has_a_check_of_its_severity_a_line_in_the_manual_and_a_test(self):
-        source = read("deploy/program/verbs/health/checks.c")
+        source = read("deploy/admin/verbs/health/checks.c")
         checks = [(name, alert, severity.lower()) for name, alert, severity in re.findall(r'\{"(\w+)",\s*(?:NULL|"(\w+)"),\s*HEALTH_(\w+)', source)]
         self.assertEqual(len(health.rules()), read("deploy/integrations/prometheus/alerts.yml").count("- alert:"))
         self.assertEqual({alert: severity for _, alert, severity in checks if alert}, health.rules())
@@ -54,7 +54,7 @@ class Rules(unittest.TestCase):
         self.assertEqual(set(health.rules()) - set(re.findall(r'health\.finds\([^,]+, "(\w+)"', suites)), set())
 
     def test_ctl_understands_each_command_that_an_action_quotes(self):
-        sources = "".join(path.read_text() for path in pathlib.Path(pillarbox.ROOT, "deploy/program/verbs/health").glob("*.c"))
+        sources = "".join(path.read_text() for path in pathlib.Path(pillarbox.ROOT, "deploy/admin/verbs/health").glob("*.c"))
         commands = set(re.findall(r"`pillarbox ctl ([^`]+)`", re.sub(r'"\s+"', "", sources)))
         self.assertGreater(len(commands), 10)
         nowhere = os.path.join(pillarbox.STATE_HOME.name, "no-node")

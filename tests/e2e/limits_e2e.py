@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Limits on mail that leaves: of users, of domains and of the cluster."""
-# Covers: deploy/program/verbs/sending frontend/mail storage/queue
+# Covers: deploy/admin/verbs/sending frontend/mail storage/queue
 
 import concurrent.futures
 import itertools

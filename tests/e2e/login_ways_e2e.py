@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Master users, login names and application passwords, by real clients on all four protocols; and an `account import` that runs every minute."""
-# Covers: frontend/auth deploy/program/verbs/logins deploy/program/import
+# Covers: frontend/auth deploy/admin/verbs/logins deploy/admin/account_files
 
 import base64
 import hashlib

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The OpenAPI document before public tools: a validator, and a generator whose client is type-checked and run. The packages are those
 that tests/run.sh installed into the build folder (PB_NPM); without node or them it is a skip."""
-# Covers: deploy/program/api deploy/program/verbs/json
+# Covers: deploy/admin/api deploy/admin/verbs/json
 
 import json
 import os
@@ -51,7 +51,7 @@ class Document(Tools):
 
     def test_the_manual_has_every_code(self):
         codes = set(re.findall(r"`(\w+)`", self.document["components"]["schemas"]["Problem"]["properties"]["code"]["description"]))
-        for path in (ROOT / "deploy/program").rglob("*.c"):
+        for path in (ROOT / "deploy/admin").rglob("*.c"):
             codes.update(re.findall(r'verb_code\(\w+, "(\w+)"\)', path.read_text()))
         page = (ROOT / "deploy/docs/operating/api.md").read_text()
         self.assertEqual(sorted(code for code in codes if f"`{code}`" not in page), [])

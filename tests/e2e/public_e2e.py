@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ctl domain dns` beside a storage node, which knows nothing of the frontends, goes by what the directory has of them."""
-# Covers: deploy/program/zone deploy/program/verbs/domains
+# Covers: deploy/admin/zone deploy/admin/verbs/domains
 
 import json
 import subprocess

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ctl queue` and `ctl trace`, with a scripted remote as smarthost."""
-# Covers: deploy/program/verbs/sending storage/queue storage/scheduler
+# Covers: deploy/admin/verbs/sending storage/queue storage/scheduler
 
 import case
 from queue_case import QueueCase, eventually, send

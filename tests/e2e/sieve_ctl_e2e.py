@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ctl sieve`, and how scripts follow their account."""
-# Covers: deploy/program/verbs/sieve
+# Covers: deploy/admin/verbs/sieve
 
 import json
 import os

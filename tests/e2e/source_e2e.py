@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`source add` looks at a real Dovecot, and `mail import` reads accounts from it by IMAP, POP3 and ManageSieve."""
-# Covers: deploy/program/migration deploy/program/migration/protocols frontend/source deploy/program/verbs/sources
+# Covers: deploy/admin/migration deploy/admin/migration/protocols frontend/source deploy/admin/verbs/sources
 
 import glob
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Tenants through the API: limits under parallel requests, suspension, domains that change hands, removal and claims."""
-# Covers: deploy/program/verbs/tenants deploy/program/api
+# Covers: deploy/admin/verbs/tenants deploy/admin/api
 
 import concurrent.futures
 import http.server

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Who a caller of the API is: tokens, signing in, links, TOTP and administrators."""
-# Covers: deploy/program/verbs/tokens deploy/program/api
+# Covers: deploy/admin/verbs/tokens deploy/admin/api
 
 import base64
 import concurrent.futures

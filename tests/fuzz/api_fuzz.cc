@@ -2,10 +2,10 @@
  * "METHOD TARGET", a line end, and the body. Each answer must be JSON. The body of `apply` is also made into a plan,
  * as far as that needs no storage. */
 extern "C" {
-#include "deploy/program/api/api_auth.h"
-#include "deploy/program/api/api_result.h"
-#include "deploy/program/verbs/apply/plan.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/admin/api/api_auth.h"
+#include "deploy/admin/api/api_result.h"
+#include "deploy/admin/verbs/apply/plan.h"
+#include "deploy/admin/verbs/verb.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"

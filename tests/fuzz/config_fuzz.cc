@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 extern "C" {
-#include "deploy/program/config.h"
-#include "deploy/program/kubernetes.h"
+#include "deploy/config/config.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
 }

@@ -5,12 +5,12 @@
 #include <memory>
 
 extern "C" {
-#include "deploy/program/verbs/health/evaluate.h"
+#include "deploy/admin/verbs/health/evaluate.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/process_table.h"
-#include "deploy/program/verbs/text.h"
+#include "deploy/admin/verbs/text.h"
 }
 
 static void findings_check(Pb__ReadHealthResult *answer, struct arena *arena)

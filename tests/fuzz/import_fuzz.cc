@@ -3,7 +3,7 @@
 #include <initializer_list>
 
 extern "C" {
-#include "deploy/program/import/export.h"
+#include "deploy/admin/account_files/export.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 }

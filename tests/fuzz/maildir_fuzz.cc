@@ -4,13 +4,13 @@
 #include <initializer_list>
 
 extern "C" {
-#include "deploy/program/migration/count/file_kind.h"
-#include "deploy/program/migration/maildir/courier.h"
-#include "deploy/program/migration/maildir/disk_name.h"
-#include "deploy/program/migration/maildir/letters.h"
-#include "deploy/program/migration/maildir/listescape.h"
-#include "deploy/program/migration/maildir/octets.h"
-#include "deploy/program/migration/maildir/pattern.h"
+#include "deploy/admin/migration/count/file_kind.h"
+#include "deploy/admin/migration/maildir/courier.h"
+#include "deploy/admin/migration/maildir/disk_name.h"
+#include "deploy/admin/migration/maildir/letters.h"
+#include "deploy/admin/migration/maildir/listescape.h"
+#include "deploy/admin/migration/maildir/octets.h"
+#include "deploy/admin/migration/maildir/pattern.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 }

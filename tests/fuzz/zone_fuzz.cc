@@ -5,8 +5,8 @@
 #include <string>
 
 extern "C" {
-#include "deploy/program/zone/zone_check.h"
-#include "deploy/program/zone/zone_public.h"
+#include "deploy/admin/zone/zone_check.h"
+#include "deploy/admin/zone/zone_public.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

@@ -48,7 +48,7 @@ function programFacts() {
   return {
     spool: { folder: defaults['smtp.spool_dir'], gib: Number(defaults['smtp.spool_size'].match(/^(\d+) GiB$/)[1]) },
     resolver: read('deploy/container/unbound.conf').match(/^ +interface: (\S+)/m)[1].replace('@', ':'),
-    adminPaths: [...read('frontend/admin/admin.c').matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
+    adminPaths: [...read('frontend/health/admin.c').matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
     environment: [...Object.keys(defaults), 'fallback_dir'].map((k) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
     retention: keysOf(read('deploy/package/pillarbox.yaml'))['storage.undelete_retention'],
   };

@@ -84,14 +84,14 @@ EDGES = {
                        "frontend/sieve/compose/generated_call.h", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
                        "frontend/proxy/proxy.h", "frontend/pop3/"],
-    "frontend/admin/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/admin/"],
+    "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
     "frontend/": ["proto/", "frontend/"],
-    "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
-                               "frontend/auth/credentials_hash.h", "deploy/program/import/"],
+    "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
+                               "frontend/auth/credentials_hash.h", "deploy/admin/account_files/"],
     # The count looks for the readers' mistakes, so it has none of their code for folders.
-    "deploy/program/migration/count/": ["proto/", "deploy/program/migration/count/", "deploy/program/migration/maildir/pattern.h",
-                                        "deploy/program/migration/maildir/octets.h",
-                                        "deploy/program/migration/maildir/tree.h", "deploy/program/migration/protocols/imap_client.h"],
+    "deploy/admin/migration/count/": ["proto/", "deploy/admin/migration/count/", "deploy/admin/migration/maildir/pattern.h",
+                                        "deploy/admin/migration/maildir/octets.h",
+                                        "deploy/admin/migration/maildir/tree.h", "deploy/admin/migration/protocols/imap_client.h"],
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }
@@ -104,17 +104,17 @@ OWNERS = [
     (r"liburing(\.h|/)", [r"frontend/net/"]),
     (r"openssl/", [r"proto/tls/", r"proto/rpc/tls[^/]*$", r"frontend/net/tls[^/]*$",
                    r"frontend/auth/credentials[^/]*$", r"frontend/sign/", r"frontend/verify/",
-                   r"frontend/acme/acme_key", r"frontend/external/", r"deploy/program/migration/maildir/pattern_filter\.c"]),
+                   r"frontend/acme/acme_key", r"frontend/external/", r"deploy/admin/migration/maildir/pattern_filter\.c"]),
     (r"ares\.h", [r"frontend/dns/"]),
     (r"yaml\.h", [r"deploy/program/", r"deploy/ldap/"]),
     (r"(ldap|lber)\.h", [r"deploy/ldap/"]),
     (r"(argon2|crypt)\.h", [r"frontend/auth/credentials"]),
     (r"utf8proc\.h", [r"proto/message/"]),
-    (r"zstd\.h", [r"proto/pack/", r"storage/backup/", r"deploy/program/migration/maildir/octets\.c"]),
+    (r"zstd\.h", [r"proto/pack/", r"storage/backup/", r"deploy/admin/migration/maildir/octets\.c"]),
     (r"zdict\.h", [r"proto/pack/"]),
-    (r"lz4\.h", [r"proto/pack/", r"deploy/program/migration/maildir/octets\.c"]),
-    (r"bzlib\.h", [r"deploy/program/migration/maildir/octets\.c"]),
-    (r"zlib\.h", [r"frontend/report/", r"frontend/imap/imap_(in|de)flate\.c", r"deploy/program/migration/maildir/octets\.c"]),
+    (r"lz4\.h", [r"proto/pack/", r"deploy/admin/migration/maildir/octets\.c"]),
+    (r"bzlib\.h", [r"deploy/admin/migration/maildir/octets\.c"]),
+    (r"zlib\.h", [r"frontend/report/", r"frontend/imap/imap_(in|de)flate\.c", r"deploy/admin/migration/maildir/octets\.c"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]
@@ -131,7 +131,7 @@ BANNED = [
      [r"frontend/(mail|sign)/"]),
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
-     [r"deploy/program/local_time\.c"]),
+     [r"deploy/config/local_time\.c"]),
     (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
     (r"backend_level", "ask for a feature by its name: backend_has", [r"frontend/backend/", r"frontend/acme/acme\.c"]),
     (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/role_frontend\.c"]),
@@ -148,7 +148,7 @@ AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/appl
 LOCAL_PART_LIST = re.compile(r"""strchr\("[^"\n]*(?:<>\[\]:;@|\{\|\}~")""")
 
 # What ties code to a process and its terminal, so that a verb may not use it: pattern -> what it uses instead.
-VERBS = "deploy/program/verbs/"
+VERBS = "deploy/admin/verbs/"
 NOT_IN_VERBS = [
     (r"\b(?:argc|argv)\b", "param.h"),
     (r"\b(?:FILE|std(?:in|out|err)|STD(?:IN|OUT|ERR)_FILENO)\b", "result.h or note.h"),
@@ -253,7 +253,7 @@ def verbs(tree):
                 for m in re.finditer(pattern, code, re.M):
                     yield f"{path}:{line_of(code, m.start())}: {m.group(0).strip(' (=;')}: a verb uses {instead}"
             for m in INCLUDE.finditer(text):
-                if (m.group(1) or "").startswith("deploy/program/ctl/"):
+                if (m.group(1) or "").startswith("deploy/admin/ctl/"):
                     yield f"{path}:{line_of(text, m.start())}: a verb does not know its caller"
 
 

@@ -92,8 +92,8 @@ class Rules(Case):
                              ("storage/node/requests/a.c", "storage/node/jobs/maintenance.h"), ("frontend/net/a.c", "frontend/auth/auth.h"),
                              ("frontend/backend/a.c", "frontend/imap/imap.h"), ("frontend/imap/cmd/noop.c", "frontend/smtp/smtp.h"),
                              ("frontend/pop3/a.c", "frontend/imap/imap.h"), ("frontend/smtp/a.c", "storage/node/node.h"),
-                             ("frontend/admin/a.c", "frontend/imap/imap.h"), ("frontend/a.c", "replication/volume.h"),
-                             ("frontend/a.c", "deploy/program/config.h")]:
+                             ("frontend/health/a.c", "frontend/imap/imap.h"), ("frontend/a.c", "replication/volume.h"),
+                             ("frontend/a.c", "deploy/config/config.h")]:
             with self.subTest(path=path, target=target):
                 kept = SOUND.get(path, "")
                 self.fails(rules.edges, path, f'{kept}#include "{target}"\n', "may not include")
@@ -125,13 +125,13 @@ class Rules(Case):
                 self.fails(rules.banned, "storage/a.c", f"int x = {name}(0);\n", name)
 
     def test_a_verb_that_knows_the_process_or_its_caller_is_found(self):
-        path = "deploy/program/verbs/cmd/a.c"
+        path = "deploy/admin/verbs/cmd/a.c"
         for code in ["int f(char **argv);", "fflush(stdout);", 'printf("x");', 'fd = open(name, 0);', "file_read(name, b, why);",
-                     'getenv("HOME");', "exit(1);", "static int runs;", "    static char none[] = {0};", '#include "deploy/program/ctl/ctl.h"']:
+                     'getenv("HOME");', "exit(1);", "static int runs;", "    static char none[] = {0};", '#include "deploy/admin/ctl/ctl.h"']:
             with self.subTest(code=code):
                 self.fails(rules.verbs, path, code + "\n", "a verb")
         self.put(path, 'static const int n = 1;\nstatic int f(void);\nsnprintf(b, n, "stdin"); sink->open(v); /* argv */\n')
-        self.put("deploy/program/ctl/a.c", 'printf("x");\n')
+        self.put("deploy/admin/ctl/a.c", 'printf("x");\n')
         self.assertEqual(self.found(rules.verbs), [])
 
     def test_mail_that_is_signed_or_queued_outside_of_frontend_mail_is_found(self):

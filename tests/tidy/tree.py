@@ -5,7 +5,7 @@ import re
 
 SKIPPED_DIRS = {".git", "build", "node_modules", "__pycache__", "pillarbox-data", "pillarbox-cluster", ".cache"}
 DATA = "tests/data/"
-PROGRAM = ("proto/", "storage/", "replication/", "frontend/", "deploy/program/", "deploy/ldap/")
+PROGRAM = ("proto/", "storage/", "replication/", "frontend/", "deploy/config/", "deploy/admin/", "deploy/program/", "deploy/ldap/")
 C_CODE = (".c", ".h")
 CXX_CODE = (".cc", ".hh")
 TEXT = C_CODE + CXX_CODE + (".py", ".sh", ".cmake", ".txt", ".md", ".proto", ".json", ".yaml", ".yml", ".js", ".mjs",

@@ -2,7 +2,7 @@
  * while it serves a thread watches whether it still belongs there. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 struct join;
 struct rpc_tls;

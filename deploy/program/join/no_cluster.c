@@ -1,4 +1,4 @@
-#include "deploy/program/cluster_tls.h"
+#include "deploy/config/parts/cluster_tls.h"
 #include "deploy/program/join/join.h"
 #include "deploy/program/join/survey.h"
 #include "proto/base/explain.h"

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/parts/open_ports.h"
 #include "deploy/program/join/calls.h"
-#include "deploy/program/kubernetes.h"
-#include "deploy/program/open_ports.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"

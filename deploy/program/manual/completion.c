@@ -2,11 +2,11 @@
 
 #include <stdio.h>
 
-#include "deploy/program/config_load.h"
-#include "deploy/program/ctl/ctl.h"
+#include "deploy/config/config_load.h"
+#include "deploy/admin/ctl/ctl.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "deploy/program/ctl/ctl_words.h"
+#include "deploy/admin/ctl/ctl_words.h"
 
 #define TYPED_BYTES_MAX 4096
 

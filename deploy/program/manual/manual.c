@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 
-#include "deploy/program/config_keys.h"
-#include "deploy/program/ctl/ctl.h"
-#include "deploy/program/installed.h"
+#include "deploy/config/config_keys.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/manual/roff.h"
 #include "proto/base/piece.h"
-#include "deploy/program/ctl/ctl_words.h"
+#include "deploy/admin/ctl/ctl_words.h"
 
 #define INSTALLED_FILE INSTALLED_FOLDER "/" INSTALLED_NAME
 #define HELP_COLUMNS 79

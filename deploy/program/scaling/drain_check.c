@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/kubernetes.h"
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 

@@ -2,8 +2,8 @@
  * addresses, with the certificate in v->tls. */
 #pragma once
 
-#include "deploy/program/config.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/config/config.h"
 
 #define DRAIN_STAYING_MIN 3
 

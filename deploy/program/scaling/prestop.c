@@ -6,10 +6,10 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "deploy/program/cluster_tls.h"
-#include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/kubernetes.h"
+#include "deploy/config/parts/cluster_tls.h"
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "deploy/program/launch.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "deploy/program/scaling/leaving.h"
@@ -20,8 +20,8 @@
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 #include "storage/node/stop_mark.h"
-#include "deploy/program/ctl/ctl.h"
-#include "deploy/program/ctl/ctl_words.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_words.h"
 
 #define TIMEOUT_MS (10 * 60 * 1000)
 #define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */

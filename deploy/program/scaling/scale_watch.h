@@ -4,7 +4,7 @@
  * And if this pod has come back after it was killed in a drain, the thread undoes that drain. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "proto/base/buf.h"
 
 struct node;

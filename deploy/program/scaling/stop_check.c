@@ -1,9 +1,9 @@
 #include "deploy/program/scaling/stop_check.h"
 
+#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/config/parts/kubernetes.h"
 #include "deploy/program/join/calls.h"
-#include "deploy/program/kubernetes.h"
 #include "deploy/program/scaling/drain_check.h"
-#include "deploy/program/verbs/cluster/map_facts.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/address.h"
 #include "proto/rpc/level.h"

@@ -4,8 +4,8 @@
  * does not answer counts as gone. So of two hooks that decide at the same moment, at least one counts the other. */
 #pragma once
 
-#include "deploy/program/config.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/config/config.h"
 
 struct stop_request {
     const struct config *cfg;

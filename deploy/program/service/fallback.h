@@ -4,7 +4,7 @@
  * Only the main thread calls these, but for fallback_explain. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 /* At the start of the node, with --config. Returns the file to load. */
 const char *fallback_begin(const char *file);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/config_keys.h"
+#include "deploy/config/config_keys.h"
 #include "deploy/program/service/socket_owner.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

@@ -4,7 +4,7 @@
  * process itself is known only to root and to its own user; others learn the unit and the processes in it. */
 #pragma once
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 
 /* The keys whose ports a role opens. */
 enum role_ports {

@@ -2,7 +2,7 @@
 
 #include <sys/stat.h>
 
-#include "deploy/program/config_keys.h"
+#include "deploy/config/config_keys.h"
 #include "deploy/program/roles.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/program/config_load.h"
-#include "deploy/program/ctl/ctl_words.h"
-#include "deploy/program/installed.h"
+#include "deploy/admin/ctl/ctl_words.h"
+#include "deploy/config/config_load.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/service/control.h"
 #include "proto/base/scope.h"
 

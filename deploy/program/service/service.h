@@ -2,7 +2,7 @@
  * stop. All of it runs on the main thread. */
 #pragma once
 
-#include "deploy/program/server_config.h"
+#include "deploy/config/server_config.h"
 #include "deploy/program/service/port_holders.h"
 
 struct service {

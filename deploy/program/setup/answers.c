@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/ctl/ctl_words.h"
-#include "deploy/program/installed.h"
+#include "deploy/admin/ctl/ctl_words.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/bom.h"
@@ -12,7 +12,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "deploy/program/verbs/text.h"
+#include "deploy/admin/verbs/text.h"
 
 #define PASSWORD_BYTES_MAX 1024
 

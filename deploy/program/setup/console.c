@@ -1,9 +1,9 @@
 /* Starts the console, and lets the operator in. A renewal does neither: its output goes to a log or into a mail. */
 #include <stdio.h>
 
-#include "deploy/program/open_ports.h"
+#include "deploy/admin/verbs/tokens/console_url.h"
+#include "deploy/config/parts/open_ports.h"
 #include "deploy/program/setup/steps.h"
-#include "deploy/program/verbs/tokens/console_url.h"
 
 #define API_UNIT "pillarbox@api.service"
 

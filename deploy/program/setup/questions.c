@@ -1,7 +1,7 @@
 /* Asks on the terminal for what neither the options nor the configuration say. */
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_password.h"
+#include "deploy/admin/ctl/ctl_password.h"
 #include "deploy/program/setup/steps.h"
 
 #define LINE_BYTES_MAX 4096

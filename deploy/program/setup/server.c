@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/installed.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/service/control.h"
 #include "deploy/program/setup/steps.h"
 #include "proto/base/scope.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/installed.h"
+#include "deploy/config/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "proto/base/file.h"
 #include "proto/base/log.h"

@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 
-#include "deploy/program/config.h"
+#include "deploy/config/config.h"
 #include "proto/base/explain.h"
 
 #define SETUP_USERS_MAX 100

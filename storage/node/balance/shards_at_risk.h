@@ -1,5 +1,5 @@
 /* How many shards the loss of each zone, and of each host, would stop. Pure. The gauges of the directory's leader and
- * the verbs (deploy/program/verbs/cluster/risk.h) count with it, so they agree. */
+ * the verbs (deploy/admin/verbs/cluster/risk.h) count with it, so they agree. */
 #pragma once
 
 #include "proto/base/arena.h"

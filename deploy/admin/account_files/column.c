@@ -1,0 +1,69 @@
+/* The names of columns and keys. They are compared without case, spaces and punctuation: "E-Mail" is "email". */
+#include "deploy/admin/account_files/reader.h"
+
+#define NAME_BYTES_MAX 48
+#define REQUIRED "required" /* Google Workspace writes "Password [Required]" */
+
+static const char *const names[FIELD_N] = {
+    [FIELD_ADDRESS] = "address email emailaddress mail mailaddress primaryemail primaryaddress adresse emailadresse "
+                      "mailadresse courriel source ",
+    [FIELD_USER] = "user username login loginname account mailbox localpart benutzer benutzername postfach ",
+    [FIELD_DOMAIN] = "domain domainname maildomain ",
+    [FIELD_PASSWORD] = "password passwd pass pw pwd userpassword passwort kennwort motdepasse ",
+    [FIELD_HASH] = "hash passwordhash pwhash hashedpassword encryptedpassword crypt ",
+    [FIELD_CLEAR] =
+        "plainpassword clearpassword plaintextpassword cleartextpassword passwordplain plaintext cleartext ",
+    [FIELD_QUOTA] = "quota mailquota mailboxquota storagequota quotalimit storagelimit maxsize kontingent ",
+    [FIELD_MESSAGES] = "quotamessages messagequota messagesquota maxmessages ",
+    [FIELD_ACTIVE] = "active isactive enabled isenabled status aktiv ",
+    [FIELD_DISABLED] = "disabled isdisabled inactive locked suspended nologin gesperrt ",
+    [FIELD_NETWORKS] = "allownets allowrealnets ",
+    [FIELD_ALIASES] = "alias aliases aliase ",
+    [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
+                      "recipients weiterleitung ziel ",
+    [FIELD_BLOCKED] = "blockedsenders ",
+    [FIELD_ALLOWED] = "allowedsenders ",
+    [FIELD_LOGIN_NAMES] = "loginnames ",
+    [FIELD_ID] = "id ",
+};
+
+/* "quotamb", "quotainbytes". 0: it is no such name. */
+static uint64_t quota_name_unit(struct slice name)
+{
+    for (size_t n = 1; n < name.n; n++) {
+        struct slice unit = slice_sub(name, n, name.n);
+        if (slice_istarts_with(unit, "in")) {
+            unit = slice_sub(unit, 2, unit.n);
+        }
+        if (import_unit(unit) != 0 && slice_iamong(slice_sub(name, 0, n), names[FIELD_QUOTA])) {
+            return import_unit(unit);
+        }
+    }
+    return 0;
+}
+
+struct import_column import_column_find(struct slice name)
+{
+    uint8_t letters[NAME_BYTES_MAX];
+    size_t n = 0;
+    name = import_trim(name);
+    for (size_t i = 0; i < name.n && n < sizeof(letters); i++) {
+        uint8_t c = ascii_lower(name.p[i]);
+        if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '@') {
+            letters[n++] = c;
+        }
+    }
+    if (n > strlen(REQUIRED) && memcmp(letters + n - strlen(REQUIRED), REQUIRED, strlen(REQUIRED)) == 0) {
+        n -= strlen(REQUIRED);
+    }
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
+        if (slice_iamong(slice_make(letters, n), names[field])) {
+            return (struct import_column){.field = field};
+        }
+    }
+    uint64_t unit = quota_name_unit(slice_make(letters, n));
+    if (unit == 0) {
+        return (struct import_column){.field = FIELD_IGNORED};
+    }
+    return (struct import_column){.field = FIELD_QUOTA, .unit = unit};
+}

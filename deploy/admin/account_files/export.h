@@ -1,0 +1,20 @@
+/* Writes users and aliases so that import_read reads them back unchanged. */
+#pragma once
+
+#include "deploy/admin/account_files/import.h"
+
+/* A passwd-file has no aliases, and a virtual map no users. IMPORT_ALIASES has neither: it is only read. */
+bool export_has_users(enum import_format format);
+bool export_has_aliases(enum import_format format);
+
+struct export_layout {
+    enum import_format format;
+    bool login_names; /* a table has that column */
+};
+
+/* Appends what stands before the entries. */
+MUST_CHECK enum err export_head(struct export_layout layout, struct buf *out);
+/* Append a line; an alias has a target at least. ERR_UNSUPPORTED: the format cannot hold one of the addresses, and
+ * nothing was appended. */
+MUST_CHECK enum err export_user(struct export_layout layout, const struct import_entry *e, struct buf *out);
+MUST_CHECK enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out);

@@ -1,0 +1,333 @@
+/* Gives a row's texts their meaning, and merges it with what other lines say of the same address. */
+#include <strings.h>
+
+#include "deploy/admin/account_files/reader.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/login.h"
+#include "storage/directory/directory.h"
+
+#define ID_BYTES_MAX 512
+
+/* --- cells --- */
+
+static enum err row_address(struct import_set *s, const struct import_row *r, const char **out)
+{
+    struct slice address = r->cells[FIELD_ADDRESS];
+    struct slice user = r->cells[FIELD_USER];
+    if (address.n > 0 && mail_address_has_at(user) && !slice_ieq(address, user)) {
+        return import_bad(s, r->line, "there are two addresses, %s and %s: rename the column that is not the account's",
+                          import_shown(s, address), import_shown(s, user));
+    }
+    struct slice domain = r->cells[FIELD_DOMAIN];
+    struct mail_address parts = mail_address_split(address);
+    if (user.n > 0 && domain.n > 0 && parts.has_at && !slice_ieq(parts.domain, domain)) {
+        return import_bad(s, r->line, "%s is not in the domain %s: rename the column that is not the account's",
+                          import_shown(s, address), import_shown(s, domain));
+    }
+    if (address.n == 0 && user.n == 0) {
+        return import_bad(s, r->line, "there is no address");
+    }
+    return import_name(s, r, import_or(address, user), out);
+}
+
+/* yes: what the column's "yes" means for `disabled`. */
+static enum err state_take(struct import_set *s, uint32_t line, struct slice text, bool yes, struct import_number *io)
+{
+    bool disabled;
+    if (text.n == 0) {
+        return OK;
+    }
+    if (slice_iamong(text, "1 true t yes y on ja wahr oui vrai ")) {
+        disabled = yes;
+    } else if (slice_iamong(text, "0 false f no n off nein falsch non faux ")) {
+        disabled = !yes;
+    } else if (slice_iamong(text, "active enabled aktiv ")) {
+        disabled = false;
+    } else if (slice_iamong(text, "inactive disabled locked suspended gesperrt ")) {
+        disabled = true;
+    } else {
+        return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));
+    }
+    if (io->given && io->value != disabled) {
+        return import_bad(s, line, "the user is both active and disabled");
+    }
+    *io = (struct import_number){.given = true, .value = disabled};
+    return OK;
+}
+
+/* Takes the next address off a list. Empty: there is none. */
+static struct slice item_take(const struct import_row *r, struct slice *io_list)
+{
+    struct slice item = {.n = 0};
+    while (item.n == 0 && io_list->n > 0) {
+        size_t n = import_find_any(*io_list, r->json ? " " : " \t\n,;");
+        item = import_trim(slice_sub(*io_list, 0, n));
+        *io_list = slice_sub(*io_list, n + 1, io_list->n);
+    }
+    return item;
+}
+
+/* --- entries --- */
+
+static enum err target_add(struct import_set *s, uint32_t line, struct import_entry *e, const char *target)
+{
+    size_t n = e->n_targets;
+    for (size_t i = 0; i < n; i++) {
+        if (slice_ieq_str(slice_str(e->targets[i]), target)) {
+            return OK;
+        }
+    }
+    if (n == DIR_TARGETS_MAX) {
+        return import_bad(s, line, "%s has more than %d targets", e->address, DIR_TARGETS_MAX);
+    }
+    if (n > 0 && (mail_address_is_whole_domain(target) || mail_address_is_whole_domain(e->targets[0]))) {
+        return import_bad(s, line, "%s has a whole domain among its targets, which must be the only one", e->address);
+    }
+    return import_text_append(s, target, &e->targets, &e->n_targets);
+}
+
+/* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". The address has the same
+ * user, but may be in an alias domain. */
+static bool is_vacation(const char *target, const char *address)
+{
+    size_t n = mail_address_split_str(address).local.n;
+    return n > 0 && strncasecmp(target, address, n) == 0 && target[n] == '#' &&
+           target[n + strcspn(target + n, ".@")] == '.';
+}
+
+static enum err targets_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_TARGETS];
+    size_t had = e->n_targets;
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        const char *target = NULL;
+        TRY(import_target(s, r, item, &target));
+        if (mail_address_is_whole_domain(target) && !mail_address_is_whole_domain(e->address)) {
+            return import_bad(s, r->line, "the target %s is a whole domain, which only @DOMAIN can have",
+                              import_shown(s, item));
+        }
+        if (is_vacation(target, e->address)) {
+            TRY(import_note(s, r->line, "the target %s is a vacation reply, and is left out", target));
+        } else {
+            TRY(target_add(s, r->line, e, target));
+        }
+    }
+    if (r->targets_once && had > 0 && e->n_targets != had) {
+        return import_bad(s, r->line, "%s has other targets in line %u", e->address, e->line);
+    }
+    return OK;
+}
+
+/* They are only compared with stored targets, so they are not checked. */
+static enum err inactive_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_TARGETS];
+    for (struct slice item = item_take(r, &list); item.n > 0 && e->inactive.n < DIR_TARGETS_MAX;
+         item = item_take(r, &list)) {
+        const char *target = arena_slice_str(&s->scratch, item);
+        TRY_ALLOC(target);
+        TRY(import_text_append(s, target, &e->inactive.items, &e->inactive.n));
+    }
+    return OK;
+}
+
+static enum err aliases_merge(struct import_set *s, const struct import_row *r, const struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_ALIASES];
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        const char *address = NULL;
+        struct import_entry *alias;
+        TRY(import_name(s, r, item, &address));
+        TRY(import_entry_get(s, address, r->line, &alias));
+        if (alias != e) {
+            alias->only_alias = true;
+            TRY(target_add(s, r->line, alias, e->address));
+        }
+    }
+    return OK;
+}
+
+static enum err senders_merge(struct import_set *s, const struct import_row *r, enum import_field field,
+                              struct import_list *io)
+{
+    struct slice list = r->cells[field];
+    size_t n_bad = s->n_bad;
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        TRY(import_list_add(s, import_item_sender, r->line, item, io));
+    }
+    if (s->n_bad != n_bad) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+static enum err login_merge(struct import_set *s, uint32_t line, struct slice item, struct import_entry *e)
+{
+    if (!login_name_valid(item)) {
+        return import_bad(s, line, "%s is no login name: " LOGIN_NAME_RULE, import_shown(s, item));
+    }
+    const char *name = arena_slice_str(&s->scratch, item);
+    TRY_ALLOC(name);
+    const struct import_entry *owner = import_login_find(s, name);
+    if (owner == e) {
+        return OK;
+    }
+    if (owner != NULL) {
+        return import_bad(s, line, "%s is the login name of %s in line %u", import_shown(s, item), owner->address,
+                          owner->line);
+    }
+    if (e->login_names.n == LOGIN_NAMES_MAX) {
+        return import_bad(s, line, "%s has more than %d login names", e->address, LOGIN_NAMES_MAX);
+    }
+    return import_login_add(s, name, e);
+}
+
+static enum err logins_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_LOGIN_NAMES];
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        TRY(login_merge(s, r->line, item, e));
+    }
+    return OK;
+}
+
+/* Unless the file is a panel's, the column may mean anything, and so it is no reason to refuse a row. */
+static enum err id_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    const struct slice id = r->cells[FIELD_ID];
+    if (id.n == 0 || (e->id != NULL && slice_eq_str(id, e->id))) {
+        return OK;
+    }
+    if (e->id == NULL && id.n <= ID_BYTES_MAX) {
+        e->id = arena_slice_str(&s->arena, id);
+        return e->id == NULL ? ERR_NOMEM : OK;
+    }
+    if (!s->options.follows) {
+        return OK;
+    }
+    if (e->id != NULL) {
+        return import_bad(s, r->line, "%s has another id in line %u", e->address, e->line);
+    }
+    return import_bad(s, r->line, "the id has more than %d bytes", ID_BYTES_MAX);
+}
+
+static bool number_merge(struct import_number *io, struct import_number said)
+{
+    bool agree = !io->given || !said.given || io->value == said.value;
+    if (said.given) {
+        *io = said;
+    }
+    return agree;
+}
+
+static enum err user_merge(struct import_set *s, uint32_t line, const struct import_entry *said, struct import_entry *e)
+{
+    if (said->password != NULL && e->password != NULL && strcmp(said->password, e->password) != 0) {
+        return import_bad(s, line, "%s has another password in line %u", e->address, e->line);
+    }
+    if (!number_merge(&e->quota_bytes, said->quota_bytes) || !number_merge(&e->quota_messages, said->quota_messages) ||
+        !number_merge(&e->disabled, said->disabled)) {
+        return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);
+    }
+    if (said->password == NULL || e->password != NULL) {
+        return OK;
+    }
+    if (mail_address_is_whole_domain(e->address)) {
+        return import_bad(s, line, "%s is a catch-all, which has targets and no password", e->address);
+    }
+    e->clear = said->clear;
+    e->unsalted = said->unsalted;
+    e->password = arena_strdup(&s->arena, said->password);
+    TRY_ALLOC(e->password);
+    return OK;
+}
+
+/* Checks all cells, so that one run shows all that is wrong with them. */
+static enum err cells_parse(struct import_set *s, const struct import_row *r, struct import_entry *out,
+                            bool *out_inactive)
+{
+    size_t n_bad = s->n_bad;
+    TRY(import_go_on(import_password(s, r, out)));
+    TRY(import_go_on(import_quotas(s, r, out)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_ACTIVE], false, &out->disabled)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_DISABLED], true, &out->disabled)));
+    if (s->n_bad != n_bad) {
+        return ERR_INVAL;
+    }
+    *out_inactive = out->disabled.value != 0 && r->cells[FIELD_ACTIVE].n + r->cells[FIELD_DISABLED].n > 0;
+    if (r->cells[FIELD_NETWORKS].n == 0) {
+        return OK;
+    }
+    out->disabled = (struct import_number){.given = true, .value = true};
+    return import_note(s, r->line,
+                       "the user is disabled, since logins cannot be limited to the networks of allow_nets; "
+                       "`user enable` allows them from anywhere");
+}
+
+static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct import_entry said = {.password = NULL};
+    bool inactive = false;
+    TRY(cells_parse(s, r, &said, &inactive));
+    const bool ends = inactive && s->options.follows;
+    if (said.password == NULL && r->cells[FIELD_TARGETS].n > 0) { /* an alias: its state is its own, not a user's */
+        if (ends) {
+            return inactive_merge(s, r, e);
+        }
+        if (said.disabled.value) {
+            return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
+        }
+        said.disabled.given = false;
+    } else {
+        TRY(id_merge(s, r, e));
+    }
+    TRY(user_merge(s, r->line, &said, e));
+    TRY(ends ? inactive_merge(s, r, e) : targets_merge(s, r, e));
+    TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
+    TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
+    TRY(logins_merge(s, r, e));
+    if (r->vacation != NULL && e->vacation != NULL) {
+        return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
+    }
+    if (r->vacation != NULL) {
+        e->vacation = r->vacation;
+    }
+    return aliases_merge(s, r, e);
+}
+
+/* In "alias,target" the first is the address, and in "address,password,alias" it is another one. */
+static struct import_row row_arrange(struct import_row r)
+{
+    if (r.cells[FIELD_ADDRESS].n == 0 && r.cells[FIELD_USER].n == 0 && r.cells[FIELD_TARGETS].n > 0) {
+        r.cells[FIELD_ADDRESS] = r.cells[FIELD_ALIASES];
+        r.cells[FIELD_ALIASES].n = 0;
+    }
+    return r;
+}
+
+enum err import_row_add(struct import_set *s, const struct import_row *given)
+{
+    const struct import_row r = row_arrange(*given);
+    const char *address = NULL;
+    struct import_entry *entry;
+    TRY(row_address(s, &r, &address));
+    TRY(import_entry_get(s, address, r.line, &entry));
+    enum err e = row_merge(s, &r, entry);
+    entry->bad = entry->bad || e == ERR_INVAL;
+    entry->named = entry->named || (r.cells[FIELD_TARGETS].n == 0 && !mail_address_is_whole_domain(address));
+    entry->unended = entry->unended || r.line == s->unended_line;
+    return e;
+}
+
+enum err import_row_reject(struct import_set *s, const struct import_row *r)
+{
+    struct slice text = import_or(r->cells[FIELD_ADDRESS], r->cells[FIELD_USER]);
+    const char *address = NULL;
+    struct import_entry *entry;
+    if (mail_address_has_at(text) && import_address_is_plain(text) &&
+        import_address_fold(&s->scratch, text, &address) == OK) {
+        TRY(import_entry_get(s, address, r->line, &entry));
+        entry->bad = true;
+    }
+    return ERR_INVAL;
+}

@@ -1,0 +1,315 @@
+/* CSV and TSV. The header is the first record that names an address and one more field, with any separator. */
+#include "deploy/admin/account_files/csv.h"
+#include "proto/base/minmax.h"
+#include "proto/message/mail_address.h"
+
+#define TITLE_LINES_MAX 1000
+#define SEPARATORS ",;\t|"
+
+struct table {
+    uint8_t separator;
+    size_t n_columns;
+    struct import_column columns[CSV_CELLS_MAX];
+    bool unnamed[CSV_CELLS_MAX]; /* and no note has said so yet */
+    struct import_lines lines;
+    struct csv_record record;
+    size_t n_comments;
+};
+
+/* --- the header --- */
+
+static bool record_is_header(const struct csv_record *r)
+{
+    unsigned fields = 0;
+    for (size_t i = 0; i < r->n; i++) {
+        if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
+            return false;
+        }
+        fields |= 1U << import_column_find(r->cells[i].text).field;
+    }
+    fields &= ~(1U << FIELD_IGNORED);
+    unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_USER | 1U << FIELD_ALIASES;
+    return r->problem == NULL && (fields & addresses) != 0 && __builtin_popcount(fields) >= 2;
+}
+
+/* The separator that a line such as sep=; names for Excel. 0: it is no such line. */
+static char separator_named(struct slice line)
+{
+    line = slice_sub(line, slice_istarts_with(line, "\""), line.n);
+    if (!slice_istarts_with(line, "sep=") || line.n == 4 || line.p[4] >= 0x80) {
+        return 0;
+    }
+    return (char)line.p[4];
+}
+
+/* A comment may list the same words as a header. A column of row numbers, "#", is none. */
+static bool is_remark(struct slice line)
+{
+    return import_is_comment(line) && import_find_any(slice_sub(line, 1, 2), SEPARATORS) != 0;
+}
+
+/* Leaves the header in t->record, and the lines behind it in t->lines. ERR_NOTFOUND. */
+static enum err header_find(struct import_set *s, struct slice text, struct table *t)
+{
+    struct import_lines at = {.rest = text};
+    struct slice line;
+    char separators[sizeof(SEPARATORS) + 1] = SEPARATORS;
+    separators[strlen(SEPARATORS)] = separator_named(slice_sub(text, 0, slice_find(text, '\n')));
+    for (struct import_lines next = at; at.number < TITLE_LINES_MAX && import_line_take(&next, &line); at = next) {
+        for (const char *separator = separators; *separator != '\0' && !is_remark(line); separator++) {
+            t->lines = at;
+            t->separator = (uint8_t)*separator;
+            arena_reset(&s->scratch);
+            TRY(csv_take(&t->lines, t->separator, &s->scratch, &t->record));
+            if (record_is_header(&t->record)) {
+                return OK;
+            }
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+bool import_table_has_header(struct import_set *s, struct slice text)
+{
+    struct table t;
+    return header_find(s, text, &t) == OK;
+}
+
+/* Tables that were joined have an id each, and none is known to be the user's. */
+static void several_ids_ignore(struct table *t)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        n += t->columns[i].field == FIELD_ID;
+    }
+    for (size_t i = 0; i < t->n_columns && n > 1; i++) {
+        if (t->columns[i].field == FIELD_ID) {
+            t->columns[i].field = FIELD_IGNORED;
+        }
+    }
+}
+
+static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
+{
+    struct slice names[FIELD_N] = {{.n = 0}};
+    t->n_columns = t->record.n;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        t->columns[i] = import_column_find(t->record.cells[i].text);
+    }
+    several_ids_ignore(t);
+    for (size_t i = 0; i < t->n_columns; i++) {
+        struct slice name = import_trim(t->record.cells[i].text);
+        enum import_field field = t->columns[i].field;
+        if (field == FIELD_IGNORED && name.n > 0) {
+            TRY(import_ignored(s, line, "column", name));
+        } else if (field != FIELD_IGNORED && names[field].n > 0) {
+            return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
+                              import_shown(s, names[field]), import_shown(s, name));
+        }
+        names[field] = name;
+        t->unnamed[i] = name.n == 0;
+    }
+    return OK;
+}
+
+static bool record_has_address(const struct table *t, const struct csv_record *r)
+{
+    for (size_t i = 0; i < r->n && i < t->n_columns; i++) {
+        struct slice cell = import_trim(r->cells[i].text);
+        bool is_address = t->columns[i].field == FIELD_ADDRESS || t->columns[i].field == FIELD_USER;
+        if (is_address && mail_address_has_at(cell) && slice_find(cell, ' ') == cell.n) {
+            return r->n > 1;
+        }
+    }
+    return false;
+}
+
+/* What stands above the header is a title, unless the sheet was sorted together with its header. */
+static enum err title_check(struct import_set *s, struct slice text, uint32_t header_line, struct table *t)
+{
+    struct import_lines lines = {.rest = text};
+    while (lines.rest.n > 0 && lines.number + 1 < header_line) {
+        bool comment = lines.rest.p[0] == '#';
+        TRY(csv_take(&lines, t->separator, &s->scratch, &t->record));
+        if (!comment && record_has_address(t, &t->record)) {
+            TRY(import_go_on(
+                import_bad(s, t->record.line, "this row stands above the header of line %u", header_line)));
+        }
+    }
+    return OK;
+}
+
+static enum err header_read(struct import_set *s, struct slice text, struct table *t)
+{
+    enum err e = header_find(s, text, t);
+    if (e == ERR_NOTFOUND) {
+        return import_bad(s, 0,
+                          "no line names the columns: write a header such as address,password,quota above the rows, or "
+                          "give --columns address,password,quota");
+    }
+    TRY(e);
+    uint32_t line = t->record.line;
+    TRY(columns_take(s, line, t));
+    return title_check(s, text, line, t);
+}
+
+/* The separator is the one that comes first in the first row. */
+static enum err columns_from_option(struct import_set *s, struct slice text, struct table *t)
+{
+    struct import_lines lines = {.rest = slice_str(s->options.columns)};
+    struct slice line = {.n = 0};
+    TRY(csv_take(&lines, ',', &s->scratch, &t->record));
+    if (!record_is_header(&t->record)) {
+        return import_bad(s, 0, "--columns must name an address and one more field, as address,password");
+    }
+    t->lines = lines = (struct import_lines){.rest = text};
+    while (import_is_comment(line) && import_line_take(&lines, &line)) {
+    }
+    t->separator = import_or(slice_sub(line, import_find_any(line, SEPARATORS), line.n), slice_str(",")).p[0];
+    return columns_take(s, 0, t);
+}
+
+/* --- rows --- */
+
+static struct slice cell_value(struct slice text)
+{
+    text = import_trim(text);
+    if (slice_eq_str(text, "NULL") || slice_eq_str(text, "\\N")) { /* as databases print no value */
+        return slice_str("");
+    }
+    if (text.n > 1 && text.p[0] == '\'' && strchr(IMPORT_GUARDED, text.p[1]) != NULL) {
+        return slice_sub(text, 1, text.n);
+    }
+    return text;
+}
+
+/* Spaces around a clear password are padding if other cells of the row have some, and else a question to the user. */
+static void password_fill(const struct csv_cell *cell, bool padded, struct slice *io_value, struct import_row *row)
+{
+    if (io_value->n == 0) {
+        return;
+    }
+    row->exact = cell->quoted;
+    *io_value = cell->text;
+    if (padded) {
+        *io_value = import_trim(cell->text);
+    }
+}
+
+static void row_fill(const struct table *t, struct import_row *row)
+{
+    const struct csv_cell *cells = t->record.cells;
+    size_t n = size_min(t->record.n, t->n_columns);
+    bool padded[2] = {false, false}; /* without quotes, and within them */
+    for (size_t i = 0; i < n; i++) {
+        row->cells[t->columns[i].field] = cell_value(cells[i].text);
+        row->quota_unit |= t->columns[i].unit;
+        padded[cells[i].quoted] |=
+            !import_is_password(t->columns[i].field) && import_trim(cells[i].text).n != cells[i].text.n;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (import_is_password(t->columns[i].field)) {
+            password_fill(&cells[i], padded[cells[i].quoted], &row->cells[t->columns[i].field], row);
+        }
+    }
+}
+
+/* The header again, as in files that were joined. */
+static bool header_repeats(const struct table *t)
+{
+    for (size_t i = 0; i < t->record.n; i++) {
+        struct import_column column = import_column_find(t->record.cells[i].text);
+        bool ignored_id = column.field == FIELD_ID && t->columns[i].field == FIELD_IGNORED;
+        if (!ignored_id && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
+            return false;
+        }
+    }
+    return t->record.n == t->n_columns;
+}
+
+/* Two stray quotes make one cell of all rows between them, and give the first row the last one's later cells. In a
+ * column that is ignored, no other check would see that. */
+static enum err swallowed_rows_check(struct import_set *s, struct table *t)
+{
+    struct csv_record inner;
+    for (size_t i = 0; i < t->record.n && i < t->n_columns; i++) {
+        struct slice text = t->record.cells[i].text;
+        struct import_lines lines = {.rest = slice_sub(text, slice_find(text, '\n'), text.n)};
+        bool any_text = t->columns[i].field == FIELD_IGNORED || t->columns[i].field == FIELD_ID;
+        while (any_text && t->record.problem == NULL && lines.rest.n > 0) {
+            TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
+            if (record_has_address(t, &inner)) {
+                t->record.problem = "a quote is closed only in a later row; within quotes a quote is written twice";
+            }
+        }
+    }
+    return OK;
+}
+
+/* Whether it ends early, and with a value whose beginning would pass for a whole one. */
+static bool record_is_short(const struct table *t)
+{
+    if (t->record.n == 0 || t->record.n >= t->n_columns) {
+        return false;
+    }
+    const enum import_field last = t->columns[t->record.n - 1].field;
+    return last >= FIELD_ADDRESS && last <= FIELD_MESSAGES;
+}
+
+static enum err record_add(struct import_set *s, struct table *t)
+{
+    struct import_row row = {.line = t->record.line};
+    row_fill(t, &row);
+    TRY(swallowed_rows_check(s, t));
+    const char *problem = t->record.problem;
+    if (problem == NULL && t->record.n > t->n_columns) {
+        problem = "there are more cells than columns: a value that holds the separator needs quotes";
+    }
+    if (problem == NULL && row.line == s->unended_line && record_is_short(t)) {
+        problem = "the last row lacks cells and its line end, so the file may be cut";
+    }
+    if (problem != NULL) {
+        TRY(import_go_on(import_bad(s, row.line, "%s", problem)));
+        return import_row_reject(s, &row);
+    }
+    if (t->record.n == 0 || header_repeats(t)) {
+        return OK;
+    }
+    for (size_t i = 0; i < t->record.n; i++) {
+        if (t->unnamed[i] && import_trim(t->record.cells[i].text).n > 0) {
+            t->unnamed[i] = false;
+            TRY(import_note(s, row.line, "column %zu has no name, and is ignored", i + 1));
+        }
+    }
+    return import_row_add(s, &row);
+}
+
+static enum err rows_read(struct import_set *s, struct table *t)
+{
+    struct slice line;
+    while (t->lines.rest.n > 0) {
+        arena_reset(&s->scratch);
+        if (t->lines.rest.p[0] == '#' && !import_is_password(t->columns[0].field)) {
+            t->n_comments += import_line_take(&t->lines, &line);
+            continue;
+        }
+        TRY(csv_take(&t->lines, t->separator, &s->scratch, &t->record));
+        TRY(import_go_on(record_add(s, t)));
+    }
+    if (t->n_comments > 0) {
+        return import_note(s, 0, "rows that begin with # are left out: %zu", t->n_comments);
+    }
+    return OK;
+}
+
+enum err import_table_read(struct import_set *s, struct slice text)
+{
+    struct table t = {.n_comments = 0};
+    if (s->options.columns != NULL) {
+        TRY(columns_from_option(s, text, &t));
+    } else {
+        TRY(header_read(s, text, &t));
+    }
+    s->options.format = t.separator == '\t' ? IMPORT_TSV : IMPORT_CSV;
+    return rows_read(s, &t);
+}

@@ -1,0 +1,69 @@
+/* An answer before it is sent, and the problems (RFC 9457) that it can tell of. Pure. */
+#pragma once
+
+#include "deploy/admin/verbs/context.h"
+
+#define API_JSON_TYPE "application/json"
+#define API_PROBLEM_TYPE "application/problem+json"
+#define API_ANSWER_BYTES_MAX (16 * 1024 * 1024)
+
+/* X(name, status, code, meaning). A code never changes. Verbs have more exact ones of their own (verb_code). */
+#define API_PROBLEM_LIST(X)                                                                                            \
+    X(API_MALFORMED, 400, "malformed", "the request is no valid HTTP, or its body is no JSON object")                  \
+    X(API_UNAUTHORIZED, 401, "unauthorized", "there is no valid token")                                                \
+    X(API_FORBIDDEN, 403, "forbidden", "the caller may not do this")                                                   \
+    X(API_NOT_FOUND, 404, "not_found", "it does not exist, or lies outside the caller's scope")                        \
+    X(API_NO_ROUTE, 404, "no_route", "the API has no such path")                                                       \
+    X(API_METHOD, 405, "method_not_allowed", "the path has other methods")                                             \
+    X(API_EXISTS, 409, "exists", "the name is taken")                                                                  \
+    X(API_LIMIT, 409, "limit", "a limit would be exceeded")                                                            \
+    X(API_NOT_EMPTY, 409, "not_empty", "it still has parts")                                                           \
+    X(API_CONFLICT, 409, "conflict", "its present state does not allow this")                                          \
+    X(API_UNSUPPORTED, 409, "unsupported", "the cluster cannot do this, mostly since a node runs an older version")    \
+    X(API_PRECONDITION, 412, "precondition_failed", "If-Match or If-None-Match does not hold")                         \
+    X(API_TOO_LARGE, 413, "too_large", "the request is too large")                                                     \
+    X(API_MEDIA_TYPE, 415, "media_type", "the body must be application/json")                                          \
+    X(API_INVALID, 422, "invalid", "a value is wrong or missing")                                                      \
+    X(API_UNKNOWN_MEMBER, 422, "unknown_member", "the route has no such member or query parameter")                    \
+    X(API_RATE, 429, "rate_limited", "there are too many requests")                                                    \
+    X(API_INTERNAL, 500, "internal", "the server has failed")                                                          \
+    X(API_RESULT_SIZE, 500, "result_too_large", "the result is too large for one answer")                              \
+    X(API_UNAVAILABLE, 503, "unavailable", "storage does not answer now; repeat the request")                          \
+    X(API_JOB_LOST, 503, "job_lost", "the process that ran the job has stopped; repeat the request")                   \
+    X(API_FULL, 503, "storage_full", "storage is full")
+
+enum api_problem_kind {
+#define API_PROBLEM_ENUM(name, status, code, meaning) name,
+    API_PROBLEM_LIST(API_PROBLEM_ENUM)
+#undef API_PROBLEM_ENUM
+};
+
+struct api_problem {
+    unsigned status;
+    const char *code;
+    const char *detail;
+    const char *field; /* may be NULL */
+};
+
+struct api_answer {
+    unsigned status;  /* 0: there is none yet */
+    const char *type; /* static */
+    struct buf body;
+    char etag[VERB_ETAG_BYTES]; /* empty: none */
+};
+
+void api_answer_init(struct api_answer *a);
+/* Overwrites the body, which may hold a token. */
+void api_answer_fini(struct api_answer *a);
+
+/* With its meaning as the detail. */
+struct api_problem api_problem_of(enum api_problem_kind kind);
+struct api_problem api_problem_of_error(enum err e);
+/* Replaces what the answer has. Without memory its body is empty. */
+void api_answer_problem(struct api_answer *a, struct api_problem p);
+/* The same with a detail of its own, unless that is NULL. */
+void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const char *detail);
+/* Adds a member to the body, which is a whole object. The value is JSON. */
+MUST_CHECK enum err api_answer_add(struct api_answer *a, const char *name, struct slice value);
+/* The same for a string, or null for NULL. */
+MUST_CHECK enum err api_answer_add_text(struct api_answer *a, const char *name, const char *text);

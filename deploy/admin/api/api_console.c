@@ -1,0 +1,41 @@
+#include "deploy/admin/api/api_console.h"
+
+/* Whatever text reaches a page, the browser runs only these files, and talks only to this server. */
+#define POLICY                                                                                                         \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "   \
+    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
+
+static const struct console_file *console_file_find(struct slice path)
+{
+    if (slice_eq_str(path, "/")) {
+        path = slice_str("/index.html");
+    }
+    for (const struct console_file *f = console_files; f->path != NULL; f++) {
+        if (slice_eq_str(path, f->path)) {
+            return f;
+        }
+    }
+    return NULL;
+}
+
+enum err api_console_serve(struct http_exchange *x)
+{
+    const struct console_file *f = console_file_find(x->request.path);
+    if (f == NULL) {
+        return http_respond_text(x, 404, "not found\n");
+    }
+    if (!http_is_get(x)) {
+        TRY(http_answer_field(x, "Allow", "GET, HEAD"));
+        return http_respond_text(x, 405, "only GET and HEAD\n");
+    }
+    TRY(http_answer_field(x, "Content-Security-Policy", POLICY));
+    TRY(http_answer_field(x, "Cross-Origin-Opener-Policy", "same-origin"));
+    TRY(http_answer_field(x, "Referrer-Policy", "no-referrer"));
+    /* The browser asks each time, so that it has the new files at once after an upgrade. */
+    TRY(http_answer_field(x, "Cache-Control", "no-cache"));
+    TRY(http_answer_field(x, "ETag", f->etag));
+    if (slice_eq_str(http_request_field(&x->request, "If-None-Match"), f->etag)) {
+        return http_respond(x, 304, NULL, slice_str(""));
+    }
+    return http_respond(x, 200, f->type, (struct slice){f->bytes, f->n});
+}

@@ -1,0 +1,40 @@
+/* The sink of a verb that the API runs: it gathers all that the verb gives, and makes the answer of it. */
+#pragma once
+
+#include <pthread.h>
+
+#include "deploy/admin/api/api_params.h"
+#include "deploy/admin/verbs/json/writer.h"
+
+#define API_NOTE_BYTES_MAX 1024
+
+struct api_result {
+    struct buf text; /* the result's JSON, or its document */
+    struct verb_json json;
+    bool is_list;
+    uint64_t skip, limit; /* as in struct api_params */
+    uint64_t rows;        /* that the verb has given */
+
+    pthread_mutex_t lock;            /* of the rest */
+    struct buf warnings;             /* JSON strings, each behind a comma */
+    struct buf sentences;            /* likewise */
+    char detail[API_NOTE_BYTES_MAX]; /* of the last failure */
+    const char *field;
+    struct {
+        char what[64]; /* empty: the verb has told of none */
+        char detail[128];
+        size_t done, total;
+    } progress;
+};
+
+/* The caller's `user` points at the struct api_result. */
+extern const struct verb_sink api_result_sink;
+
+/* It stays where it is. */
+void api_result_init(struct api_result *r);
+void api_result_fini(struct api_result *r);
+/* After verb_run. */
+void api_result_answer(struct api_result *r, const struct api_route *route, const struct verb *v,
+                       enum verb_outcome outcome, struct api_answer *out);
+/* Appends the progress as JSON. Any thread. */
+MUST_CHECK enum err api_result_progress(struct api_result *r, struct buf *out);

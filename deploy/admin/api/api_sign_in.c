@@ -1,0 +1,371 @@
+/* The verbs that ctl has no use for: signing in and out, who the caller is, and the caller's own second factor. */
+#include <stdio.h>
+
+#include "deploy/admin/api/api_auth.h"
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/audit_words.h"
+#include "deploy/admin/verbs/tokens/rights.h"
+#include "deploy/admin/verbs/tokens/totp.h"
+#include "proto/base/clock.h"
+#include "proto/base/hex.h"
+#include "proto/base/version.h"
+#include "proto/message/mail_address.h"
+
+#define SESSION_S (12 * 3600)
+
+/* Safari keeps no Secure cookie from http://127.0.0.1, where nobody can listen in. */
+static void cookie_set(struct api_identity *id, const char *value, int64_t age_s)
+{
+    const char *secure = "; Secure";
+    if (id->plain_origin) {
+        secure = "";
+    }
+    snprintf(id->set_cookie, sizeof(id->set_cookie),
+             API_AUTH_COOKIE "=%s; Path=/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", value, (long long)age_s, secure);
+}
+
+/* --- GET /v1/me --- */
+
+static const struct verb_cell me_cells[] = {
+    {"role", CELL_TEXT, "what the caller may do"},
+    {"scope", CELL_TEXT, "where, if the role has a scope"},
+    {"tenant", CELL_TEXT, "the one that is the scope or owns it, if any"},
+    {"mailbox", CELL_TEXT, "the caller's own address, if it has one"},
+    {"login", CELL_TEXT, "what the audit log calls the caller"},
+    {"read_only", CELL_BOOL, "it can change nothing"},
+    {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
+    {"suspended", CELL_BOOL, "its tenant is suspended"},
+    {"totp", CELL_BOOL, "signing in to the mailbox needs a code; null without a majority"},
+    {"by_link", CELL_BOOL, "a link has given the session"},
+    {"expires", CELL_TIME, "when the token or the session ends, if ever"},
+    {"version", CELL_TEXT, "of Pillarbox"},
+    {NULL},
+};
+
+/* Empty: it has none. An administrator who has signed in as somebody else is not at the own mailbox. */
+static const char *own_mailbox(const Pb__Token *t)
+{
+    if (t->role == PB__TOKEN_ROLE__TOKEN_USER) {
+        return t->scope;
+    }
+    if (t->by_link) {
+        return "";
+    }
+    return t->mailbox;
+}
+
+static enum err me_run(struct verb *v)
+{
+    const struct api_identity *id = api_identity_of(v);
+    const Pb__Token *t = id->bearer.token;
+    const char *mailbox = own_mailbox(t);
+    bool totp = false;
+    if (mailbox[0] != '\0' && !id->leaderless) {
+        TRY(verb_totp_is_on(v, mailbox, &totp));
+    }
+    VERB_FIELDS(v, {"role", .text = verb_role_name(id->principal.role)}, verb_text_value("scope", t->scope),
+                verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
+                {"login", .text = id->login}, {"read_only", .flag = t->read_only},
+                {"domain_moves", .flag = !t->no_domain_moves}, {"suspended", .flag = id->principal.suspended},
+                {"totp", .flag = totp, .none = id->leaderless}, {"by_link", .flag = t->by_link},
+                {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
+    return OK;
+}
+
+static const struct verb_def me = {
+    .name = "me show",
+    .help = "show who the caller is",
+    .fields = me_cells,
+    .run = me_run,
+    .route = "GET /v1/me",
+    .role = ROLE_USER,
+    .traits = VERB_WITHOUT_MAJORITY,
+};
+
+/* --- POST /v1/login --- */
+
+static const struct verb_param login_params[] = {
+    {"address", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED | PARAM_UNSCOPED, "the user's address or login name",
+     .needs = "password", .excludes = "link"},
+    {"password", PARAM_SECRET, PARAM_OPTION, "the user's own; no application password", .needs = "address"},
+    {"code", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,
+     "of the user's authenticator, if there is one"},
+    {"link", PARAM_SECRET, PARAM_OPTION, "the secret of a link, in place of the others"},
+    {NULL},
+};
+
+static enum err login_refuse(struct verb *v)
+{
+    if (verb_given(v, "link")) {
+        verb_code(v, "link_invalid");
+        return verb_fail(v, ERR_AUTH, NULL, "the link has been used, or has expired");
+    }
+    verb_code(v, "login_failed");
+    return verb_fail(v, ERR_AUTH, NULL,
+                     "the address or the password is wrong, or the account is disabled or suspended");
+}
+
+/* Writes the session, and makes its holder the caller. */
+static enum err session_begin(struct verb *v, Pb__OpTokenSet *op)
+{
+    struct api_identity *id = api_identity_of(v);
+    const Pb__Token *replaced = id->bearer.token;
+    const int64_t now_s = clock_wall_s(clock_system());
+    const Pb__TokenState *state;
+    struct token_secret secret;
+    op->add->kind = PB__TOKEN_KIND__TOKEN_SESSION;
+    op->add->client = id->bearer.client;
+    op->add->expires_s = now_s + SESSION_S;
+    if (op->add->until_s != 0 && op->add->until_s < op->add->expires_s) {
+        op->add->expires_s = op->add->until_s;
+    }
+    enum err e = verb_token_add(v, op, &secret);
+    if (e == ERR_NOTFOUND || e == ERR_PERM) {
+        return ERR_AUTH;
+    }
+    TRY(e);
+    TRY(verb_token_verify(v, PB__TOKEN_KIND__TOKEN_SESSION, slice_str(secret.text), id->bearer.client, &state));
+    if (replaced != NULL && replaced->kind == PB__TOKEN_KIND__TOKEN_SESSION) {
+        (void)!verb_token_remove(v, replaced->id); /* otherwise it expires */
+    }
+    cookie_set(id, secret.text, op->add->expires_s - now_s);
+    return api_identity_take(id, state);
+}
+
+/* The line names who signs in, although the request came from nobody. */
+static enum err sign_in_audit(struct verb *v, const char *subject, const char *login, const Pb__Token *session)
+{
+    TRY_ALLOC(login);
+    v->audit->words.login = (char *)(uintptr_t)login;
+    verb_token_audit(v, subject, NULL, session);
+    return OK;
+}
+
+/* One write removes the link and adds the session, so the link works once. */
+static enum err login_by_link(struct verb *v)
+{
+    const Pb__TokenState *link;
+    struct slice secret;
+    Pb__OpTokenSet op = PB__OP_TOKEN_SET__INIT;
+    TRY(verb_secret(v, "link", &secret));
+    TRY(verb_token_verify(v, PB__TOKEN_KIND__TOKEN_LINK, secret, api_identity_of(v)->bearer.client, &link));
+    Pb__Token session = *link->token;
+    session.by_link = true;
+    op.add = &session;
+    op.remove = link->token->id;
+    op.maker = link->token->id;
+    TRY(sign_in_audit(v, "link", verb_token_login(&v->arena, &session), &session));
+    return session_begin(v, &op);
+}
+
+static enum err login_code_check(struct verb *v, const char *address)
+{
+    bool needed;
+    TRY(verb_totp_is_on(v, address, &needed));
+    if (!needed) {
+        return OK;
+    }
+    if (verb_text(v, "code") == NULL) {
+        verb_code(v, "totp_required");
+        return verb_fail(v, ERR_AUTH, "code", "enter the code that your authenticator shows");
+    }
+    return verb_totp_take(v, address, verb_text(v, "code"));
+}
+
+static enum err session_begin_as(struct verb *v, struct account_ref *user)
+{
+    const Pb__TokenState *grant;
+    Pb__Token session = PB__TOKEN__INIT;
+    Pb__OpTokenSet op = PB__OP_TOKEN_SET__INIT;
+    TRY(verb_grant_find(v, user->name, &grant));
+    session.role = PB__TOKEN_ROLE__TOKEN_USER;
+    session.scope = user->name;
+    if (grant != NULL && verb_token_allows_client(grant->token, api_identity_of(v)->bearer.client)) {
+        session = *grant->token;
+        session.parent = grant->token->id;
+        op.maker = grant->token->id;
+        TRY(sign_in_audit(v, user->name, arena_strdup(&v->arena, user->name), &session));
+    }
+    session.mailbox = user->name;
+    session.mailbox_version = user->version;
+    op.add = &session;
+    op.account = user->id.v;
+    return session_begin(v, &op);
+}
+
+static enum err login_by_password(struct verb *v)
+{
+    struct account_ref user;
+    struct slice password;
+    TRY(verb_secret(v, "password", &password));
+    enum err e = api_identity_log_in(v, verb_text(v, "address"), password, &user);
+    if (e == ERR_THROTTLED) {
+        return verb_fail(v, e, NULL, "too many wrong passwords; try again in a minute");
+    }
+    TRY(e);
+    TRY(login_code_check(v, user.name));
+    return session_begin_as(v, &user);
+}
+
+static enum err login_run(struct verb *v)
+{
+    enum err e;
+    if (verb_given(v, "link")) {
+        e = login_by_link(v);
+    } else {
+        e = login_by_password(v);
+    }
+    if (e == ERR_AUTH && v->reported != ERR_AUTH) {
+        return login_refuse(v);
+    }
+    TRY(e);
+    return me_run(v);
+}
+
+static const struct verb_def login = {
+    .name = "console login",
+    .help = "sign in to the console with a password or a link, and get its cookie",
+    .params = login_params,
+    .fields = me_cells,
+    .run = login_run,
+    .route = "POST /v1/login",
+    .role = ROLE_ANYONE,
+    .traits = VERB_HARMLESS,
+};
+
+/* --- POST /v1/logout --- */
+
+static enum err logout_run(struct verb *v)
+{
+    struct api_identity *id = api_identity_of(v);
+    if (id->bearer.token->kind != PB__TOKEN_KIND__TOKEN_SESSION) {
+        return verb_refuse(v, NULL, "a token is ended by DELETE /v1/tokens/{id}");
+    }
+    enum err e = verb_token_remove(v, id->bearer.token->id);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    cookie_set(id, "", 0);
+    return OK;
+}
+
+static const struct verb_def logout = {
+    .name = "console logout",
+    .help = "end the console's session that sends this",
+    .run = logout_run,
+    .route = "POST /v1/logout",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+/* --- /v1/me/totp --- */
+
+static const struct verb_param password_params[] = {
+    {"password", PARAM_SECRET, 0, "the caller's own"},
+    {NULL},
+};
+
+static const struct verb_param code_params[] = {
+    {"code", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "what the authenticator shows"},
+    {NULL},
+};
+
+static const struct verb_cell totp_cells[] = {
+    {"secret", CELL_TEXT, "in base32"},
+    {"uri", CELL_TEXT, "the same as an otpauth URI, for a QR code"},
+    {NULL},
+};
+
+/* A read-only administrator may protect the own mailbox; a read-only token or link may not change a user's. */
+static enum err own_mailbox_require(struct verb *v, const char **out)
+{
+    const Pb__Token *t = verb_bearer_token(v);
+    *out = own_mailbox(t);
+    if ((*out)[0] == '\0' ||
+        (t->role == PB__TOKEN_ROLE__TOKEN_USER && (t->read_only || verb_principal(v)->suspended))) {
+        return verb_fail(v, ERR_PERM, NULL, "sign in with a mailbox's password for this");
+    }
+    return verb_administrator_guard(v, NULL, *out);
+}
+
+/* Percent-encodes all but letters, digits, dots and "@". NULL without memory. */
+static const char *uri_text(struct arena *a, const char *text)
+{
+    char *encoded = arena_calloc(a, strlen(text) + 1, 3);
+    for (char *at = encoded; encoded != NULL && *text != '\0'; text++) {
+        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789.-_@", *text) != NULL) {
+            *at++ = *text;
+        } else {
+            *at++ = '%';
+            *at++ = hex_upper((uint8_t)*text >> 4);
+            *at++ = hex_upper((uint8_t)*text);
+        }
+    }
+    return encoded;
+}
+
+static enum err totp_add_run(struct verb *v)
+{
+    const char *mailbox;
+    char secret[TOTP_SECRET_SYMBOLS + 1];
+    TRY(own_mailbox_require(v, &mailbox));
+    TRY(verb_password_confirm(v, "password", mailbox));
+    TRY(verb_totp_begin(v, mailbox, secret));
+    const char *label = uri_text(&v->arena, mailbox);
+    TRY_ALLOC(label);
+    const char *issuer = mail_address_domain(label);
+    VERB_FIELDS(v, {"secret", .text = secret},
+                {"uri", .text = arena_printf(&v->arena, "otpauth://totp/%s:%s?secret=%s&issuer=%s", issuer, label,
+                                             secret, issuer)});
+    return OK;
+}
+
+static enum err totp_confirm_run(struct verb *v)
+{
+    const char *mailbox;
+    TRY(own_mailbox_require(v, &mailbox));
+    return verb_totp_confirm(v, mailbox, verb_text(v, "code"));
+}
+
+static enum err totp_drop_run(struct verb *v)
+{
+    const char *mailbox;
+    TRY(own_mailbox_require(v, &mailbox));
+    TRY(verb_password_confirm(v, "password", mailbox));
+    return verb_totp_remove(v, mailbox);
+}
+
+static const struct verb_def totp_add = {
+    .name = "me totp add",
+    .help = "make a secret for the caller's authenticator; it counts once a code has confirmed it",
+    .params = password_params,
+    .fields = totp_cells,
+    .run = totp_add_run,
+    .route = "POST /v1/me/totp",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+static const struct verb_def totp_confirm = {
+    .name = "me totp confirm",
+    .help = "show that the authenticator has the new secret; from now on signing in needs its codes",
+    .params = code_params,
+    .missing = "no secret waits to be confirmed",
+    .run = totp_confirm_run,
+    .route = "POST /v1/me/totp/confirm",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+static const struct verb_def totp_drop = {
+    .name = "me totp remove",
+    .help = "sign in with the password alone from now on",
+    .params = password_params,
+    .missing = "you have no authenticator",
+    .run = totp_drop_run,
+    .route = "POST /v1/me/totp/remove",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+const struct verb_def *const api_auth_verbs[] = {&login, &logout, &me, &totp_add, &totp_confirm, &totp_drop, NULL};

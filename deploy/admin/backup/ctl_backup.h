@@ -1,0 +1,42 @@
+/* Takes a backup of the cluster, or of some of its shards, into a directory or a stream (storage/backup). */
+#pragma once
+
+#include "deploy/admin/verbs/verb.h"
+#include "storage/backup/backup_take.h"
+
+struct ctl_backup {
+    struct verb *verb;
+    const char *dir;
+    bool stream;            /* files go to stdout, one after the other, instead of the directory */
+    struct backup_set *set; /* empty at first; gets what the directory has, and the new files */
+    uint64_t bytes_per_s;   /* 0: as fast as it goes */
+    bool incremental;
+    bool verify; /* new files are read again before the manifest names them */
+    bool one_shard;
+    uint32_t shard;
+    uint64_t node; /* only the shards that it leads; 0: any */
+    /* what was done */
+    uint64_t began_us;
+    struct backup_taken taken;
+};
+
+/* The option --rate. */
+MUST_CHECK enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text,
+                                          uint64_t *out_bytes);
+#define CTL_BACKUP_RATE_PARAM                                                                                          \
+    {                                                                                                                  \
+        "rate", PARAM_BYTES, PARAM_OPTION, "at most so many bytes a second", .label = "BYTES",                         \
+                                                                             .check = ctl_backup_rate_check            \
+    }
+
+/* What is said of a set that is unsure. */
+#define CTL_BACKUP_UNSURE "a restore of its last run may lack or double mail that was on its way between shards"
+/* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
+MUST_CHECK enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set);
+
+/* The whole of a backup, up to its manifest. The set may then be unsure, or lack something. */
+MUST_CHECK enum err ctl_backup_take(struct ctl_backup *b, struct buf *why);
+/* Says what was done. */
+void ctl_backup_report(const struct ctl_backup *b);
+/* Warns if the directory lies in a container's own file system, as far as that can be told. */
+void ctl_backup_warn_ephemeral(struct verb *v, const char *dir);

@@ -1,0 +1,188 @@
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/migration/hold.h"
+#include "deploy/admin/migration/left_behind.h"
+#include "deploy/admin/migration/partners.h"
+#include "deploy/admin/migration/switch.h"
+#include "deploy/admin/verbs/audit.h"
+#include "proto/base/scope.h"
+
+static const struct verb_param params[] = {
+    SELECTION_PARAMS,
+    RUN_JOBS_PARAM,
+    RUN_SOURCE_PARAMS,
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if the last import has problems", .excludes = "hold|back|status"},
+    {"hold", PARAM_FLAG, PARAM_OPTION, "keep logins and mail waiting until the next switch", .excludes = "back|status"},
+    {"back", PARAM_FLAG, PARAM_OPTION, "make the accounts remote again", .excludes = "status"},
+    {"status", PARAM_FLAG, PARAM_OPTION, "list the accounts that have a source"},
+    LEFT_BEHIND_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell user_cells[] = {
+    {"user", CELL_TEXT, "its address"},
+    {"source", CELL_TEXT, "its old server"},
+    {"state", CELL_TEXT, "remote, held or local"},
+    {"last_run", CELL_TIME_MS, "when its last import ended", .title = "last run"},
+    {"bytes", CELL_BYTES, "that this import has copied"},
+    {"error", CELL_TEXT, "the first problem of that import", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    RUN_ACCOUNT_CELLS,
+    {"switched", CELL_NUMBER, "accounts that this command has made local"},
+    RUN_MESSAGE_CELLS,
+    RUN_FINDING_CELLS,
+    {"users", CELL_LIST, "of --status", .cells = user_cells},
+    {"remote", CELL_NUMBER, "of --status: accounts in this state"},
+    {"held", CELL_NUMBER, "likewise"},
+    {"local", CELL_NUMBER, "likewise"},
+    {NULL},
+};
+
+/* --- --status --- */
+
+enum shown_state { SHOWN_REMOTE, SHOWN_HELD, SHOWN_LOCAL, SHOWN_STATES };
+
+static enum shown_state shown_state_of(const Pb__Remote *state)
+{
+    if (state->held) {
+        return SHOWN_HELD;
+    }
+    return state->remote ? SHOWN_REMOTE : SHOWN_LOCAL;
+}
+
+static bool has_source_or_hold(const Pb__Remote *state)
+{
+    return selection_has_source(state) || state->held;
+}
+
+static enum err switch_status(struct verb *v)
+{
+    static const char *const words[SHOWN_STATES] = {"remote", "held", "local"};
+    SCOPED(selection_fini) struct selection s = {.n = 0};
+    uint64_t in_state[SHOWN_STATES] = {0};
+    uint64_t failed = 0;
+    uint64_t bytes = 0;
+    TRY(selection_read(v, has_source_or_hold, &s));
+    verb_list(v, "users");
+    for (size_t i = 0; i < s.n; i++) {
+        const Pb__Remote *state = &s.accounts[i].state;
+        if (s.accounts[i].id.v == 0) {
+            verb_warn_on(v, verb_safe(&v->arena, s.accounts[i].name), VERB_NO_USER);
+            continue;
+        }
+        VERB_ROW(v, {"user", .text = s.accounts[i].name}, {"source", .text = state->source},
+                 {"state", .text = words[shown_state_of(state)]}, {"last_run", .number = state->run_ms},
+                 {"bytes", .number = state->run_bytes}, {"error", .text = state->run_error});
+        in_state[shown_state_of(state)]++;
+        failed += state->run_error[0] != '\0';
+        bytes += state->run_bytes;
+    }
+    VERB_FIELDS(v, {"accounts", .number = in_state[SHOWN_REMOTE] + in_state[SHOWN_HELD] + in_state[SHOWN_LOCAL]},
+                {"remote", .number = in_state[SHOWN_REMOTE]}, {"held", .number = in_state[SHOWN_HELD]},
+                {"local", .number = in_state[SHOWN_LOCAL]}, {"failed", .number = failed}, {"bytes", .number = bytes});
+    return OK;
+}
+
+/* --- --hold and --back --- */
+
+static void account_hold(struct account_job *j)
+{
+    struct hold hold;
+    bool quiet = false;
+    if (hold_begin(j, true, &hold) != OK) {
+        return;
+    }
+    while (hold_poll(&hold, &quiet) == OK && !quiet) {
+        backend_pause(HOLD_POLL_MS);
+    }
+}
+
+static void account_take_back(struct account_job *j)
+{
+    const Pb__Remote *state = &j->account->state;
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    if (run_source(j->run, state->source) == NULL) {
+        job_problem(j, "it has no source to go back to (see `pillarbox ctl source list`)");
+        return;
+    }
+    op.action = PB__OP_REMOTE_SET__ACTION__BACK;
+    verb_audit(j->verb, j->account->name, state->remote ? "state=remote" : "state=local", "state=remote");
+    if (job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made remote") == OK && !state->remote &&
+        !state->held) {
+        job_note(j, "the mail that came since the switch stays here, unseen; `pillarbox ctl mail export` writes it");
+    }
+}
+
+static void hold_or_back_step(struct run_worker *w, size_t i, void *user)
+{
+    SCOPED(job_fini) struct account_job j;
+    job_init(&j, w, &w->run->selection.accounts[i]);
+    if (j.ref.id.v == 0) {
+        job_problem(&j, VERB_NO_USER);
+    } else if (verb_given(w->verb, "hold")) {
+        account_hold(&j);
+    } else {
+        account_take_back(&j);
+    }
+    if (j.problems == 0 && selection_is_switched(&j.account->state)) {
+        partners_find(user, &j);
+    }
+    job_count(&j, j.problems > 0);
+}
+
+static enum err switch_hold_or_back(struct verb *v)
+{
+    SCOPED(run_close) struct run r;
+    TRY(run_open(v, selection_has_source, &r));
+    SCOPED(partners_close) struct partners partners;
+    TRY(partners_open(&r, &partners));
+    partners.going_back = true;
+    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, hold_or_back_step, &partners));
+    run_give_accounts(&r);
+    return run_give_findings(&r);
+}
+
+/* --- the switch --- */
+
+static bool is_remote_or_held(const Pb__Remote *state)
+{
+    return state->remote || (state->held && selection_has_source(state));
+}
+
+static enum err switch_to_local(struct verb *v)
+{
+    SCOPED(run_close) struct run r;
+    TRY(run_open(v, is_remote_or_held, &r));
+    r.force = verb_given(v, "force");
+    TRY(switch_accounts(&r));
+    run_give_accounts(&r);
+    VERB_FIELDS(v, {"switched", .number = r.counts.switched});
+    run_give_messages(&r);
+    return run_give_findings(&r);
+}
+
+static enum err account_switch_run(struct verb *v)
+{
+    if (verb_given(v, "status")) {
+        return switch_status(v);
+    }
+    if (verb_given(v, "hold") || verb_given(v, "back")) {
+        return switch_hold_or_back(v);
+    }
+    return switch_to_local(v);
+}
+
+CTL_CMD(account_switch) = {
+    .name = "account switch",
+    .help =
+        "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
+    .params = params,
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--force | --hold | --back]" LEFT_BEHIND_USAGE
+                             " [--json] | --status [--json]",
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = account_switch_run,
+};

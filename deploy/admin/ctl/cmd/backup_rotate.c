@@ -1,0 +1,340 @@
+/* One run of a schedule, on a folder of chains (storage/backup/backup_chains.h). Only chains of the cluster that is
+ * asked are continued or removed: after a disaster the others are what is left. */
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "deploy/admin/backup/ctl_backup.h"
+#include "deploy/admin/verbs/directory/list.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_chains.h"
+#include "deploy/admin/ctl/ctl.h"
+
+#define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
+#define WHY_BYTES_MAX 8192
+
+static const struct verb_param params[] = {
+    {"folder", PARAM_TEXT, PARAM_ARG, "with the chains"},
+    {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
+     .otherwise = "7d"},
+    {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,
+     .max = KEEP_MAX},
+    {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued"},
+    CTL_BACKUP_RATE_PARAM,
+    {NULL},
+};
+
+struct rotation {
+    struct verb *verb;
+    const char *folder;
+    uint64_t full_every_ms;
+    uint64_t keep;
+    uint64_t bytes_per_s;
+    bool quick;
+
+    struct backup_chains own; /* of this cluster */
+    bool has_others;
+    bool newest_is_long; /* it will soon have too many files */
+    uint64_t now_s;
+    uint64_t next_s;         /* the name for a new chain: later than any in the folder */
+    uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
+    uint64_t good_s;         /* the newest of those that is not unsure, and lacks nothing; 0: none */
+    struct backup_set taken; /* the chain of this run */
+    uint64_t taken_ms;       /* up to when all shards are saved */
+    struct buf why;
+};
+
+static void rotation_warn(struct rotation *r, const char *consequence)
+{
+    verb_warn(r->verb, "%.*s; %s", (int)r->why.len, (const char *)buf_slice(&r->why).p, consequence);
+    buf_reset(&r->why);
+}
+
+/* --- what the folder has --- */
+
+static void chain_sort(struct rotation *r, uint64_t began_s, struct slice cluster)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    if (backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
+        rotation_warn(r, "this chain is left alone");
+    } else if (slice_eq(slice_make(set.cluster.b, sizeof(set.cluster.b)), cluster)) {
+        r->newest_is_long = r->newest_is_long || (r->own.n == 0 && set.n > BACKUP_FILES_MAX / 4 * 3);
+        r->own.began_s[r->own.n++] = began_s;
+    } else {
+        verb_say(r->verb, "%s: of another cluster; it stays until you delete it", path);
+        r->has_others = true;
+    }
+}
+
+static enum err chains_find(struct rotation *r, struct slice cluster)
+{
+    struct backup_chains all;
+    TRY(backup_chains_clean(r->folder, &r->why));
+    TRY(backup_chains_list(r->folder, &all, &r->why));
+    r->next_s = r->now_s = clock_wall_ms(clock_system()) / 1000;
+    for (size_t i = 0; i < all.n; i++) {
+        r->next_s = u64_max(r->next_s, all.began_s[i] + 1);
+        chain_sort(r, all.began_s[i], cluster);
+    }
+    if (r->own.n > 0) {
+        return backup_chain_clean(r->folder, r->own.began_s[0], &r->why);
+    }
+    return OK;
+}
+
+static enum err domain_found(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    (void)v;
+    (void)item;
+    (void)user;
+    return ERR_EXISTS;
+}
+
+/* When all volumes are lost, an empty cluster may take the old one's place. Its backup must not become the newest. */
+static enum err successor_check(struct rotation *r)
+{
+    if (!r->has_others || r->own.n > 0) {
+        return OK;
+    }
+    enum err e = verb_list_visit(r->verb, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
+    if (e == OK) {
+        return EXPLAIN(&r->why, ERR_INVAL, "this cluster has no domain, and %s has backups of another one: restore it",
+                       r->folder);
+    }
+    if (e != ERR_EXISTS) {
+        return e;
+    }
+    return OK;
+}
+
+static void verified_record(struct rotation *r, uint64_t began_s, const struct backup_set *set)
+{
+    r->verified_s = u64_max(r->verified_s, began_s);
+    if (!set->unsure && !backup_set_lacks(set)) {
+        r->good_s = u64_max(r->good_s, began_s);
+    }
+}
+
+static bool chain_verifies(struct rotation *r, uint64_t began_s)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    uint64_t broken;
+    if (began_s == r->verified_s) {
+        return true;
+    }
+    if (backup_chain_verify(r->folder, began_s, &broken, &r->why) != OK ||
+        backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
+        rotation_warn(r, "this chain is damaged");
+        return false;
+    }
+    if (broken > 0) {
+        verb_warn(r->verb, "%s: parts of messages have wrong checksums; this chain is damaged", path);
+        return false;
+    }
+    verified_record(r, began_s, &set);
+    return true;
+}
+
+/* --- pruning --- */
+
+/* Whether there is a chain older than one that this run has found good. Only those may go. */
+static bool oldest_may_go(const struct rotation *r)
+{
+    return r->own.n > 0 && r->own.began_s[r->own.n - 1] < r->good_s;
+}
+
+static enum err oldest_remove(struct rotation *r, const char *reason)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    const uint64_t began_s = r->own.began_s[--r->own.n];
+    TRY(backup_chain_remove(r->folder, began_s, &r->why));
+    verb_say(r->verb, "%s: removed, %s", backup_chain_path(r->folder, began_s, path), reason);
+    return OK;
+}
+
+/* ERR_FULL: only the last good chain is left, and newer ones. */
+static enum err room_make(struct rotation *r)
+{
+    rotation_warn(r, "older chains have to go");
+    for (size_t i = 0; i < r->own.n && r->good_s == 0; i++) {
+        (void)chain_verifies(r, r->own.began_s[i]);
+    }
+    if (!oldest_may_go(r)) {
+        return EXPLAIN(&r->why, ERR_FULL, "%s is full, and the last good chain is never removed", r->folder);
+    }
+    return oldest_remove(r, "to make room");
+}
+
+/* --- taking --- */
+
+static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
+{
+    backup_set_fini(&r->taken);
+    struct ctl_backup run = {.verb = r->verb,
+                             .dir = dir,
+                             .set = &r->taken,
+                             .bytes_per_s = r->bytes_per_s,
+                             .incremental = incremental,
+                             .verify = true};
+    TRY(ctl_backup_take(&run, &r->why));
+    ctl_backup_report(&run);
+    r->taken_ms = UINT64_MAX;
+    for (uint32_t i = 0; i <= r->taken.shards; i++) {
+        r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&r->taken, (struct shard_id){i})->wall_ms);
+    }
+    return OK;
+}
+
+static const char *verdict_of(const struct rotation *r)
+{
+    return backup_set_lacks(&r->taken) ? "without what is damaged" : "verified";
+}
+
+static enum err full_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    enum err e = dir_take(r, backup_chain_path_unfinished(r->folder, r->next_s, path), false);
+    if (e != OK) {
+        TRY(backup_chains_clean(r->folder, &r->why));
+        return e;
+    }
+    TRY(backup_chain_finish(r->folder, r->next_s, &r->why));
+    memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
+    r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
+    r->own.began_s[0] = r->next_s;
+    verified_record(r, r->next_s, &r->taken);
+    verb_say(r->verb, "%s: full backup, %s", backup_chain_path(r->folder, r->next_s, path), verdict_of(r));
+    return OK;
+}
+
+static enum err increment_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    enum err e = dir_take(r, backup_chain_path(r->folder, r->own.began_s[0], path), true);
+    if (e != OK) {
+        TRY(backup_chain_clean(r->folder, r->own.began_s[0], &r->why));
+        return e;
+    }
+    if (r->verified_s == r->own.began_s[0]) {
+        verified_record(r, r->verified_s, &r->taken);
+    }
+    verb_say(r->verb, "%s: increment, %s", path, verdict_of(r));
+    return OK;
+}
+
+static enum err take_making_room(struct rotation *r, enum err (*take)(struct rotation *r))
+{
+    for (;;) {
+        enum err e = take(r);
+        if (e != ERR_FULL) {
+            return e;
+        }
+        TRY(room_make(r));
+    }
+}
+
+/* If a full backup does not fit, an increment still saves the new mail. The run fails all the same. */
+static enum err rotation_take(struct rotation *r)
+{
+    if (r->own.n == 0) {
+        return take_making_room(r, full_take);
+    }
+    const uint64_t newest_s = r->own.began_s[0];
+    const bool due = r->newest_is_long || u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000;
+    if (!due && (r->quick || chain_verifies(r, newest_s))) {
+        return take_making_room(r, increment_take);
+    }
+    enum err e = take_making_room(r, full_take);
+    if (e == ERR_FULL && r->verified_s == newest_s) {
+        rotation_warn(r, "an increment is taken instead");
+        TRY(increment_take(r));
+        return EXPLAIN(&r->why, e, "%s has no room for a second full backup: enlarge it", r->folder);
+    }
+    return e;
+}
+
+/* --- the run --- */
+
+/* Every node exports this time, for the alert on its age. */
+static enum err time_record(struct rotation *r)
+{
+    static char name[] = "*";
+    Pb__BackupTime time = PB__BACKUP_TIME__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+    time.taken_s = (int64_t)(r->taken_ms / 1000);
+    setting.kind = PB__SETTING_KIND__SETTING_BACKUP;
+    setting.name = name;
+    setting.backup = &time;
+    op.setting = &setting;
+    enum err e = verb_exchange(
+        r->verb,
+        &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = FEATURE_BACKUP_TIME});
+    if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
+        verb_warn(r->verb, "the backup is good, but its time is not recorded while some node runs an older version");
+        return OK;
+    }
+    if (e != OK) {
+        return EXPLAIN(&r->why, e, "the backup is good, but its time could not be recorded: %s", err_text(e));
+    }
+    return OK;
+}
+
+static enum err rotate_locked(struct rotation *r, struct slice cluster)
+{
+    TRY(chains_find(r, cluster));
+    TRY(successor_check(r));
+    TRY(rotation_take(r));
+    TRY(ctl_backup_verdict(r->verb, &r->taken));
+    while (r->own.n > r->keep && oldest_may_go(r)) {
+        TRY(oldest_remove(r, "as older than those to keep"));
+    }
+    return time_record(r);
+}
+
+/* The folder is locked only once the cluster answers. */
+static enum err rotate(struct rotation *r)
+{
+    const Pb__ReadMapResult *map;
+    int lock = -1;
+    TRY(verb_map(r->verb, &map));
+    if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
+        return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
+    }
+    ctl_backup_warn_ephemeral(r->verb, r->folder);
+    TRY(backup_dir_lock(r->folder, &lock, &r->why));
+    enum err e = rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
+    (void)close(lock);
+    return e;
+}
+
+static enum err backup_rotate_run(struct verb *v)
+{
+    struct rotation r = {.verb = v,
+                         .folder = verb_text(v, "folder"),
+                         .full_every_ms = verb_number(v, "full_every"),
+                         .keep = verb_number(v, "keep"),
+                         .bytes_per_s = verb_number(v, "rate"),
+                         .quick = verb_given(v, "quick")};
+    if (strcmp(r.folder, "-") == 0) {
+        return verb_misuse(v, "folder", "chains cannot go to stdout");
+    }
+    buf_init(&r.why, WHY_BYTES_MAX);
+    enum err e = verb_fail_why(v, rotate(&r), &r.why);
+    buf_fini(&r.why);
+    backup_set_fini(&r.taken);
+    return e;
+}
+
+CTL_CMD(backup_rotate) = {
+    .name = "backup rotate",
+    .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
+    .params = params,
+    .run = backup_rotate_run,
+};

@@ -1,0 +1,95 @@
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/migration/customer_notes.h"
+#include "deploy/admin/migration/import.h"
+#include "deploy/admin/migration/left_behind.h"
+#include "proto/base/scope.h"
+
+static const struct verb_param params[] = {
+    SELECTION_PARAMS,
+    RUN_JOBS_PARAM,
+    RUN_SOURCE_PARAMS,
+    {"rate", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "the most that is copied in a second", .label = "BYTES"},
+    {"late", PARAM_FLAG, PARAM_OPTION, "for switched accounts: append what has reached the source since"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count what would change"},
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "after `account switch --back`, remove the mail that the source lacks; with --late, pass over unreadable mail"},
+    LEFT_BEHIND_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {RUN_ACCOUNT_CELLS, RUN_MESSAGE_CELLS, RUN_FINDING_CELLS, {NULL}};
+
+static void account_import_changes(struct account_job *j)
+{
+    const Pb__Remote *state = &j->account->state;
+    if (j->ref.id.v != 0 && !state->remote) {
+        job_problem(j, "it is not remote, and an import would remove its new mail%s",
+                    selection_has_source(state) ? "; --late appends what has reached the source since the switch"
+                                                : " (see `pillarbox ctl account import --source`)");
+        return;
+    }
+    if (state->held) {
+        job_problem(j, "it is held; `pillarbox ctl account switch` ends that, with or without --back");
+        return;
+    }
+    if (job_source_open(j, false) == OK) {
+        const bool whole = import_account(j, false);
+        if (j->run->dry_run) {
+            customer_notes_take_copy(j);
+        }
+        customer_notes_tell(j);
+        customer_notes_tell_quota(j);
+        if (whole) {
+            left_behind_find(j);
+        }
+    }
+    import_run_note(j);
+}
+
+static void account_import_late(struct account_job *j)
+{
+    if (j->account->state.remote) {
+        job_problem(j, "it has not been switched yet; leave out --late");
+        return;
+    }
+    import_late(j);
+    import_run_note(j);
+}
+
+static void mail_import_step(struct run_worker *w, size_t i, void *user)
+{
+    SCOPED(job_fini) struct account_job j;
+    (void)user;
+    job_init(&j, w, &w->run->selection.accounts[i]);
+    if (verb_given(w->verb, "late")) {
+        account_import_late(&j);
+    } else {
+        account_import_changes(&j);
+    }
+    job_count(&j, j.problems > 0);
+}
+
+static enum err mail_import_run(struct verb *v)
+{
+    SCOPED(run_close) struct run r;
+    TRY(run_open(v, verb_given(v, "late") ? selection_is_switched : selection_is_remote, &r));
+    r.dry_run = verb_given(v, "dry_run");
+    r.force = r.drops_mail = verb_given(v, "force");
+    r.bytes_per_s = verb_number(v, "rate");
+    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, mail_import_step, NULL));
+    run_give_accounts(&r);
+    run_give_messages(&r);
+    return run_give_findings(&r);
+}
+
+CTL_CMD(mail_import) = {
+    .name = "mail import",
+    .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
+    .params = params,
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
+                             " [--rate BYTES] [--late] [--dry-run] [--force]" LEFT_BEHIND_USAGE " [--json]",
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = mail_import_run,
+};

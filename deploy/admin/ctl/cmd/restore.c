@@ -1,0 +1,176 @@
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "deploy/admin/backup/ctl_backup.h"
+#include "deploy/admin/backup/ctl_lacks.h"
+#include "deploy/admin/backup/ctl_restore.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/config/local_time.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/socket.h"
+#include "storage/backup/backup_chains.h"
+#include "storage/backup/backup_damaged.h"
+#include "storage/directory/nodes.h"
+#include "storage/node/node_dir.h"
+
+#define TMP_DEFAULT "/var/tmp"
+#define PROBE_MS 2000
+
+static enum err until_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
+{
+    SCOPED_BUF(why, 8192);
+    if (local_time_parse(text, clock_wall_ms(clock_system()), out_ms, &why) != OK) {
+        return verb_fail(v, ERR_INVAL, p->name, "--until: %.*s", (int)why.len, (const char *)buf_slice(&why).p);
+    }
+    *out_ms += *out_ms % 1000 == 0 ? 999 : 0; /* a time without milliseconds means the end of its second */
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "a backup, or a folder of chains", .label = "DIR"},
+    {"until", PARAM_TIME, PARAM_OPTION, "the state of that time", .label = "TIME", .check = until_check},
+    {"nodes", PARAM_NUMBER, PARAM_OPTION, "wait until the running cluster has so many", .label = "N", .min = 1,
+     .max = DIR_NODES_LIVE_MAX},
+    {"afresh", PARAM_FLAG, PARAM_OPTION, "throw away an unfinished restore of another backup or time"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "although the backup seems too large"},
+    {"damaged", PARAM_FLAG, PARAM_OPTION, "only what is damaged in the running cluster, each in its place",
+     .excludes = "until|nodes|afresh|force|account"},
+    {"account", PARAM_USER, PARAM_OPTION, "only this user's mail", .label = "NAME", .excludes = "nodes|afresh|force"},
+    {"mailbox", PARAM_TEXT, PARAM_OPTION, "only this folder", .label = "NAME", .needs = "account"},
+    {"to", PARAM_USER, PARAM_OPTION, "the user who gets the mail", .label = "NAME", .needs = "account"},
+    {"prefix", PARAM_TEXT, PARAM_OPTION, "the folder below which it is put", .label = "FOLDER", .otherwise = "Restored",
+     .needs = "account"},
+    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account, or a shard with damaged rows, is put together",
+     .label = "DIR", .needs = "account|damaged"},
+    {NULL},
+};
+
+static const char *tmp_default(void)
+{
+    const char *tmp = getenv("TMPDIR");
+    if (tmp != NULL && tmp[0] != '\0') {
+        return tmp;
+    }
+    return TMP_DEFAULT;
+}
+
+/* Of a folder of chains, loads the newest that began by the time wanted. a->from becomes its path. An older chain may
+ * lack a week of mail, so only the operator chooses one in place of a damaged one. A restore to a time reads only a
+ * part of the chain, and checks what it reads. */
+static enum err newest_chain_load(struct verb *v, const struct backup_chains *chains, struct restore_asked *a,
+                                  char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
+{
+    uint64_t broken; /* the restore tells of them */
+    size_t i = 0;
+    while (i < chains->n && chains->began_s[i] > a->until_ms / 1000) {
+        i++;
+    }
+    buf_reset(why);
+    if (i == chains->n) {
+        return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is old enough", chains->folder);
+    }
+    enum err e = a->until_ms == BACKUP_NOW ? backup_chain_verify(chains->folder, chains->began_s[i], &broken, why) : OK;
+    if (e != OK) {
+        return EXPLAIN(why, e, ". Give --until a time before the damage, or --from the directory of an older chain");
+    }
+    a->from = backup_chain_path(chains->folder, chains->began_s[i], path);
+    verb_say(v, "%s: restoring this chain", a->from);
+    verb_flush(v);
+    return backup_dir_load(a->from, out, why);
+}
+
+static enum err set_load(struct verb *v, struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX],
+                         struct backup_set *out, struct buf *why)
+{
+    struct backup_chains chains;
+    SCOPED_BUF(quiet, 8192);
+    enum err e = backup_dir_load(a->from, out, why);
+    if (e != ERR_NOTFOUND || backup_chains_list(a->from, &chains, &quiet) != OK || chains.n == 0) {
+        return e;
+    }
+    return newest_chain_load(v, &chains, a, path, out, why);
+}
+
+static bool node_runs_in(const char *data_dir)
+{
+    char url[BACKUP_PATH_BYTES_MAX];
+    struct node_identity id;
+    int fd;
+    SCOPED_BUF(quiet, 8192);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", data_dir);
+    if (node_dir_read(data_dir, &id, &quiet) != OK || rpc_socket_connect(url, NULL, PROBE_MS, -1, &fd) != 0) {
+        return false;
+    }
+    rpc_socket_close(fd);
+    return true;
+}
+
+/* A directory that is named beside --node is the one to be filled. */
+static bool is_into_running(const struct verb *v, const struct restore_asked *a)
+{
+    if (a->afresh || a->force || a->nodes != 0 || (ctl_of(v)->by_url && !ctl_of(v)->by_data)) {
+        return true;
+    }
+    return node_runs_in(ctl_of(v)->data_dir);
+}
+
+static enum err restore_from(struct verb *v, const struct backup_set *set, struct restore_asked *a)
+{
+    const struct backup_input in = {.set = set, .dir = a->from, .until_ms = a->until_ms};
+    SCOPED_BUF(why, 8192);
+    if (a->account != NULL) {
+        return ctl_restore_account(v, set, a);
+    }
+    ctl_lacks_tell(v, set, a->until_ms);
+    TRY(verb_fail_why(v, backup_lacks_state(&in, &a->has_damaged_rows, &why), &why));
+    if (!is_into_running(v, a)) {
+        return ctl_restore_cluster(v, set, a);
+    }
+    if (a->has_damaged_rows) {
+        return verb_fail(v, ERR_CORRUPT, NULL,
+                         "%s lacks rows, and replicas cannot do without them: restore an older backup, or this one "
+                         "into the empty data directory of a single server",
+                         a->from);
+    }
+    return ctl_restore_running(v, set, a);
+}
+
+static enum err restore_run(struct verb *v)
+{
+    struct restore_asked a = {.from = verb_text(v, "from"),
+                              .until_ms = verb_given(v, "until") ? verb_number(v, "until") : BACKUP_NOW,
+                              .account = verb_text(v, "account"),
+                              .mailbox = verb_text(v, "mailbox"),
+                              .to = verb_text_or(v, "to", verb_text(v, "account")),
+                              .prefix = verb_text(v, "prefix"),
+                              .tmp = verb_text_or(v, "tmp", tmp_default()),
+                              .afresh = verb_given(v, "afresh"),
+                              .force = verb_given(v, "force"),
+                              .nodes = (uint32_t)verb_number(v, "nodes")};
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct backup_set set;
+    SCOPED_BUF(why, 8192);
+    if (verb_given(v, "damaged")) {
+        return ctl_restore_damaged(v, &a);
+    }
+    TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
+    if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
+        verb_warn(v, "%s: " CTL_BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
+    }
+    enum err e = restore_from(v, &set, &a);
+    backup_set_fini(&set);
+    return e;
+}
+
+CTL_CMD(restore) = {
+    .name = "restore",
+    .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
+            "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
+            "Restored, or what is damaged there",
+    .params = params,
+    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--damaged [--tmp DIR]] "
+             "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
+    .run = restore_run,
+};

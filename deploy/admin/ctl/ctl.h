@@ -1,0 +1,52 @@
+/* `pillarbox ctl` as a caller of verbs (deploy/admin/verbs/caller.h): it gives them files, prompts and the
+ * configuration, and prints what they give. */
+#pragma once
+
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/ctl/ctl_document.h"
+
+struct config_options;
+struct ctl_out;
+
+struct ctl {
+    struct verb_caller caller;
+    char login[256];
+    char host[256];
+    struct ctl_out *out;
+    struct ctl_document document;
+    bool has_terminal;    /* on stderr */
+    uint64_t progress_ms; /* when it began, or was shown last; atomic */
+    uint64_t progress_began_ms;
+    bool progress_shown; /* atomic */
+
+    const struct config_options *options;
+    const char *data_dir;
+    bool by_data; /* --data was given */
+    bool by_url;  /* --node: the data directory may be another cluster's */
+    /* For the stores that ctl's own commands make. */
+    uint64_t default_shards; /* storage.shards */
+    uint64_t dedupe_ms;      /* storage.dedupe */
+    uint64_t map_bytes;      /* storage.map_size */
+};
+
+/* Fills in `caller`, from the fields that are set. Without `out` only notes can be printed. */
+void ctl_caller_init(struct ctl *c);
+/* The ctl that runs this verb or command. */
+static inline struct ctl *ctl_of(const struct verb *v)
+{
+    return (struct ctl *)v->caller->user;
+}
+
+/* Begins the descriptor of cmd/NAME.c: a command whose subject is a directory of this machine. It is written like a
+ * verb, but it may use ctl_of, paths and stdio. */
+#define CTL_CMD(name) const struct verb_def ctl_##name
+
+/* As verb_fail_why, but the error's text follows the reason. */
+static inline enum err ctl_fail_with_error(struct verb *v, enum err e, const struct buf *why)
+{
+    return verb_fail(v, e, NULL, "%.*s%s%s", (int)why->len, (const char *)buf_slice(why).p, why->len > 0 ? ": " : "",
+                     err_text(e));
+}
+
+/* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
+const struct verb_def *ctl_command_next(const struct verb_def *after);

@@ -1,0 +1,101 @@
+#include "deploy/admin/migration/hold.h"
+
+#include "deploy/admin/verbs/audit.h"
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+#include "proto/rpc/proxy.h"
+#include "proto/schema/proxy.pb-c.h"
+
+#define RENEW_MS 60000
+#define DELIVERY_WAIT_MS 20000 /* logins wait for 30 s */
+
+static uint64_t hold_clock_ms(void)
+{
+    return clock_mono_ms(clock_system());
+}
+
+static const char *hold_words(bool held)
+{
+    if (held) {
+        return "held=yes";
+    }
+    return "held=no";
+}
+
+enum err hold_begin(struct account_job *j, bool lasting, struct hold *out)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    const Pb__OpRemoteSetResult *held;
+    op.action = PB__OP_REMOTE_SET__ACTION__HOLD;
+    op.lasting = lasting;
+    j->hold_id = rng_u64(rng_system()) | 1;
+    verb_audit(j->verb, j->account->name, hold_words(j->account->state.held), lasting ? "held=lasting" : "held=yes");
+    TRY(job_fail(j, job_remote_set(j, op, &held), NULL, "it cannot be held"));
+    /* Also a source without IMAP, POP3 and ManageSieve may have sessions, from before `source add --replace`. */
+    const bool remote = held->remote != NULL && held->remote->remote;
+    *out = (struct hold){.job = j,
+                         .begun_ms = hold_clock_ms(),
+                         .renewed_ms = hold_clock_ms(),
+                         .remote = remote,
+                         .delivering = held->deliveries > 0,
+                         .proxying = remote};
+    return OK;
+}
+
+static enum err hold_renewal_send(struct hold *h)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    const Pb__OpRemoteSetResult *held;
+    op.action = PB__OP_REMOTE_SET__ACTION__RENEW;
+    h->renewed_ms = hold_clock_ms();
+    TRY(job_fail(h->job, job_remote_set(h->job, op, &held), NULL, "its hold cannot be renewed"));
+    h->delivering = held->deliveries > 0;
+    return OK;
+}
+
+enum err hold_renew(struct hold *h)
+{
+    if (hold_clock_ms() < h->renewed_ms + RENEW_MS) {
+        return OK;
+    }
+    return hold_renewal_send(h);
+}
+
+/* Without an answer, or after a move of the account, the leases are waited out. */
+static bool sessions_may_write(struct account_job *j)
+{
+    Pb__ReadProxyBusy req = PB__READ_PROXY_BUSY__INIT;
+    ProtobufCMessage *reply;
+    req.accounts = &j->ref.id.v;
+    req.n_accounts = 1;
+    if (backend_query(j->verb->backend, j->ref.shard, METHOD_PROXY_BUSY, &req.base, &j->verb->arena, &reply) != OK) {
+        return true;
+    }
+    const Pb__ReadProxyBusyResult *answer = (const Pb__ReadProxyBusyResult *)(const void *)reply;
+    return answer->n_busy + answer->n_elsewhere > 0;
+}
+
+enum err hold_poll(struct hold *h, bool *out_quiet)
+{
+    const uint64_t held_ms = hold_clock_ms() - h->begun_ms;
+    arena_reset(&h->job->verb->arena);
+    h->proxying = h->proxying && held_ms < PROXY_LEASE_WAIT_MS && sessions_may_write(h->job);
+    if (h->delivering) {
+        TRY(hold_renewal_send(h));
+    }
+    if (h->delivering && held_ms > DELIVERY_WAIT_MS) {
+        job_problem(h->job, "a delivery to the source has not ended (see `pillarbox ctl queue list`); try again later");
+        return ERR_LOCKED;
+    }
+    *out_quiet = !h->proxying && !h->delivering;
+    return OK;
+}
+
+void hold_release(struct account_job *j)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    op.action = PB__OP_REMOTE_SET__ACTION__RELEASE;
+    verb_audit(j->verb, j->account->name, "held=yes", "held=no");
+    job_fail(j, job_remote_set(j, op, NULL), NULL, "its hold cannot be ended");
+    j->hold_id = 0;
+}

@@ -1,0 +1,8 @@
+/* Makes remote accounts local (README.md). */
+#pragma once
+
+#include "deploy/admin/migration/run.h"
+
+/* An account that fails is counted and named, and stays remote, with its lasting hold if it had one. One that is local
+ * already loses only its hold. */
+MUST_CHECK enum err switch_accounts(struct run *r);

@@ -1,0 +1,205 @@
+#include "deploy/admin/verbs/apply/plan.h"
+
+#include "deploy/admin/verbs/json/binding.h"
+#include "deploy/admin/verbs/parallel.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+
+void verb_plan_fini(struct verb_plan *p)
+{
+    for (size_t i = 0; i < p->n_steps; i++) {
+        json_decref(p->steps[i].members);
+    }
+    mem_free(p->steps);
+    verb_state_fini(&p->wanted);
+    verb_state_fini(&p->present);
+}
+
+/* --- the steps --- */
+
+/* Adds the members of `wanted` that `present` does not have alike. Of an object, those within it. */
+static enum err differences_add(json_t *wanted, const json_t *present, json_t *io)
+{
+    const char *member;
+    json_t *value;
+    json_object_foreach(wanted, member, value)
+    {
+        const json_t *has = json_object_get(present, member);
+        SCOPED(verb_json_unref) json_t *within = NULL;
+        if (json_is_object(value) && json_is_object(has)) {
+            within = json_object();
+            TRY(differences_add(value, has, within));
+            if (json_object_size(within) == 0) {
+                continue;
+            }
+            value = within;
+        }
+        if (!json_equal(value, has) && json_object_set(io, member, value) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *wanted)
+{
+    struct apply_step *s = &p->steps[p->n_steps++];
+    *s = (struct apply_step){kind,          STEP_ADD, name, wanted, json_object_get(p->present.entries[kind], name),
+                             json_object(), false};
+    TRY(differences_add(wanted, s->present, s->members));
+    json_object_del(s->members, verb_state_kinds[kind].key);
+    if (json_object_get(s->present, "no_dkim") != NULL && json_object_get(wanted, "no_dkim") == NULL &&
+        json_object_set_new(s->members, "no_dkim", json_false()) != 0) {
+        return ERR_NOMEM;
+    }
+    if (s->present != NULL && !verb_state_is_only_name(kind, s->present)) {
+        s->action = STEP_CHANGE;
+    } else if (kind == STATE_DOMAIN &&
+               json_object_set_new(s->members, "tenant", json_string(verb_state_tenant(&p->wanted))) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* An alias domain holds one row, which only `recursive` removes. */
+static enum err prune_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *present)
+{
+    struct apply_step *s = &p->steps[p->n_steps++];
+    *s = (struct apply_step){kind, STEP_REMOVE, name, NULL, present, json_object(), false};
+    if (json_is_string(json_object_get(present, "alias_of")) &&
+        json_object_set_new(s->members, "recursive", json_true()) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
+{
+    const char *name;
+    json_t *entry;
+    json_object_foreach(p->wanted.entries[kind], name, entry)
+    {
+        TRY(wanted_step_add(p, kind, name, entry));
+    }
+    json_object_foreach(p->present.entries[kind], name, entry)
+    {
+        if (verb_plan_prunes(p, kind, name, entry)) {
+            TRY(prune_step_add(p, kind, name, entry));
+        } else {
+            p->kept += json_object_get(p->wanted.entries[kind], name) == NULL && !verb_state_is_forward(entry);
+        }
+    }
+    return OK;
+}
+
+static enum err steps_make(struct verb_plan *p)
+{
+    size_t most = 0;
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        most += json_object_size(p->wanted.entries[kind]) + json_object_size(p->present.entries[kind]);
+    }
+    p->steps = mem_zalloc(most * sizeof(*p->steps));
+    TRY_ALLOC(p->steps);
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        TRY(kind_steps_add(p, kind));
+    }
+    return OK;
+}
+
+/* --- dry runs --- */
+
+/* Whether an earlier step makes it. */
+static bool is_yet_to_come(struct verb *v, const struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    return name != NULL && verb_state_fold(v, kind, name, &name) == OK &&
+           json_object_get(p->wanted.entries[kind], name) != NULL &&
+           (json_object_get(p->present.entries[kind], name) == NULL ||
+            verb_state_is_only_name(kind, json_object_get(p->present.entries[kind], name)));
+}
+
+/* Whether earlier steps take the reason for this error away. */
+static bool is_settled_before(struct verb *v, const struct verb_plan *p, const struct apply_step *s, enum err e)
+{
+    if (s->kind == STATE_DOMAIN) { /* verb_plan_check_limits checks that */
+        return e == ERR_LIMIT;
+    }
+    if (s->kind == STATE_IDENTITY) {
+        return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
+    }
+    return s->kind == STATE_ALIAS && e == ERR_EXISTS && !verb_plan_leaves(p, STATE_USER, s->name);
+}
+
+static enum err step_try(struct verb *v, const struct verb_plan *p, const struct apply_step *s, json_t *members,
+                         struct verb_nested_end *out)
+{
+    SCOPED(verb_json_unref) json_t *known = json_copy(members);
+    bool waits = false;
+    if (s->kind == STATE_DOMAIN) { /* these may name what does not exist yet */
+        json_object_del(known, "tenant");
+        waits = is_yet_to_come(v, p, STATE_DOMAIN, json_string_value(json_object_get(known, "alias_of")));
+    }
+    if (waits) {
+        json_object_del(known, "alias_of");
+    }
+    enum err e = verb_step_run(v, s, known, true, out);
+    if (is_settled_before(v, p, s, e)) {
+        e = OK;
+        waits = true;
+    }
+    out->writes = out->writes || waits;
+    return e;
+}
+
+/* A member may differ only in how it is written, and a password always does. */
+static void same_members_drop(struct verb *v, const struct verb_plan *p, struct apply_step *s)
+{
+    const char *member;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(s->members, next, member, value)
+    {
+        struct verb_nested_end end;
+        const struct verb_param *param = verb_member_find(verb_state_kinds[s->kind].set, member);
+        SCOPED(verb_json_unref) json_t *one = json_pack("{sO}", member, value);
+        if ((param != NULL && param->type == PARAM_FLAG) || (step_try(v, p, s, one, &end) == OK && !end.writes)) {
+            json_object_del(s->members, member);
+        }
+    }
+}
+
+/* A domain can be removed only after the steps before it, so that is not tried. */
+static enum err step_check(struct verb *v, size_t i, void *user)
+{
+    struct verb_plan *p = user;
+    struct apply_step *s = &p->steps[i];
+    struct verb_nested_end end = {.writes = s->action == STEP_REMOVE};
+    enum err e = OK;
+    if (s->action == STEP_ADD || (s->action == STEP_REMOVE && s->kind != STATE_DOMAIN) ||
+        (s->action == STEP_CHANGE && json_object_size(s->members) > 0)) {
+        e = step_try(v, p, s, s->members, &end);
+    }
+    if (e != OK) {
+        return verb_step_report(v, p, s, e, &end);
+    }
+    if (!end.writes) {
+        s->action = STEP_NONE;
+    }
+    /* While the keys are due, a run with any member writes. */
+    if (s->action == STEP_CHANGE && json_object_size(s->members) > 1 &&
+        !json_is_false(json_object_get(s->members, "no_dkim"))) {
+        same_members_drop(v, p, s);
+    }
+    verb_progress_add(&p->progress, 1);
+    return OK;
+}
+
+enum err verb_plan_make(struct verb *v, struct verb_plan *p)
+{
+    TRY(steps_make(p));
+    TRY(verb_plan_check_names(v, p));
+    p->progress = verb_progress_begin(v, "entries checked", p->n_steps);
+    enum err e = verb_parallel(v, VERB_CALLERS, p->n_steps, step_check, p);
+    verb_progress_end(&p->progress);
+    TRY(e);
+    return verb_plan_check_limits(v, p);
+}

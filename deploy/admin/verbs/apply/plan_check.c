@@ -1,0 +1,238 @@
+/* Checks the state that a plan leads to as a whole. */
+#include "deploy/admin/verbs/apply/plan.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/tenants/pending.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/config/config.h"
+#include "proto/message/mail_address.h"
+
+/* --- names --- */
+
+/* `domain set` refuses a second order of a pending domain, and opens a claim for the tenant. */
+static enum err second_order_fail(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
+{
+    struct verb_nested_end end;
+    enum err e = verb_step_run(v, s, s->members, !p->writes, &end);
+    if (e == ERR_EXISTS) {
+        verb_code(v, end.code);
+        return verb_step_fail(v, s, e, "", end.why);
+    }
+    return verb_step_fail(v, s, ERR_EXISTS, "", "somebody else has ordered it; the tenant can claim it");
+}
+
+/* A customer is told the same of a domain that is another's and of one that is nobody's. */
+static enum err new_domain_check(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
+{
+    const Pb__HostedDomain *owner;
+    if (verb_is_scoped(v)) {
+        return verb_step_fail(v, s, ERR_NOTFOUND, "", "it is not one of yours; a new domain must be claimed first");
+    }
+    enum err e = verb_domain_owner(v, s->name, &owner);
+    if (e == OK &&
+        (json_is_true(json_object_get(s->wanted, "pending")) || (verb_domain_is_pending(owner) && !verb_may_move(v)))) {
+        return second_order_fail(v, p, s);
+    }
+    if (e == OK) {
+        return verb_step_fail(v, s, ERR_EXISTS, "", "it exists, and is not this tenant's; set its `tenant` first");
+    }
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
+{
+    const json_t *tenant = json_object_get(s->wanted, "tenant");
+    if (tenant != NULL && !slice_eq_str(slice_str(json_string_value(tenant)), verb_state_tenant(&p->wanted))) {
+        return verb_step_fail(v, s, ERR_INVAL, "tenant", "it is the document's tenant, or is left out");
+    }
+    if (s->present == NULL) {
+        return new_domain_check(v, p, s);
+    }
+    return OK;
+}
+
+/* NULL: there is none. */
+static const char *address_conflict(const struct verb_plan *p, const struct apply_step *s)
+{
+    const bool user = verb_plan_leaves(p, STATE_USER, s->name);
+    const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
+    if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
+        return "its domain is not one of this tenant's";
+    }
+    if (s->kind == STATE_USER && s->present == NULL && present_alias != NULL && !verb_state_is_forward(present_alias) &&
+        verb_plan_leaves(p, STATE_ALIAS, s->name)) {
+        return "it is an alias";
+    }
+    if (s->kind == STATE_ALIAS && user && !verb_state_is_forward(s->wanted)) {
+        return "it is a user; with `forward` that user's mail goes to the targets";
+    }
+    if (s->kind == STATE_ALIAS && !user && verb_state_is_forward(s->present)) {
+        return "it is the forward of a user who is pruned, and goes with that user";
+    }
+    if (s->kind == STATE_IDENTITY && !user) {
+        return "there is no such user";
+    }
+    return NULL;
+}
+
+/* What the document does not list stays, and needs its domain. */
+static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum state_kind kind)
+{
+    const char *name;
+    json_t *entry;
+    json_object_foreach(p->present.entries[kind], name, entry)
+    {
+        if (verb_plan_leaves(p, kind, name) && !verb_state_is_forward(entry) &&
+            !verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(name))) {
+            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain of %s would be pruned, but not the %s itself",
+                             verb_safe(&v->arena, name), verb_state_kinds[kind].name);
+        }
+    }
+    return OK;
+}
+
+enum err verb_plan_check_names(struct verb *v, const struct verb_plan *p)
+{
+    for (const struct apply_step *s = p->steps; s < p->steps + p->n_steps; s++) {
+        arena_reset(&v->arena);
+        if (s->wanted != NULL && s->kind == STATE_DOMAIN) {
+            TRY(wanted_domain_check(v, p, s));
+        } else if (s->wanted != NULL && s->kind != STATE_TENANT && address_conflict(p, s) != NULL) {
+            return verb_step_fail(v, s, ERR_INVAL, "", address_conflict(p, s));
+        }
+    }
+    TRY(unlisted_check(v, p, STATE_USER));
+    return unlisted_check(v, p, STATE_ALIAS);
+}
+
+/* --- limits --- */
+
+/* The verbs have checked it. null is 0. */
+static uint64_t amount_of(const json_t *value)
+{
+    uint64_t bytes = 0;
+    if (json_is_string(value) && config_bytes_parse(json_string_value(value), &bytes) == OK) {
+        return bytes;
+    }
+    return (uint64_t)json_integer_value(value);
+}
+
+/* The member as the plan leaves it; NULL if neither has it. */
+static const json_t *member_after(const json_t *wanted, const json_t *present, const char *member)
+{
+    if (json_object_get(wanted, member) != NULL) {
+        return json_object_get(wanted, member);
+    }
+    return json_object_get(present, member);
+}
+
+static uint64_t limit_after(const struct verb_plan *p, const char *member)
+{
+    const struct apply_step *tenant = &p->steps[0];
+    return amount_of(
+        member_after(json_object_get(tenant->wanted, "limits"), json_object_get(tenant->present, "limits"), member));
+}
+
+static uint64_t quota_after(const struct verb_plan *p, const struct apply_step *user)
+{
+    const json_t *quota = member_after(user->wanted, user->present, "quota_bytes");
+    const char *domain = mail_address_domain(user->name);
+    if (quota == NULL) {
+        quota = member_after(json_object_get(p->wanted.entries[STATE_DOMAIN], domain),
+                             json_object_get(p->present.entries[STATE_DOMAIN], domain), "default_quota_bytes");
+    }
+    return amount_of(quota);
+}
+
+/* What a tenant has, and what the plan adds and takes away. */
+struct plan_amount {
+    uint64_t has, more, less;
+};
+
+static uint64_t saturated_sum(uint64_t a, uint64_t b)
+{
+    if (a > UINT64_MAX - b) {
+        return UINT64_MAX;
+    }
+    return a + b;
+}
+
+/* What a tenant has above a limit stays, but nothing comes to it. */
+static enum err amount_check(struct verb *v, const struct verb_plan *p, const char *member, const char *code,
+                             struct plan_amount a)
+{
+    const uint64_t limit = limit_after(p, member);
+    const uint64_t total = saturated_sum(a.has, a.more);
+    if (limit == 0 || a.more == 0 || total <= saturated_sum(limit, a.less)) {
+        return OK;
+    }
+    verb_code(v, code);
+    return verb_fail(v, ERR_LIMIT, NULL, "limits.%s is %" PRIu64 ", and the tenant would have %" PRIu64, member, limit,
+                     total - a.less);
+}
+
+/* An alias domain counts as an alias, and a forward does not. */
+static void step_count(const struct verb_plan *p, const struct apply_step *s, struct plan_amount io[STATE_KINDS])
+{
+    const bool was_alias_domain = json_is_string(json_object_get(s->present, "alias_of"));
+    const bool is_alias_domain = s->wanted != NULL && json_is_string(member_after(s->wanted, s->present, "alias_of"));
+    io[s->kind].more += s->action == STEP_ADD && s->present == NULL &&
+                        (s->kind != STATE_ALIAS || !verb_plan_leaves(p, STATE_USER, s->name));
+    io[s->kind].less += s->action == STEP_REMOVE;
+    io[STATE_ALIAS].more += is_alias_domain && !was_alias_domain;
+    io[STATE_ALIAS].less += was_alias_domain && !is_alias_domain;
+}
+
+static enum err quota_count(struct verb *v, const struct verb_plan *p, const struct apply_step *s,
+                            struct plan_amount *io)
+{
+    const uint64_t before = amount_of(json_object_get(s->present, "quota_bytes"));
+    uint64_t after = 0;
+    if (s->wanted != NULL) {
+        after = quota_after(p, s);
+    }
+    if (s->wanted != NULL && after == 0 && (before != 0 || s->present == NULL) && limit_after(p, "quota_bytes") != 0) {
+        verb_code(v, "quota_limit");
+        return verb_step_fail(v, s, ERR_LIMIT, "quota_bytes", "each user needs a quota, since their sum is limited");
+    }
+    if (after > before) {
+        io->more = saturated_sum(io->more, after - before);
+    } else {
+        io->less = saturated_sum(io->less, before - after);
+    }
+    return OK;
+}
+
+enum err verb_plan_check_limits(struct verb *v, const struct verb_plan *p)
+{
+    struct plan_amount counts[STATE_KINDS] = {{0}};
+    struct plan_amount quota = {0};
+    const Pb__Tenant *tenant;
+    const char *name;
+    json_t *user;
+    if (p->steps[0].present != NULL) {
+        TRY(verb_tenant_get(v, p->steps[0].name, &tenant));
+        counts[STATE_DOMAIN].has = tenant->counts->domains;
+        counts[STATE_USER].has = tenant->counts->users;
+        counts[STATE_ALIAS].has = tenant->counts->aliases;
+    }
+    json_object_foreach(p->present.entries[STATE_USER], name, user)
+    {
+        quota.has = saturated_sum(quota.has, amount_of(json_object_get(user, "quota_bytes")));
+    }
+    for (const struct apply_step *s = p->steps; s < p->steps + p->n_steps; s++) {
+        step_count(p, s, counts);
+        if (s->kind == STATE_USER) {
+            TRY(quota_count(v, p, s, &quota));
+        }
+    }
+    TRY(amount_check(v, p, "domains", "domains_limit", counts[STATE_DOMAIN]));
+    TRY(amount_check(v, p, "users", "users_limit", counts[STATE_USER]));
+    TRY(amount_check(v, p, "aliases", "aliases_limit", counts[STATE_ALIAS]));
+    return amount_check(v, p, "quota_bytes", "quota_limit", quota);
+}

@@ -1,0 +1,129 @@
+/* The kinds of entries, and the document. */
+#include "deploy/admin/verbs/apply/state.h"
+
+#include "deploy/admin/account_files/import.h"
+#include "proto/base/bom.h"
+#include "proto/base/scope.h"
+
+extern VERB(tenant_set);
+extern VERB(domain_set);
+extern VERB(domain_remove);
+extern VERB(user_set);
+extern VERB(user_remove);
+extern VERB(alias_add);
+extern VERB(alias_remove);
+extern VERB(identity_set);
+
+const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
+    [STATE_TENANT] = {"tenant", NULL, "tenant", &verbs_tenant_set, NULL},
+    [STATE_DOMAIN] = {"domain", "domains", "domain", &verbs_domain_set, &verbs_domain_remove},
+    [STATE_USER] = {"user", "users", "user", &verbs_user_set, &verbs_user_remove},
+    [STATE_ALIAS] = {"alias", "aliases", "alias", &verbs_alias_add, &verbs_alias_remove},
+    [STATE_IDENTITY] = {"identity", "identities", "user", &verbs_identity_set, &verbs_identity_set},
+};
+
+void verb_json_unref(json_t **value)
+{
+    json_decref(*value);
+}
+
+void verb_state_fini(struct verb_state *s)
+{
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        json_decref(s->entries[kind]);
+    }
+}
+
+const char *verb_state_tenant(const struct verb_state *s)
+{
+    return json_object_iter_key(json_object_iter(s->entries[STATE_TENANT]));
+}
+
+bool verb_state_is_forward(const json_t *alias)
+{
+    return json_is_true(json_object_get(alias, "forward"));
+}
+
+bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
+{
+    return kind == STATE_USER && json_object_size(present) == 1;
+}
+
+enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out)
+{
+    if (kind == STATE_TENANT) {
+        *out = name;
+        return OK;
+    }
+    if (kind != STATE_DOMAIN) {
+        return import_address_fold(&v->arena, slice_str(name), out);
+    }
+    const char *whole = arena_printf(&v->arena, "@%s", name);
+    TRY_ALLOC(whole);
+    TRY(import_address_fold(&v->arena, slice_str(whole), &whole));
+    *out = whole + 1;
+    return OK;
+}
+
+static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t i, json_t *entry, json_t *entries)
+{
+    const struct state_kind_def *k = &verb_state_kinds[kind];
+    const char *name = json_string_value(json_object_get(entry, k->key));
+    const char *folded;
+    arena_reset(&v->arena);
+    if (name == NULL || verb_state_fold(v, kind, name, &folded) != OK) {
+        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` is no object with a valid `%s`", i + 1, k->list,
+                         k->key);
+    }
+    if (json_object_get(entries, folded) != NULL) {
+        return verb_fail(v, ERR_INVAL, NULL, "`%s` has %s twice", k->list, verb_safe(&v->arena, folded));
+    }
+    if (json_object_set_nocheck(entries, folded, entry) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* Takes the list out of the document. */
+static enum err document_list_take(struct verb *v, enum state_kind kind, json_t *document, struct verb_state *io)
+{
+    const char *member = verb_state_kinds[kind].list;
+    const json_t *list = json_object_get(document, member);
+    if (list == NULL) {
+        return OK;
+    }
+    if (!json_is_array(list)) {
+        return verb_fail(v, ERR_INVAL, NULL, "`%s` is a list", member);
+    }
+    io->entries[kind] = json_object();
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        TRY(document_entry_take(v, kind, i, json_array_get(list, i), io->entries[kind]));
+    }
+    json_object_del(document, member);
+    return OK;
+}
+
+/* The parser's own message quotes the text, which may be a password. */
+enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *io)
+{
+    json_error_t error = {.line = 1};
+    SCOPED(verb_json_unref) json_t *document = NULL;
+    text = bom_skip(text);
+    if (text.n > 0) {
+        document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
+    }
+    if (document == NULL) {
+        return verb_fail(v, ERR_INVAL, NULL, "the document is no valid JSON, or repeats a member: line %d, column %d",
+                         error.line, error.column);
+    }
+    const char *tenant = json_string_value(json_object_get(document, "tenant"));
+    if (tenant == NULL) {
+        return verb_fail(v, ERR_INVAL, NULL, "the document is an object, with the tenant's name in `tenant`");
+    }
+    for (enum state_kind kind = STATE_DOMAIN; kind < STATE_KINDS; kind++) {
+        TRY(document_list_take(v, kind, document, io));
+    }
+    io->entries[STATE_TENANT] = json_pack("{sO}", tenant, document);
+    TRY_ALLOC(io->entries[STATE_TENANT]);
+    return OK;
+}

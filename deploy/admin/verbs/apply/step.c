@@ -1,0 +1,78 @@
+/* What becomes of one entry. */
+#include "deploy/admin/verbs/apply/plan.h"
+
+#include <stdio.h>
+
+#include "deploy/admin/verbs/json/binding.h"
+#include "proto/base/scope.h"
+
+/* Users set their own forwards, so those are never pruned. */
+bool verb_plan_prunes(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present)
+{
+    return p->prune && p->wanted.entries[kind] != NULL && json_object_get(p->wanted.entries[kind], name) == NULL &&
+           !verb_state_is_forward(present);
+}
+
+bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    const json_t *present = json_object_get(p->present.entries[kind], name);
+    return json_object_get(p->wanted.entries[kind], name) != NULL ||
+           (present != NULL && !verb_plan_prunes(p, kind, name, present));
+}
+
+const char *verb_step_action(const struct apply_step *s)
+{
+    static const char *const actions[] = {
+        [STEP_NONE] = "keep", [STEP_ADD] = "add", [STEP_CHANGE] = "change", [STEP_REMOVE] = "remove"};
+    return actions[s->action];
+}
+
+/* The verb also gets the members that it cannot do without, whether they differ or not. */
+static enum err step_members_complete(const struct apply_step *s, json_t *io)
+{
+    for (const struct verb_param *p = verb_state_kinds[s->kind].set->params; p->name != NULL; p++) {
+        json_t *value = json_object_get(s->wanted, verb_member_name(p));
+        const bool needed = p->type == PARAM_FLAG || (p->use & (PARAM_REQUIRED | PARAM_IS_SUBJECT)) == PARAM_REQUIRED;
+        if (needed && value != NULL && json_object_set(io, verb_member_name(p), value) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+/* A new domain must not be taken from somebody who has got it since the plan was made. */
+enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
+                       struct verb_nested_end *out)
+{
+    const struct state_kind_def *k = &verb_state_kinds[s->kind];
+    SCOPED(verb_json_unref) json_t *all = json_copy(members);
+    char name[64];
+    snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
+    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL, name};
+    *out = (struct verb_nested_end){.why = "out of memory"};
+    TRY_ALLOC(all);
+    if (s->present != NULL) { /* in its stored spelling */
+        n.subject = json_string_value(json_object_get(s->present, k->key));
+    }
+    if (s->wanted == NULL) {
+        n.def = k->remove;
+    }
+    TRY(step_members_complete(s, all));
+    return verb_nested_run(v, &n, out);
+}
+
+enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why)
+{
+    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_kinds[s->kind].name, verb_safe(&v->arena, s->name),
+                     verb_safe(&v->arena, member), 2 * (member[0] != '\0'), ": ", verb_safe(&v->arena, why));
+}
+
+enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
+                          const struct verb_nested_end *end)
+{
+    if (__atomic_exchange_n(&p->failed, true, __ATOMIC_RELAXED)) {
+        return OK;
+    }
+    verb_code(v, end->code);
+    return verb_step_fail(v, s, e, end->member, end->why);
+}

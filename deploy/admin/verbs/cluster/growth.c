@@ -1,0 +1,182 @@
+#include "deploy/admin/verbs/cluster/growth.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "proto/base/minmax.h"
+#include "storage/mailbox/pb.h"
+
+#define POLL_MS 200
+#define POLLS_STUCK (60000 / POLL_MS)
+#define POLLS_A_LINE 25
+#define POLL_ARENA_BYTES ((size_t)64 << 20)
+
+static const struct shard_id directory = {0};
+static const struct account_id nobody = {0};
+
+enum err verb_growth_read(struct verb *v, struct verb_growth *out)
+{
+    const Pb__ReadGrowth req = PB__READ_GROWTH__INIT;
+    ProtobufCMessage *reply;
+    TRY(verb_call(v, directory, nobody, METHOD_GROWTH, &req.base, &reply));
+    out->read = (const Pb__ReadGrowthResult *)(const void *)reply;
+    TRY(verb_shards(v, &out->shards));
+    out->shards = v->shards = u32_max(out->shards, out->read->shards);
+    return dir_growth_unpack(pb_slice(out->read->growth), out->read->shards, &v->arena, &out->now);
+}
+
+/* Calls `look` until it says that all is done, with an arena that lasts for one call. */
+static enum err poll_until(struct verb *v, enum err (*look)(struct verb *v, void *user, bool *out_done), void *user)
+{
+    const struct arena callers = v->arena;
+    bool done = false;
+    enum err e = OK;
+    while (e == OK && !done) {
+        backend_pause(POLL_MS);
+        arena_init(&v->arena, POLL_ARENA_BYTES);
+        e = look(v, user, &done);
+        arena_fini(&v->arena);
+    }
+    v->arena = callers;
+    return e;
+}
+
+/* --- adding --- */
+
+struct adding {
+    uint32_t total;
+    uint32_t serving;
+    unsigned polls; /* since that has changed */
+};
+
+/* The node's own map counts, since the next command will go by it. */
+static enum err adding_look(struct verb *v, void *user, bool *out_done)
+{
+    struct adding *a = user;
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    a->polls = map->shards == a->serving ? a->polls + 1 : 0;
+    a->serving = v->shards = map->shards;
+    *out_done = map->shards >= a->total;
+    if (!*out_done && a->polls >= POLLS_STUCK) {
+        return ERR_TIMEOUT;
+    }
+    return OK;
+}
+
+enum err verb_shards_add(struct verb *v, Pb__OpShardAdd op, uint32_t *out_before, uint32_t *out_total)
+{
+    struct verb_growth g;
+    ProtobufCMessage *reply;
+    TRY(verb_growth_read(v, &g));
+    const uint32_t before = u32_max(g.shards, g.now.wanted);
+    op.shards = g.shards;
+    verb_audit(v, "cluster", arena_printf(&v->arena, "shards=%u", before),
+               arena_printf(&v->arena, "shards=%u", u32_max(before + op.more, op.total)));
+    TRY(verb_call(v, directory, nobody, METHOD_SHARD_ADD, &op.base, &reply));
+    const Pb__OpShardAddResult *added = (const Pb__OpShardAddResult *)(const void *)reply;
+    struct adding a = {.total = added->wanted};
+    *out_before = g.shards;
+    *out_total = a.total;
+    return poll_until(v, adding_look, &a);
+}
+
+enum err verb_shards_grow(struct verb *v, uint32_t total)
+{
+    Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
+    uint32_t before;
+    op.total = total;
+    return verb_shards_add(v, op, &before, &total);
+}
+
+/* --- splits --- */
+
+enum err verb_shard_size(struct verb *v, struct shard_id shard, const Pb__ReadShardSize *req,
+                         const Pb__ReadShardSizeResult **out)
+{
+    ProtobufCMessage *reply;
+    TRY(verb_call(v, shard, nobody, METHOD_SHARD_SIZE, &req->base, &reply));
+    *out = (const Pb__ReadShardSizeResult *)(const void *)reply;
+    return OK;
+}
+
+enum err verb_split_start(struct verb *v, struct dir_split *io_split)
+{
+    Pb__OpSplitStart op = PB__OP_SPLIT_START__INIT;
+    Pb__Split split;
+    Pb__Split *list = &split;
+    ProtobufCMessage *reply;
+    dir_split_to(io_split, &split);
+    op.n_splits = 1;
+    op.splits = &list;
+    TRY(verb_shards(v, &op.shards));
+    verb_audit(v, arena_printf(&v->arena, "shard %u", split.from), "",
+               split.to == 0 ? "split_to=new" : arena_printf(&v->arena, "split_to=%u", split.to));
+    TRY(verb_call(v, directory, nobody, METHOD_SPLIT_START, &op.base, &reply));
+    const Pb__OpSplitStartResult *started = (const Pb__OpSplitStartResult *)(const void *)reply;
+    if (started->n_to != 1) {
+        return ERR_CORRUPT;
+    }
+    io_split->to.v = started->to[0];
+    return OK;
+}
+
+struct awaited {
+    const struct dir_split *splits;
+    size_t n;
+    unsigned polls;
+    uint64_t left; /* as said last */
+};
+
+static bool goes_on(const struct dir_growth *g, const struct awaited *w)
+{
+    for (size_t i = 0; i < w->n * g->n_splits; i++) {
+        if (memcmp(&w->splits[i % w->n], &g->splits[i / w->n], sizeof(g->splits[0])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err accounts_left(struct verb *v, const struct awaited *w, uint64_t *out)
+{
+    *out = 0;
+    for (size_t i = 0; i < w->n; i++) {
+        Pb__ReadShardSize req = PB__READ_SHARD_SIZE__INIT;
+        Pb__Split split;
+        const Pb__ReadShardSizeResult *size;
+        dir_split_to(&w->splits[i], &split);
+        req.split = &split;
+        TRY(verb_shard_size(v, w->splits[i].from, &req, &size));
+        *out += size->left;
+    }
+    return OK;
+}
+
+static enum err splits_look(struct verb *v, void *user, bool *out_done)
+{
+    struct awaited *w = user;
+    struct verb_growth g;
+    uint64_t left;
+    TRY(verb_growth_read(v, &g));
+    *out_done = !goes_on(&g.now, w);
+    if (!*out_done && w->polls++ % POLLS_A_LINE != 0) {
+        return OK;
+    }
+    TRY(accounts_left(v, w, &left));
+    if (*out_done && left > 0) {
+        return ERR_STALE;
+    }
+    if (!*out_done && left != w->left) {
+        verb_say(v, "accounts left to move: %" PRIu64, left);
+        verb_flush(v);
+        w->left = left;
+    }
+    return OK;
+}
+
+enum err verb_splits_await(struct verb *v, const struct dir_split *splits, size_t n)
+{
+    struct awaited w = {.splits = splits, .n = n};
+    return poll_until(v, splits_look, &w);
+}

@@ -1,0 +1,46 @@
+#include "deploy/admin/verbs/cluster/index.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/users/account.h"
+
+enum err verb_index_begin(struct verb *v, struct verb_index *out)
+{
+    const char *user = verb_text(v, "address");
+    *out = (struct verb_index){.shard = {0}};
+    TRY(verb_report(v, verb_node_list(v, &out->nodes), NULL));
+    if (user == NULL) {
+        return OK;
+    }
+    return verb_missing(v, verb_account(v, user, &out->shard, &out->account), user, VERB_NO_USER);
+}
+
+enum err verb_index_call(struct verb *v, const struct verb_node *node, enum method method,
+                         const ProtobufCMessage *request, ProtobufCMessage **out_reply)
+{
+    if (node->down) {
+        return ERR_UNAVAILABLE;
+    }
+    arena_reset(&v->arena);
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, method, request, out_reply);
+}
+
+enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e)
+{
+    static const struct verb_error reasons[] = {
+        {ERR_UNSUPPORTED, "it runs an older version, which has no index, or the node that ctl talks to does"},
+        {ERR_UNAVAILABLE, "it does not answer"},
+        {ERR_STALE, "it was restarted meanwhile, and has forgotten the request; repeat the command"},
+        {ERR_NONEMPTY, "some mail could not be indexed (see index.skipped in its log)"},
+    };
+    const char *why = err_text(e);
+    if (e == OK) {
+        return OK;
+    }
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
+        if (reasons[i].err == e) {
+            why = reasons[i].text;
+        }
+    }
+    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node->id, why);
+}

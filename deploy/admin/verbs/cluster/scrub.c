@@ -1,0 +1,204 @@
+#include "deploy/admin/verbs/cluster/scrub.h"
+
+#include <inttypes.h>
+
+#include "proto/base/hex.h"
+
+enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
+{
+    const uint64_t only = verb_number(v, "node");
+    TRY(verb_report(v, verb_node_list(v, out), NULL));
+    if (only == 0) {
+        return OK;
+    }
+    for (size_t i = 0; i < out->n; i++) {
+        if (out->at[i].id == only) {
+            out->at[0] = out->at[i];
+            out->n = 1;
+            return OK;
+        }
+    }
+    return verb_fail(v, ERR_NOTFOUND, "node", "node %" PRIu64 " is no member (see `pillarbox ctl node list`)", only);
+}
+
+static const struct verb_cell node_cells[] = {
+    {"node", CELL_NUMBER, "its id", .before = "node "},
+    {"state", CELL_TEXT, "running, idle or unknown"},
+    {"read_bytes", CELL_BYTES, "by the pass that runs, or else by the last one", .before = "\tread=", .title = "read"},
+    {"used_bytes", CELL_BYTES, "of its store; a pass reads somewhat less", .before = "\tstore=", .title = "store"},
+    {"last", CELL_TIME_MS, "when the last pass was complete", .before = "\tlast="},
+    {"next", CELL_TIME_MS, "when the next one is due", .before = "\tnext="},
+    {"found", CELL_NUMBER, "damage since the node's start, by the scrub or by any other read", .before = "\tfound="},
+    {"repaired", CELL_NUMBER, "rows and bodies, since then", .before = "\trepaired="},
+    {"rebuilt", CELL_NUMBER, "replicas that were copied anew, since then", .before = "\trebuilt="},
+    {"unrepaired", CELL_NUMBER, "rows and bodies of which no good copy is at hand", .before = "\tunrepaired="},
+    {"checksums", CELL_BOOL, "all its rows have checksums", .before = "\tchecksums="},
+    {NULL},
+};
+
+static const struct verb_cell replica_cells[] = {
+    {"node", CELL_NUMBER, "that has the replica", .before = "replica\tnode="},
+    {"shard", CELL_NUMBER, "0 is the directory", .before = "\tshard="},
+    {"health", CELL_TEXT, "repairing, rebuilding, damaged or disputed"},
+    {NULL},
+};
+
+static const struct verb_cell damage_cells[] = {
+    {"node", CELL_NUMBER, "that has the damage", .before = "damage\tnode="},
+    {"shard", CELL_NUMBER, "that it is in", .before = "\tshard="},
+    {"state", CELL_TEXT, "repairing, waiting (for a node that may have a good copy) or lost"},
+    {"place", CELL_TEXT, "the body's log index and ordinal, or the row's key"},
+    {"concerns", CELL_TEXT, "what it belongs to, in words", .optional = true},
+    {"user", CELL_TEXT, "whose it is", .optional = true, .only = FORM_JSON},
+    {"folder", CELL_TEXT, "that it is in", .optional = true, .only = FORM_JSON},
+    {"uid", CELL_NUMBER, "of the message there", .optional = true, .only = FORM_JSON},
+    {NULL},
+};
+
+const struct verb_cell verb_scrub_cells[] = {
+    {"nodes", CELL_LIST, "each node's scrub", .cells = node_cells},
+    {"replicas", CELL_LIST, "that are not sound", .cells = replica_cells},
+    {"damage", CELL_LIST, "that is not repaired: a row for each thing that it concerns", .cells = damage_cells},
+    {NULL},
+};
+
+/* r NULL: the node has not answered. */
+static void node_row(struct verb *v, uint64_t node, const Pb__ReadScrubResult *r)
+{
+    static const Pb__ReadScrubResult unknown = PB__READ_SCRUB_RESULT__INIT;
+    static const Pb__ScrubPass no_pass = PB__SCRUB_PASS__INIT;
+    const bool none = r == NULL;
+    const char *state = "idle";
+    if (none) {
+        r = &unknown;
+        state = "unknown";
+    }
+    const Pb__ScrubPass *last = r->last != NULL ? r->last : &no_pass;
+    uint64_t read_bytes = last->bytes;
+    if (r->pass != NULL) {
+        state = "running";
+        read_bytes = r->pass->bytes;
+    }
+    VERB_ROW(v, {"node", .number = node}, {"state", .text = state}, {"read_bytes", .number = read_bytes, .none = none},
+             {"used_bytes", .number = r->used_bytes, .none = none}, {"last", .number = last->ended_ms},
+             {"next", .number = r->next_ms, .none = r->pass != NULL}, {"found", .number = r->found, .none = none},
+             {"repaired", .number = r->repaired, .none = none}, {"rebuilt", .number = r->rebuilt, .none = none},
+             {"unrepaired", .number = r->unrepaired, .none = none}, {"checksums", .flag = r->checksums, .none = none});
+}
+
+static const char *place_text(struct verb *v, const Pb__Damage *d)
+{
+    if (d->is_body) {
+        return arena_printf(&v->arena, "body %" PRIu64 ".%u", d->index, d->ordinal);
+    }
+    char *hex = arena_calloc(&v->arena, 2 * d->key.len + 1, 1);
+    if (hex == NULL || d->key.len == 0) {
+        return "the store";
+    }
+    hex_encode(slice_make(d->key.data, d->key.len), hex);
+    return arena_printf(&v->arena, "row %s", hex);
+}
+
+/* name NULL: it has none. */
+static void damage_row(struct verb *v, uint64_t node, const Pb__Damage *d, const Pb__DamageName *name)
+{
+    static const char *const states[] = {[PB__DAMAGE__STATE__REPAIRING] = "repairing",
+                                         [PB__DAMAGE__STATE__WAITING] = "waiting",
+                                         [PB__DAMAGE__STATE__LOST] = "lost"};
+    static const Pb__DamageName no_name = PB__DAMAGE_NAME__INIT;
+    const char *state = (size_t)d->state < sizeof(states) / sizeof(states[0]) ? states[d->state] : "unknown";
+    const char *concerns = NULL;
+    if (name == NULL) {
+        name = &no_name;
+    } else {
+        concerns = verb_damage_text(&v->arena, name);
+    }
+    VERB_ROW(v, {"node", .number = node}, {"shard", .number = d->shard, .none = !d->has_shard},
+             {"state", .text = state}, {"place", .text = place_text(v, d)}, {"concerns", .text = concerns},
+             {"user", .text = name->name}, {"folder", .text = name->folder},
+             {"uid", .number = name->uid, .none = name->uid == 0});
+}
+
+static enum err damage_rows(struct verb *v, uint64_t node)
+{
+    Pb__Damage **damage;
+    Pb__DamageName **names = NULL;
+    size_t n;
+    size_t n_names;
+    TRY(verb_damage_list(v, node, &damage, &n));
+    enum err e = verb_damage_names(v, damage, n, &names, &n_names);
+    if (e != OK) {
+        verb_warn(v, "node %" PRIu64 ": some of its damage cannot be named: %s", node, err_text(e));
+    }
+    for (size_t i = 0; i < n; i++) {
+        bool named = false;
+        for (size_t k = 0; k < n_names; k++) {
+            if (names[k]->damage == i) {
+                damage_row(v, node, damage[i], names[k]);
+                named = true;
+            }
+        }
+        if (!named) {
+            damage_row(v, node, damage[i], NULL);
+        }
+    }
+    return OK;
+}
+
+static enum err status_read(struct verb *v, const struct verb_node *node, Pb__ReadScrubResult **out)
+{
+    const Pb__ReadScrub req = PB__READ_SCRUB__INIT;
+    if (node->down) {
+        return ERR_UNAVAILABLE;
+    }
+    return verb_scrub(v, node->id, &req, out);
+}
+
+/* Keeps the replies that tell of damage. Returns the last failure. */
+static enum err nodes_list(struct verb *v, const struct verb_node_list *nodes, struct verb_unsound *out)
+{
+    enum err failed = OK;
+    verb_list(v, "nodes");
+    for (size_t i = 0; i < nodes->n; i++) {
+        const struct verb_node *node = &nodes->at[i];
+        Pb__ReadScrubResult *r = NULL;
+        const enum err e = status_read(v, node, &r);
+        node_row(v, node->id, r);
+        if (e != OK) {
+            failed = verb_scrub_report(v, node->id, e);
+        } else if (r->n_unsound > 0 || r->n_damage > 0) {
+            out->nodes[out->n++] = r;
+        }
+    }
+    return failed;
+}
+
+static void replicas_list(struct verb *v, const struct verb_unsound *u)
+{
+    verb_list(v, "replicas");
+    for (size_t i = 0; i < u->n; i++) {
+        const Pb__ReadScrubResult *r = u->nodes[i];
+        for (size_t k = 0; k < r->n_unsound; k++) {
+            VERB_ROW(v, {"node", .number = r->node}, {"shard", .number = r->unsound[k]->shard},
+                     {"health", .text = verb_health_name(r->unsound[k]->health)});
+        }
+    }
+}
+
+enum err verb_scrub_status(struct verb *v, const struct verb_node_list *nodes)
+{
+    struct verb_unsound unsound = {.nodes = arena_calloc(&v->arena, nodes->n, sizeof(Pb__ReadScrubResult *))};
+    TRY_ALLOC(unsound.nodes);
+    const enum err failed = nodes_list(v, nodes, &unsound);
+    replicas_list(v, &unsound);
+    verb_list(v, "damage");
+    for (size_t i = 0; i < unsound.n; i++) {
+        const uint64_t node = unsound.nodes[i]->node;
+        (void)verb_scrub_report(v, node, damage_rows(v, node));
+    }
+    verb_end(v);
+    if (unsound.n > 0) {
+        return verb_end_unhealthy(v, ERR_CORRUPT);
+    }
+    return failed;
+}

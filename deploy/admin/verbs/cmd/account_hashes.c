@@ -1,0 +1,49 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/users/walk.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only its users"},
+    {"weak", PARAM_FLAG, PARAM_OPTION, "only hashes that are quick to guess"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"user", CELL_TEXT, "the user's address"},
+    {"scheme", CELL_TEXT, "of the hash, as Dovecot names it"},
+    {"weak", CELL_BOOL, "it is quick to guess", .before = "\tweak="},
+    {"disabled", CELL_BOOL, "the user cannot log in", .before = "\tdisabled="},
+    {NULL},
+};
+
+static enum err hash_row(struct verb *v, const struct verb_user *u, void *user)
+{
+    (void)user;
+    if (u->scheme.weak || (u->scheme.imported && !verb_given(v, "weak"))) {
+        VERB_ROW(v, {"user", .text = u->name}, {"scheme", .text = u->scheme.name}, {"weak", .flag = u->scheme.weak},
+                 {"disabled", .flag = u->disabled});
+    }
+    return OK;
+}
+
+static enum err account_hashes_run(struct verb *v)
+{
+    const char *stored;
+    if (!verb_given(v, "domain")) {
+        return verb_users_walk(v, "", hash_row, NULL);
+    }
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &stored));
+    return verb_users_walk(v, verb_text(v, "domain"), hash_row, NULL);
+}
+
+VERB(account_hashes) = {
+    .name = "account hashes",
+    .help = "list the users who still have an imported password hash; --weak: only those that are quick to guess",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = account_hashes_run,
+    .route = "GET /v1/password-hashes",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
+};

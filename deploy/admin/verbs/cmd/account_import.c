@@ -1,0 +1,486 @@
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/directory/items.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/users/import.h"
+#include "deploy/admin/verbs/wording.h"
+#include "frontend/auth/credentials_hash.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+#define WHY_BYTES_MAX 8192
+#define MISSING_PERCENT_MAX 5
+
+static enum err import_format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    enum import_format format;
+    if (import_format_find(text, &format) != OK) {
+        return verb_refuse(v, p->name, "--format '%s': expected csv, tsv, jsonl, passwd, virtual or aliases", text);
+    }
+    *out = format;
+    return OK;
+}
+
+static enum err scheme_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!hash_scheme_known(text)) {
+        return verb_refuse(
+            v, p->name, "--scheme '%s': expected PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5", text);
+    }
+    return OK;
+}
+
+static enum err unit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+{
+    *out_bytes = import_unit(slice_str(text));
+    if (*out_bytes == 0) {
+        return verb_refuse(v, p->name, "--quota-unit '%s': expected B, KiB, MiB, GiB or TiB", text);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"file", PARAM_INPUT, PARAM_ARG, "with the users and aliases"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only say what would be done"},
+    {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
+    {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet", .role = ROLE_PROVIDER},
+    {"pending", PARAM_FLAG, PARAM_OPTION, "add them as pending, until DNS proves them", .role = ROLE_PROVIDER,
+     .needs = "create_domains"},
+    {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
+    {"format", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "otherwise it is guessed", .label = "NAME",
+     .check = import_format_check},
+    {"encoding", PARAM_TEXT, PARAM_OPTION, "of the file", .label = "NAME", .role = ROLE_OPERATOR},
+    {"columns", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "what a table's columns are, with commas between them",
+     .label = "NAMES"},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT, "for names that have none"},
+    {"scheme", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "for passwords that name none", .label = "NAME",
+     .check = scheme_check},
+    {"quota_unit", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "for quotas that name none", .label = "UNIT",
+     .check = unit_check},
+    {"source", PARAM_WORD, PARAM_OPTION, "make the users remote, if they are new or never had mail", .label = "NAME",
+     .role = ROLE_OPERATOR},
+    {"reused_names", PARAM_FLAG, PARAM_OPTION, "also those whose address or login name another user has had",
+     .role = ROLE_OPERATOR, .needs = "source"},
+    {"disable_missing", PARAM_FLAG, PARAM_OPTION, "disable the users of the file's domains who are not in it"},
+    {"prune", PARAM_FLAG, PARAM_OPTION,
+     "remove imported aliases that the file lacks, turn aliases into users and back, and go on past problems",
+     .needs = "update"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if more than 5 % of the users, aliases or ids are missing",
+     .needs = "disable_missing|prune"},
+    {NULL},
+};
+
+static const struct verb_cell message_cells[] = {
+    {"line", CELL_NUMBER, "of the file"},
+    {"message", CELL_TEXT, "what was found there"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"format", CELL_TEXT, "in which the file was read"},
+    {"written", CELL_BOOL, "otherwise the numbers say what would be done"},
+    {"domains_added", CELL_NUMBER, "by `create_domains`"},
+    {"users_added", CELL_NUMBER, "that are new"},
+    {"users_updated", CELL_NUMBER, "by `update`"},
+    {"users_differing", CELL_NUMBER, "from the file, and left so"},
+    {"users_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"users_disabled", CELL_NUMBER, "by `disable_missing`, and only given with it"},
+    {"users_renamed", CELL_NUMBER, "whose id has another address; given with `prune`, or if there are any"},
+    {"users_displaced", CELL_NUMBER, "whose address has another id or is an alias; given likewise"},
+    {"aliases_added", CELL_NUMBER, "these four likewise, for aliases and forwards"},
+    {"aliases_updated", CELL_NUMBER, "by `update`"},
+    {"aliases_differing", CELL_NUMBER, "from the file, and left so"},
+    {"aliases_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"aliases_removed", CELL_NUMBER, "that are not active or not in the file; given with `prune`, or if there are any"},
+    {"weak_hashes", CELL_NUMBER, "imported hashes that are quick to guess"},
+    {"addresses_left_out", CELL_NUMBER, "for their problems"},
+    {"problems", CELL_LIST, "what keeps an address from being imported", .cells = message_cells, .only = FORM_JSON},
+    {"notes", CELL_LIST, "what does not", .cells = message_cells, .only = FORM_JSON},
+    {NULL},
+};
+
+/* --- the result --- */
+
+/* Of users, or of aliases and forwards. */
+struct totals {
+    uint64_t added, updated, differing, unchanged;
+};
+
+struct summary {
+    struct totals users, aliases;
+    uint64_t domains, weak;
+    struct verb_import_counts counts;
+};
+
+static void messages_list(struct verb *v, const struct import_set *s, const char *name, bool bad)
+{
+    char worded[VERB_WORDING_BYTES];
+    verb_list(v, name);
+    for (size_t i = 0; i < s->n_messages; i++) {
+        const struct import_message *m = import_message_at(s, i);
+        if (m->bad == bad) {
+            VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0},
+                     {"message", .text = verb_wording(v, m->text, worded)});
+        }
+    }
+}
+
+static void totals_count(struct totals *t, bool added, bool updated, bool differs)
+{
+    if (added) {
+        t->added++;
+    } else if (updated) {
+        t->updated++;
+    } else if (differs) {
+        t->differing++;
+    } else {
+        t->unchanged++;
+    }
+}
+
+static void entry_count(const struct verb_import *job, const struct import_entry *e, struct summary *out)
+{
+    const struct verb_import_found *found = &job->found[e->index];
+    unsigned made = verb_import_changes(job, e->index);
+    struct password_hash h;
+    if (e->password != NULL || (found->is_user && (e->named || (found->changes & CHANGES_OF_USER) != 0))) {
+        totals_count(&out->users, made & CHANGE_USER_NEW, made & CHANGES_OF_USER,
+                     found->changes & (CHANGES_OF_USER | CHANGE_HOLDER) & ~(unsigned)CHANGE_HASH);
+    }
+    if (e->n_targets > 0 && (found->is_alias || (made & CHANGE_ALIAS_NEW) != 0)) {
+        totals_count(&out->aliases, made & CHANGE_ALIAS_NEW, made & CHANGE_TARGETS, found->changes & CHANGE_TARGETS);
+    }
+    out->counts.aliases_removed += found->replaced != NULL;
+    out->weak += (made & (CHANGE_USER_NEW | CHANGE_PASSWORD | CHANGE_HASH)) != 0 && !e->clear &&
+                 hash_parse(slice_str(e->password), NULL, &h) == OK && h.weak;
+}
+
+static struct summary summary_make(const struct verb_import *job)
+{
+    struct summary s = {.counts = job->counts};
+    for (size_t i = 0; job->found != NULL && i < job->set.n_entries; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        if (!e->bad && !job->found[i].refused) {
+            entry_count(job, e, &s);
+        }
+    }
+    for (size_t i = 0; job->domains != NULL && i < job->set.n_domains; i++) {
+        s.domains += job->domains[i].create;
+    }
+    return s;
+}
+
+static uint64_t left_out_count(const struct verb_import *job)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; job->found != NULL && i < job->set.n_entries; i++) {
+        n += import_entry_at(&job->set, i)->bad || job->found[i].refused;
+    }
+    return n;
+}
+
+static void import_summary_give(struct verb *v, const struct verb_import *job, struct summary s, bool written)
+{
+    VERB_FIELDS(v, {"format", .text = import_format_name(job->set.options.format)}, {"written", .flag = written},
+                {"domains_added", .number = s.domains}, {"users_added", .number = s.users.added},
+                {"users_updated", .number = s.users.updated}, {"users_differing", .number = s.users.differing},
+                {"users_unchanged", .number = s.users.unchanged}, {"aliases_added", .number = s.aliases.added},
+                {"aliases_updated", .number = s.aliases.updated}, {"aliases_differing", .number = s.aliases.differing},
+                {"aliases_unchanged", .number = s.aliases.unchanged}, {"weak_hashes", .number = s.weak},
+                {"addresses_left_out", .number = left_out_count(job)});
+    if (job->disable_missing) {
+        VERB_FIELDS(v, {"users_disabled", .number = s.counts.users_disabled});
+    }
+    if (job->prune || s.counts.users_renamed + s.counts.users_displaced + s.counts.aliases_removed > 0) {
+        VERB_FIELDS(v, {"users_renamed", .number = s.counts.users_renamed},
+                    {"users_displaced", .number = s.counts.users_displaced},
+                    {"aliases_removed", .number = s.counts.aliases_removed});
+    }
+    messages_list(v, &job->set, "problems", true);
+    messages_list(v, &job->set, "notes", false);
+    verb_end(v);
+}
+
+/* --- the verb --- */
+
+/* Otherwise the result has the messages. */
+static bool messages_are_text(const struct verb *v)
+{
+    return (verb_form(v) & FORMS_TEXT) != 0;
+}
+
+/* A program gets one failure, so a step's own stays the last. */
+static bool is_explained(const struct verb *v, enum err e)
+{
+    return e != OK && e == v->reported && verb_form(v) == FORM_DATA;
+}
+
+static enum err file_take(struct verb *v, struct import_set *set)
+{
+    SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    enum err e = verb_read(v, "file", &file, &why);
+    if (e == OK) {
+        e = import_read(set, &file);
+    }
+    if (e == ERR_LIMIT) {
+        return verb_fail(v, e, "file", "the file has more than 1 GiB: split it");
+    }
+    return verb_fail_why(v, e, &why);
+}
+
+static enum err import_plan(struct verb *v, struct verb_import *job)
+{
+    enum err e = OK;
+    if (!job->set.unreadable) {
+        e = verb_import_plan(v, job);
+    }
+    import_messages_sort(&job->set);
+    if (messages_are_text(v) || (e != OK && verb_form(v) != FORM_DATA)) {
+        verb_file_messages(v, verb_input_label(v, "file"), &job->set);
+    }
+    if (messages_are_text(v)) {
+        import_messages_clear(&job->set);
+    }
+    if (is_explained(v, e)) {
+        return e;
+    }
+    if (e != OK) {
+        return verb_fail(v, e, NULL, "nothing was written: %s", err_text(e));
+    }
+    /* To a program, the problems are the result of a dry run. */
+    if ((!job->set.unreadable && (job->set.n_bad == 0 || job->prune || verb_given(v, "skip_bad"))) ||
+        (job->dry_run && verb_form(v) == FORM_DATA)) {
+        return OK;
+    }
+    if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
+        import_summary_give(v, job, summary_make(job), false);
+    }
+    return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
+                     job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
+}
+
+static bool is_too_many(size_t n, size_t of)
+{
+    return n * 100 > of * MISSING_PERCENT_MAX;
+}
+
+/* A query that has failed half way looks like a file from which users and aliases were removed, and one with the wrong
+ * column like a file of other people. A single user who becomes an alias passes, or small domains could never have
+ * one. */
+static enum err missing_check(struct verb *v, const struct verb_import_counts *c)
+{
+    const size_t users = c->users_missing + c->users_to_alias;
+    if (verb_given(v, "force")) {
+        return OK;
+    }
+    if (is_too_many(users, c->users) && (c->users_missing > 0 || c->users_to_alias > 1)) {
+        return verb_fail(v, ERR_LIMIT, "disable_missing",
+                         "nothing was written; the file lacks %zu of its domains' %zu users, which is more than %d %% "
+                         "(--force disables them)",
+                         users, c->users, MISSING_PERCENT_MAX);
+    }
+    if (is_too_many(c->aliases_missing, c->aliases_imported)) {
+        return verb_fail(v, ERR_LIMIT, "prune",
+                         "nothing was written; the file lacks %zu of its domains' %zu imported aliases and forwards, "
+                         "which is more than %d %% (--force removes them)",
+                         c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
+    }
+    if (is_too_many(c->ids_changed, c->users)) {
+        return verb_fail(
+            v, ERR_LIMIT, "file",
+            "nothing was written; the file changes the id or the address of %zu of its domains' %zu users, "
+            "which is more than %d %% (--force renames their mailboxes)",
+            c->ids_changed, c->users, MISSING_PERCENT_MAX);
+    }
+    return OK;
+}
+
+static enum err import_quotas_check(struct verb *v, const struct verb_import *job, const Pb__Tenant *tenant)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < job->set.n_entries && tenant->limits->quota_bytes != 0; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        if (job->found[i].account.v != 0 || (verb_import_changes(job, i) & CHANGE_USER_NEW) == 0) {
+            continue;
+        }
+        const uint64_t bytes = verb_import_new_quota(job, e).bytes;
+        if (bytes == 0) {
+            return verb_tenant_refusal(v, ERR_QUOTA, e->address, (struct verb_growth){.quota_bytes = &bytes});
+        }
+        sum += u64_min(bytes, UINT64_MAX - sum);
+    }
+    return verb_room_require(v, DIR_QUOTA_BYTES, tenant, sum);
+}
+
+/* Only for a customer, all of whose domains have one tenant. With `prune`, what fits is made. */
+static enum err import_room_check(struct verb *v, const struct verb_import *job)
+{
+    const Pb__Tenant *tenant;
+    uint64_t users = 0;
+    uint64_t aliases = 0;
+    if (verb_principal(v)->tenant_id == 0 || job->found == NULL || job->prune) {
+        return OK;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        const unsigned changes = verb_import_changes(job, i);
+        if (job->found[i].account.v == 0) {
+            users += (changes & CHANGE_USER_NEW) != 0;
+            aliases += (changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW)) == CHANGE_ALIAS_NEW;
+        }
+    }
+    TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &tenant));
+    TRY(verb_room_require(v, DIR_USERS, tenant, users));
+    TRY(verb_room_require(v, DIR_ALIASES, tenant, aliases));
+    return import_quotas_check(v, job, tenant);
+}
+
+static enum err import_source_find(struct verb *v, struct verb_import *job)
+{
+    Pb__Setting *source;
+    if (!verb_given(v, "source")) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "source"), &source));
+    if (source == NULL) {
+        return verb_fail_on(v, ERR_NOTFOUND, "source", verb_text(v, "source"),
+                            "there is no such source (see `pillarbox ctl source list`)");
+    }
+    job->source = arena_strdup(&job->set.arena, source->name);
+    TRY_ALLOC(job->source);
+    return OK;
+}
+
+/* `source remove` may have overtaken the run, and found none of its accounts yet. */
+static enum err import_source_confirm(struct verb *v, const struct verb_import *job)
+{
+    Pb__Setting *source;
+    if (job->source == NULL) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
+    if (source == NULL) {
+        return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
+                            "the accounts are imported, but their source was removed meanwhile; their logins fail "
+                            "and their mail waits until `pillarbox ctl source add` makes it again");
+    }
+    return OK;
+}
+
+static void job_fini(struct verb_import *job)
+{
+    explicit_bzero(&job->key, sizeof(job->key));
+    hmap_fini(&job->holders.by_address);
+    hmap_fini(&job->holders.by_id);
+    buf_fini(&job->holders.list);
+    buf_fini(&job->removals);
+    import_set_fini(&job->set);
+}
+
+static enum err level_check(struct verb *v)
+{
+    enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
+    if (e == ERR_UNSUPPORTED) {
+        return verb_fail(v, e, "prune",
+                         "nothing was written; --prune needs level %d, and some node runs an older version (see "
+                         "`pillarbox ctl cluster status`)",
+                         LEVEL_PRUNE);
+    }
+    return e;
+}
+
+/* Renames change what aliases lead to, so the rest is compared again. The summary is then that of the first plan. */
+static enum err import_write(struct verb *v, struct verb_import *job, struct summary *io_summary)
+{
+    job->progress = (struct verb_progress){.what = "users renamed"};
+    TRY(verb_import_rename(v, job, &job->renames_done));
+    if (job->renames_done) {
+        job->set.no_notes = true;
+        TRY(verb_import_compare(v, job));
+        job->set.no_notes = false;
+    }
+    const enum err e = verb_import_apply(v, job);
+    verb_import_removals_warn(v, job);
+    TRY(e);
+    if (!job->renames_done) {
+        *io_summary = summary_make(job);
+    }
+    return OK;
+}
+
+/* To a program, the problems are a part of the result. */
+static enum err import_end(struct verb *v, struct verb_import *job, struct summary summary)
+{
+    import_messages_sort(&job->set);
+    if (messages_are_text(v)) {
+        verb_file_messages(v, verb_input_label(v, "file"), &job->set);
+    }
+    import_summary_give(v, job, summary, !job->dry_run);
+    if (job->set.n_bad == 0 || verb_given(v, "skip_bad") || verb_form(v) == FORM_DATA) {
+        return OK;
+    }
+    return verb_fail(v, ERR_INVAL, "file", "the other addresses %s imported; problems: %zu",
+                     job->dry_run ? "would be" : "are", job->set.n_bad);
+}
+
+static enum err account_import_run(struct verb *v)
+{
+    const bool prune = verb_given(v, "prune");
+    const bool follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing"));
+    const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
+                                           .encoding = verb_text(v, "encoding"),
+                                           .columns = verb_text(v, "columns"),
+                                           .domain = verb_text(v, "domain"),
+                                           .scheme = verb_text(v, "scheme"),
+                                           .quota_unit = verb_number(v, "quota_unit"),
+                                           .follows = follows,
+                                           .may_be_cut = prune};
+    SCOPED(job_fini)
+    struct verb_import job = {.update = verb_given(v, "update"),
+                              .create_domains = verb_given(v, "create_domains"),
+                              .pending = verb_given(v, "pending"),
+                              .disable_missing = verb_given(v, "disable_missing"),
+                              .reused_names = verb_given(v, "reused_names"),
+                              .prune = prune,
+                              .follows = follows,
+                              .dry_run = verb_given(v, "dry_run"),
+                              .messages_lock = PTHREAD_MUTEX_INITIALIZER};
+    import_set_init(&job.set, &options);
+    hmap_init(&job.holders.by_address);
+    hmap_init(&job.holders.by_id);
+    buf_init(&job.holders.list, IMPORT_FILE_BYTES_MAX);
+    buf_init(&job.removals, IMPORT_FILE_BYTES_MAX);
+    TRY(level_check(v));
+    TRY(import_source_find(v, &job));
+    TRY(file_take(v, &job.set));
+    TRY(import_plan(v, &job));
+    TRY(missing_check(v, &job.counts));
+    TRY(import_room_check(v, &job));
+    struct summary summary = summary_make(&job);
+    if (job.dry_run) {
+        return import_end(v, &job, summary);
+    }
+    enum err e = import_write(v, &job, &summary);
+    if (is_explained(v, e)) {
+        return e;
+    }
+    if (e != OK) {
+        return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
+                         job.progress.what, err_text(e));
+    }
+    TRY(import_source_confirm(v, &job));
+    return import_end(v, &job, summary);
+}
+
+VERB(account_import) = {
+    .name = "account import",
+    .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = account_import_run,
+    .route = "POST /v1/user-imports",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

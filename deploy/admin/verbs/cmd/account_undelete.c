@@ -1,0 +1,252 @@
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/users/kept.h"
+#include "deploy/config/local_time.h"
+#include "proto/base/bytes.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+#include "storage/mailbox/name.h"
+
+#define ROW_BYTES 12 /* OpUndelete.rows: le64 ms, le32 UID */
+#define FOUND_BYTES_MAX ((size_t)1 << 30)
+
+static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct name_path path;
+    (void)out;
+    if (name_split(slice_str(text), &path) == ERR_INVAL) {
+        return verb_refuse(v, p->name, "a folder's name is UTF-8, without control characters or empty parts");
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages; not in the API", .role = ROLE_OPERATOR},
+    VERB_KEPT_PARAMS,
+    {"id", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "only these, as `deleted messages` lists them", .excludes = "list", .member = "ids"},
+    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "put them there, not where they were", .label = "FOLDER",
+     .otherwise = "", .check = folder_check},
+    {NULL},
+};
+
+/* Of `list`. */
+static const struct verb_cell rows[] = {
+    {"expunged", CELL_TEXT, "when, in local time"},
+    {"mailbox", CELL_TEXT, "where it was"},
+    {"date", CELL_TEXT, "its internal date, in local time"},
+    {"size", CELL_BYTES, "of the message"},
+    {"from", CELL_TEXT, "its From field, decoded"},
+    {"subject", CELL_TEXT, "its Subject field, decoded"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"found", CELL_NUMBER, "expunged messages that were chosen", .only = FORM_DATA},
+    {"restored", CELL_NUMBER, "those of them that are back", .only = FORM_DATA},
+    {NULL},
+};
+
+struct undelete {
+    struct verb *verb;
+    const char *user;
+    const char *into;
+    struct verb_kept_walk walk;
+    struct buf chosen; /* struct verb_kept_key each, sorted; empty: all are */
+    struct buf found;  /* the same, of those that can come back */
+    struct verb_progress progress;
+};
+
+/* --- what there is --- */
+
+static enum err kept_row(struct verb *v, const struct verb_kept *kept, void *user)
+{
+    char gone[32];
+    char date[32];
+    (void)user;
+    local_time_format((int64_t)(kept->key.ms / 1000), gone);
+    local_time_format(kept->internal_s, date);
+    VERB_ROW(v, {"expunged", .text = gone}, {"mailbox", .text = arena_slice_str(&v->arena, kept->mailbox)},
+             {"date", .text = date}, {"size", .number = kept->size}, {"from", .text = verb_kept_header(v, kept->from)},
+             {"subject", .text = verb_kept_header(v, kept->subject)});
+    return OK;
+}
+
+/* Senders and subjects are the user's own business, so looking at them is on record. */
+static enum err account_undelete_list(struct undelete *u)
+{
+    TRY(verb_audit_access(u->verb, u->user, "read=expunged"));
+    verb_list(u->verb, NULL);
+    return verb_kept_all(u->verb, &u->walk, kept_row, NULL);
+}
+
+static int by_mailbox_and_uid(const void *a, const void *b)
+{
+    const struct verb_kept_key *x = a;
+    const struct verb_kept_key *y = b;
+    if (x->mailbox != y->mailbox) {
+        return (x->mailbox > y->mailbox) - (x->mailbox < y->mailbox);
+    }
+    return (x->uid > y->uid) - (x->uid < y->uid);
+}
+
+static struct verb_kept_key *keys_sort(struct buf *keys, size_t *out_n)
+{
+    struct verb_kept_key *all = (void *)(uintptr_t)buf_slice(keys).p; /* allocated, so aligned */
+    *out_n = keys->len / sizeof(*all);
+    if (*out_n > 0) {
+        qsort(all, *out_n, sizeof(*all), by_mailbox_and_uid);
+    }
+    return all;
+}
+
+/* Also narrows the walk to their times. */
+static enum err chosen_take(struct undelete *u)
+{
+    const struct verb_texts ids = verb_texts(u->verb, "id");
+    Pb__ReadKept *request = &u->walk.request;
+    uint64_t first_ms = UINT64_MAX;
+    uint64_t last_ms = 0;
+    size_t n;
+    if (verb_cleared(u->verb, "id")) { /* an empty choice must not bring all back */
+        u->walk.more = false;
+    }
+    for (size_t i = 0; i < ids.n; i++) {
+        struct verb_kept_key key;
+        if (verb_kept_id_parse(ids.list[i], &key) != OK) {
+            return verb_refuse(u->verb, "id", "one of them is no id of a deleted message");
+        }
+        first_ms = u64_min(first_ms, key.ms);
+        last_ms = u64_max(last_ms, key.ms);
+        TRY(buf_append(&u->chosen, &key, sizeof(key)));
+    }
+    (void)keys_sort(&u->chosen, &n);
+    if (n > 0) {
+        request->since_ms = u64_max(request->since_ms, first_ms);
+    }
+    if (n > 0 && (request->until_ms == 0 || request->until_ms > last_ms)) {
+        request->until_ms = last_ms + 1;
+    }
+    return OK;
+}
+
+static enum err found_add(struct verb *v, const struct verb_kept *kept, void *user)
+{
+    struct undelete *u = user;
+    const size_t n = u->chosen.len / sizeof(kept->key);
+    (void)v;
+    if (n > 0 && bsearch(&kept->key, buf_slice(&u->chosen).p, n, sizeof(kept->key), by_mailbox_and_uid) == NULL) {
+        return OK;
+    }
+    return buf_append(&u->found, &kept->key, sizeof(kept->key));
+}
+
+/* --- bringing it back --- */
+
+/* Up to 1,000 of one mailbox. */
+static enum err bring_back(struct undelete *u, const struct verb_kept_key *list, size_t n, uint64_t *io_done)
+{
+    uint8_t packed[OP_UIDS_MAX * ROW_BYTES];
+    Pb__OpUndelete op = PB__OP_UNDELETE__INIT;
+    ProtobufCMessage *reply = NULL;
+    for (size_t i = 0; i < n; i++) {
+        put_le64(packed + i * ROW_BYTES, list[i].ms);
+        put_le32(packed + i * ROW_BYTES + 8, list[i].uid);
+    }
+    op.account = u->walk.account.v;
+    op.mailbox = list[0].mailbox;
+    op.rows.data = packed;
+    op.rows.len = n * ROW_BYTES;
+    op.into = (char *)(uintptr_t)u->into;
+    verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "expunged=%zu", n),
+               arena_printf(&u->verb->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
+    TRY(verb_call(u->verb, u->walk.shard, u->walk.account, METHOD_UNDELETE, &op.base, &reply));
+    *io_done += ((const Pb__OpUndeleteResult *)(const void *)reply)->messages;
+    verb_progress_add(&u->progress, n);
+    arena_reset(&u->verb->arena);
+    return OK;
+}
+
+/* In groups of one mailbox. */
+static enum err bring_back_groups(struct undelete *u, const struct verb_kept_key *all, size_t n, uint64_t *io_done)
+{
+    for (size_t from = 0, to; from < n; from = to) {
+        to = from + 1;
+        while (to < n && to - from < OP_UIDS_MAX && all[to].mailbox == all[from].mailbox) {
+            to++;
+        }
+        TRY(bring_back(u, all + from, to - from, io_done));
+    }
+    return OK;
+}
+
+static enum err bring_back_all(struct undelete *u)
+{
+    size_t n;
+    const struct verb_kept_key *all = keys_sort(&u->found, &n);
+    uint64_t done = 0;
+    u->progress = verb_progress_begin(u->verb, "messages brought back", n);
+    enum err e = bring_back_groups(u, all, n, &done);
+    verb_progress_end(&u->progress);
+    VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done});
+    verb_end(u->verb);
+    verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
+    if (e == ERR_QUOTA && verb_form(u->verb) == FORM_DATA) {
+        return verb_fail(u->verb, e, NULL, "the mailbox has no room for them; %" PRIu64 " of %zu messages are back",
+                         done, n);
+    }
+    TRY(e);
+    if (done < n && verb_form(u->verb) != FORM_DATA) { /* a program reads the numbers */
+        return verb_fail_quietly(u->verb, ERR_STALE);
+    }
+    return OK;
+}
+
+/* --- the verb --- */
+
+static void undelete_fini(struct undelete *u)
+{
+    buf_fini(&u->chosen);
+    buf_fini(&u->found);
+}
+
+static enum err account_undelete_run(struct verb *v)
+{
+    const bool list = verb_given(v, "list");
+    SCOPED(undelete_fini)
+    struct undelete u = {.verb = v, .user = verb_text(v, "address"), .into = verb_text(v, "into")};
+    buf_init(&u.chosen, FOUND_BYTES_MAX);
+    buf_init(&u.found, FOUND_BYTES_MAX);
+    if (!list && verb_form(v) == FORM_JSON) {
+        return verb_misuse(v, "list", "only the list is given as JSON");
+    }
+    if (list && v->caller->principal != NULL) {
+        return verb_refuse(v, "list", "the API lists them at /deleted/messages");
+    }
+    TRY(verb_kept_open(v, &u.walk));
+    if (list) {
+        return account_undelete_list(&u);
+    }
+    u.walk.request.no_headers = true;
+    TRY(chosen_take(&u));
+    TRY(verb_kept_all(v, &u.walk, found_add, &u));
+    return bring_back_all(&u);
+}
+
+VERB(account_undelete) = {
+    .name = "account undelete",
+    .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
+    .params = params,
+    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",
+    .rows = rows,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = account_undelete_run,
+    .route = "POST /v1/users/{address}/undelete",
+    .role = ROLE_USER,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,36 @@
+#include "deploy/admin/verbs/tokens/rights.h"
+
+static const struct verb_param params[] = {
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"address", CELL_TEXT, "the user"},
+    VERB_RIGHTS_CELLS,
+    {NULL},
+};
+
+static enum err admin_list_row(struct verb *v, const Pb__TokenState *state)
+{
+    struct verb_value row[1 + VERB_RIGHTS_VALUES] = {{"address", .text = state->token->mailbox}};
+    TRY(verb_rights_values(v, state->token, row + 1));
+    verb_row(v, row, sizeof(row) / sizeof(row[0]));
+    return OK;
+}
+
+static enum err admin_list_run(struct verb *v)
+{
+    return verb_tokens_page(v, PB__TOKEN_KIND__TOKEN_GRANT, NULL, admin_list_row);
+}
+
+VERB(admin_list) = {
+    .name = "admin list",
+    .help = "list the users who have a role in the console",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = admin_list_run,
+    .route = "GET /v1/administrators",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,73 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tokens/rights.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "a user who lies in the scope"},
+    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what the user may do in the console",
+     .choices = "operator|provider|tenant|domain"},
+    VERB_SCOPE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"address", CELL_TEXT, "the user"},
+    VERB_RIGHTS_CELLS,
+    {NULL},
+};
+
+static bool grant_is_same(const Pb__Token *x, const Pb__Token *y)
+{
+    return x->role == y->role && strcmp(x->scope, y->scope) == 0 && !x->read_only == !y->read_only &&
+           strcmp(x->networks, y->networks) == 0 && x->until_s == y->until_s &&
+           !x->no_domain_moves == !y->no_domain_moves;
+}
+
+static enum err grant_write(struct verb *v, const Pb__Token *old, Pb__Token *t)
+{
+    struct token_secret unused;
+    verb_token_audit(v, t->mailbox, old, t);
+    enum err e = verb_rights_give(v, t, &unused);
+    if (e == ERR_INVAL) {
+        return verb_fail(v, e, "scope", "an administrator's address must lie in the scope");
+    }
+    return e;
+}
+
+static enum err admin_set_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    const Pb__TokenState *old;
+    Pb__Token t = PB__TOKEN__INIT;
+    struct verb_value rights[VERB_RIGHTS_VALUES];
+    t.kind = PB__TOKEN_KIND__TOKEN_GRANT;
+    TRY(verb_rights_take(v, &t));
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    TRY(verb_administrator_guard(v, "address", user->name));
+    TRY(verb_grant_find(v, user->name, &old));
+    TRY(verb_precondition(v, old != NULL, 0));
+    t.mailbox = user->name;
+    if (old == NULL) {
+        TRY(grant_write(v, NULL, &t));
+        verb_created(v);
+    } else if (grant_is_same(old->token, &t)) {
+        t.created_s = old->token->created_s;
+    } else {
+        TRY(grant_write(v, old->token, &t));
+    }
+    TRY(verb_rights_values(v, &t, rights));
+    VERB_FIELDS(v, {"address", .text = t.mailbox});
+    verb_fields(v, rights, VERB_RIGHTS_VALUES);
+    return OK;
+}
+
+VERB(admin_set) = {
+    .name = "admin set",
+    .help = "give a user a role in the console, from the next sign-in on",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_USER,
+    .errors = {{ERR_LIMIT, "a scope has up to 100 administrators; remove one first"}},
+    .run = admin_set_run,
+    .route = "PUT /v1/administrators/{address}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,34 @@
+#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err alias_add_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
+                               struct verb_targets *made)
+{
+    (void)v;
+    (void)old;
+    *made = *given;
+    return OK;
+}
+
+static enum err alias_add_run(struct verb *v)
+{
+    const char *address;
+    struct verb_targets old;
+    TRY(verb_alias_targets_change(v, alias_add_edit, &address, &old));
+    const char *replaced = verb_targets_text(v, &old);
+    if (old.n > 0 && replaced != NULL) {
+        verb_say(v, "%s: these targets were replaced: %s", address, verb_safe(&v->arena, replaced));
+    }
+    return OK;
+}
+
+VERB(alias_add) = {
+    .name = "alias add",
+    .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
+    .params = verb_alias_targets_params,
+    .fields = verb_alias_targets_fields,
+    .missing = VERB_NO_DOMAIN,
+    .run = alias_add_run,
+    .route = "PUT|PATCH /v1/aliases/{address}",
+    .role = ROLE_DOMAIN,
+};

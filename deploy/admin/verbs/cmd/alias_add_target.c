@@ -1,0 +1,32 @@
+#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err add_target_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
+                                struct verb_targets *made)
+{
+    for (size_t i = 0; i < old->n; i++) {
+        TRY(verb_targets_add(v, made, old->list[i]));
+    }
+    for (size_t i = 0; i < given->n; i++) {
+        TRY(verb_targets_add(v, made, given->list[i]));
+    }
+    return OK;
+}
+
+static enum err alias_add_target_run(struct verb *v)
+{
+    const char *address;
+    struct verb_targets old;
+    return verb_alias_targets_change(v, add_target_edit, &address, &old);
+}
+
+VERB(alias_add_target) = {
+    .name = "alias add-target",
+    .help = "give an alias more targets, and make it if there is none; --forward: also if the address is a user's",
+    .params = verb_alias_targets_params,
+    .fields = verb_alias_targets_fields,
+    .missing = VERB_NO_DOMAIN,
+    .run = alias_add_target_run,
+    .route = "POST /v1/aliases/{address}/targets",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,45 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/scope.h"
+
+static const struct verb_param params[] = {
+    VERB_LIST_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"alias", CELL_TEXT, "the address or @DOMAIN, as it is stored"},
+    {"targets", CELL_TEXTS, "where its mail goes"},
+    {"forward", CELL_BOOL, "whether the address is a user's", .only = FORM_DATA},
+    {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
+     .only = FORM_LINES},
+    {NULL},
+};
+
+static enum err alias_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const Pb__DirectoryItem *item = items[i];
+        const char *people = verb_name_for_people(v, item->name);
+        VERB_ROW(v, {"alias", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
+                 {"targets", .texts = item->targets, .n = item->n_targets}, {"forward", .flag = item->account != 0},
+                 {"spelling", .text = people});
+    }
+    return OK;
+}
+
+static enum err alias_list_run(struct verb *v)
+{
+    return verb_list_page(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_rows);
+}
+
+VERB(alias_list) = {
+    .name = "alias list",
+    .help = "list aliases",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = alias_list_run,
+    .route = "GET /v1/aliases",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,35 @@
+#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/shorter_name.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or @DOMAIN for a catch-all"},
+    {NULL},
+};
+
+static enum err alias_remove_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    (void)made;
+    (void)user;
+    return verb_alias_removable(v, old);
+}
+
+static enum err alias_remove_run(struct verb *v)
+{
+    char *name;
+    TRY(verb_name(v, verb_text(v, "address"), &name));
+    TRY(verb_alias_change(v, name, alias_remove_edit, NULL));
+    verb_freed_address_warn(v, name);
+    return OK;
+}
+
+VERB(alias_remove) = {
+    .name = "alias remove",
+    .help = "remove an alias",
+    .params = params,
+    .missing = VERB_NO_ALIAS,
+    .run = alias_remove_run,
+    .route = "DELETE /v1/aliases/{address}",
+    .role = ROLE_DOMAIN,
+};

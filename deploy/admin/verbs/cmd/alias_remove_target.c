@@ -1,0 +1,62 @@
+#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/shorter_name.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or the user who forwards"},
+    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "one of its targets"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"left", CELL_NUMBER, "how many targets it still has; with 0 it was removed"},
+    {NULL},
+};
+
+static enum err remove_target_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
+                                   void *user)
+{
+    const struct verb_texts texts = verb_texts(v, "target");
+    const struct verb_targets given = {texts.list, texts.n};
+    size_t *out_left = user;
+    TRY(verb_alias_removable(v, old));
+    for (size_t i = 0; i < given.n; i++) {
+        if (verb_targets_find(v, old, given.list[i]) == old->n) {
+            return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
+                                given.list[i]);
+        }
+    }
+    for (size_t i = 0; i < old->n; i++) {
+        if (verb_targets_find(v, &given, old->list[i]) == given.n) {
+            TRY(verb_targets_add(v, made, old->list[i]));
+        }
+    }
+    *out_left = made->n;
+    return OK;
+}
+
+static enum err alias_remove_target_run(struct verb *v)
+{
+    char *name;
+    size_t left = 0;
+    TRY(verb_name(v, verb_text(v, "address"), &name));
+    TRY(verb_alias_change(v, name, remove_target_edit, &left));
+    VERB_FIELDS(v, {"left", .number = left});
+    if (left == 0) {
+        verb_say(v, "%s: no target is left, so the alias was removed", verb_text(v, "address"));
+        verb_freed_address_warn(v, name);
+    }
+    return OK;
+}
+
+VERB(alias_remove_target) = {
+    .name = "alias remove-target",
+    .help = "take targets from an alias or a forward; with the last one it is removed",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_ALIAS,
+    .run = alias_remove_target_run,
+    .route = "DELETE /v1/aliases/{address}/targets/{target}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,45 @@
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/resource.h"
+#include "storage/mailbox/key.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"alias", CELL_TEXT, "its address"},
+    {"targets", CELL_TEXTS, "where its mail goes"},
+    {"forward", CELL_BOOL, "true if the address is a user's", .only = FORM_JSON, .optional = true},
+    {NULL},
+};
+
+static enum err alias_show_run(struct verb *v)
+{
+    char *name;
+    struct verb_targets targets;
+    const Pb__ResolvedTarget *user = NULL;
+    TRY(verb_name(v, verb_text(v, "address"), &name));
+    TRY(verb_alias_get(v, name, &targets));
+    if (targets.n == 0) {
+        return ERR_NOTFOUND;
+    }
+    TRY(store_optional(verb_account_find(v, name, &user)));
+    verb_version(v, verb_version_of_texts(0, targets.list, targets.n));
+    VERB_FIELDS(v, {"alias", .text = name}, {"targets", .texts = targets.list, .n = targets.n},
+                {"forward", .flag = true, .none = user == NULL});
+    return OK;
+}
+
+VERB(alias_show) = {
+    .name = "alias show",
+    .help = "show the targets of an alias or a forward",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_ALIAS,
+    .run = alias_show_run,
+    .route = "GET /v1/aliases/{address}",
+    .role = ROLE_DOMAIN,
+};

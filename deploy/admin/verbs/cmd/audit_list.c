@@ -1,0 +1,279 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/base/hex.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/schema/audit.pb-c.h"
+#include "storage/mailbox/pb.h"
+
+#define CURSOR_BYTES 34
+#define PAGE_CALLS_MAX 20 /* a page of a search ends after these, also if it is short */
+#define STATE_BYTES_MAX (16 * 1024)
+#define HIDDEN "(hidden)"
+
+static const struct verb_param params[] = {
+    {"subject", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only the changes of this user, alias or other thing"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "only those within this domain"},
+    {"tenant", PARAM_TENANT, PARAM_OPTION, "only those of this tenant"},
+    {"since", PARAM_TIME, PARAM_OPTION, "only those from this time on", .label = "TIME"},
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"time", CELL_TIME_MS, "when it was asked for"},
+    {"who", CELL_TEXT,
+     "the login or the token, as the caller has claimed it; for a customer \"provider\" if it is none of its own"},
+    {"verb", CELL_TEXT, "the command"},
+    {"subject", CELL_TEXT, "what has changed"},
+    {"before", CELL_TEXT, "its old state; empty if there was none"},
+    {"after", CELL_TEXT, "its new state; empty if there is none"},
+    {"domain", CELL_TEXT, "to which it belonged; empty if to none", .only = FORM_JSON},
+    {"tenant", CELL_TEXT, "the same for the tenant", .only = FORM_JSON},
+    {"client", CELL_TEXT, "the IP address of the API's client; empty for ctl", .only = FORM_JSON},
+    {"host", CELL_TEXT, "where ctl or the API ran, as it has claimed; empty for a customer", .only = FORM_JSON},
+    {"peer", CELL_TEXT, "its certificate, local user or address, as the node has seen it; empty for a customer",
+     .only = FORM_JSON},
+    {"request", CELL_TEXT, "the id that the node's log has too", .only = FORM_JSON},
+    {NULL},
+};
+
+/* --- what a customer does not see --- */
+
+static bool key_names_domain(struct slice key)
+{
+    return slice_eq_str(key, "name") || slice_eq_str(key, "domain") || slice_eq_str(key, "domains") ||
+           slice_eq_str(key, "alias_of") || slice_eq_str(key, "scope");
+}
+
+static enum err value_is_shown(struct verb *v, const Pb__AuditScope *scope, struct slice key, struct slice value,
+                               bool *out)
+{
+    const char *name = arena_slice_str(&v->arena, value);
+    TRY_ALLOC(name);
+    if (slice_eq_str(key, "tenant")) {
+        *out = value.n == 0 || strcmp(name, scope->tenant_name) == 0;
+        return OK;
+    }
+    const bool is_name = mail_address_has_at(value) || (key_names_domain(key) && strchr(name, '.') != NULL);
+    *out = !is_name || slice_ieq_str(slice_str(mail_address_domain(name)), scope->domain) ||
+           strcmp(name, scope->tenant_name) == 0;
+    if (*out) {
+        return OK;
+    }
+    return verb_in_scope(v, name, out);
+}
+
+/* Appends a state without the names that lie outside the caller's scope. A key also counts behind a comma. */
+static enum err state_hide(struct verb *v, const Pb__AuditScope *scope, const char *state, struct buf *out)
+{
+    struct slice key = slice_str("");
+    for (const char *at = state; *at != '\0';) {
+        const size_t key_bytes = strspn(at, "abcdefghijklmnopqrstuvwxyz_");
+        bool shown;
+        if (at[key_bytes] == '=') {
+            key = slice_make(at, key_bytes);
+            TRY(buf_append(out, at, key_bytes + 1));
+            at += key_bytes + 1;
+        }
+        const struct slice value = slice_make(at, strcspn(at, " ,"));
+        TRY(value_is_shown(v, scope, key, value, &shown));
+        TRY(buf_append_slice(out, shown ? value : slice_str(HIDDEN)));
+        at += value.n;
+        if (*at == ' ') {
+            key = slice_str("");
+        }
+        if (*at != '\0') {
+            TRY(buf_append(out, at++, 1));
+        }
+    }
+    return OK;
+}
+
+static enum err text_hide(struct verb *v, const Pb__AuditScope *scope, char **io)
+{
+    SCOPED_BUF(shown, STATE_BYTES_MAX);
+    TRY(state_hide(v, scope, *io, &shown));
+    *io = arena_slice_str(&v->arena, buf_slice(&shown));
+    TRY_ALLOC(*io);
+    return OK;
+}
+
+/* A customer reads the targets of its aliases and its lists of senders anyway, wherever they are. */
+static bool states_are_own(const char *verb)
+{
+    const struct slice name = slice_str(verb);
+    return slice_istarts_with(name, "alias ") || slice_istarts_with(name, "forward ") ||
+           slice_istarts_with(name, "sender ") || slice_istarts_with(name, "apply alias ");
+}
+
+/* A link's login names its maker. Unless that is a mailbox of the scope, it may work for the provider. */
+static enum err customer_login_hide(struct verb *v, const Pb__AuditScope *scope, Pb__Audit *io)
+{
+    const bool by_link = slice_istarts_with(slice_str(io->login), "link:");
+    TRY(text_hide(v, scope, &io->login));
+    if (by_link && !mail_address_has_at(slice_str(io->login))) {
+        io->login = (char *)(uintptr_t) "link:" HIDDEN;
+        io->client = (char *)(uintptr_t)protobuf_c_empty_string;
+    }
+    return OK;
+}
+
+static enum err line_hide(struct verb *v, Pb__AuditLine *line)
+{
+    char *none = (char *)(uintptr_t)protobuf_c_empty_string;
+    Pb__AuditChange *change = line->change;
+    line->peer = line->audit->host = none;
+    if (line->audit->by_customer) {
+        TRY(customer_login_hide(v, change->scope, line->audit));
+    } else {
+        line->audit->login = (char *)(uintptr_t) "provider";
+        line->audit->client = none;
+    }
+    if (states_are_own(line->audit->verb)) {
+        return OK;
+    }
+    TRY(text_hide(v, change->scope, &change->before));
+    return text_hide(v, change->scope, &change->after);
+}
+
+/* --- pages --- */
+
+static enum err line_give(struct verb *v, Pb__AuditLine *line)
+{
+    char request[2 * sizeof(struct u128) + 1] = "";
+    if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
+        line->request.len != sizeof(struct u128)) {
+        return ERR_CORRUPT;
+    }
+    if (verb_is_scoped(v)) {
+        TRY(line_hide(v, line));
+    }
+    const Pb__AuditChange *change = line->change;
+    hex_encode(pb_slice(line->request), request);
+    VERB_ROW(v, {"time", .number = line->ms}, {"who", .text = line->audit->login}, {"verb", .text = line->audit->verb},
+             {"subject", .text = change->subject}, {"before", .text = change->before}, {"after", .text = change->after},
+             {"domain", .text = change->scope->domain}, {"tenant", .text = change->scope->tenant_name},
+             {"client", .text = line->audit->client}, {"host", .text = line->audit->host}, {"peer", .text = line->peer},
+             {"request", .text = request});
+    return OK;
+}
+
+/* The request, and the texts that it points to, which outlast the arena. */
+struct audit_reading {
+    Pb__ReadAudit req;
+    char domain[1024];
+    uint8_t cursor[CURSOR_BYTES];
+};
+
+/* A provider may name a domain that is gone, and sees the lines of all its owners. */
+static enum err domain_choose(struct verb *v, const char *name, struct audit_reading *r)
+{
+    const Pb__HostedDomain *domain;
+    enum err e = verb_domain_owner(v, name, &domain);
+    if (e == ERR_NOTFOUND && !verb_is_scoped(v)) {
+        TRY(verb_domain_new(v, name, &name));
+    } else {
+        TRY(e);
+        name = domain->name;
+        r->req.has_generation = verb_is_scoped(v);
+        r->req.generation = domain->generation;
+    }
+    snprintf(r->domain, sizeof(r->domain), "%s", name);
+    r->req.domain = r->domain;
+    return OK;
+}
+
+/* The same for a tenant, but the lines of one that is gone are not in one list. */
+static enum err tenant_choose(struct verb *v, const char *name, Pb__ReadAudit *req)
+{
+    const Pb__Tenant *tenant;
+    enum err e = verb_tenant_get(v, name, &tenant);
+    if (e == ERR_NOTFOUND) {
+        req->tenant_name = (char *)(uintptr_t)name;
+        return OK;
+    }
+    TRY(e);
+    req->tenant = tenant->id;
+    return OK;
+}
+
+static enum err reading_begin(struct verb *v, struct audit_reading *r)
+{
+    const struct verb_principal *who = verb_principal(v);
+    const struct slice after = slice_str(verb_text_or(v, "after", ""));
+    if (after.n > 2 * sizeof(r->cursor) || !hex_decode(after, r->cursor)) {
+        return ERR_INVAL;
+    }
+    r->req.after = pb_bytes(slice_make(r->cursor, after.n / 2));
+    r->req.subject = (char *)(uintptr_t)verb_text_or(v, "subject", "");
+    r->req.since_ms = verb_number(v, "since");
+    r->req.for_customer = verb_is_scoped(v);
+    r->req.tenant = who->tenant_id;
+    if (who->role == ROLE_DOMAIN) {
+        return domain_choose(v, who->scope, r);
+    }
+    if (verb_given(v, "domain")) {
+        TRY(domain_choose(v, verb_text(v, "domain"), r));
+    }
+    if (verb_given(v, "tenant") && !verb_is_scoped(v)) {
+        return tenant_choose(v, verb_text(v, "tenant"), &r->req);
+    }
+    return OK;
+}
+
+static enum err reading_step(struct verb *v, struct audit_reading *r, size_t *io_left)
+{
+    ProtobufCMessage *reply = NULL;
+    r->req.limit = (uint32_t)u64_min(*io_left, VERB_PAGE_ROWS_MAX);
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_AUDIT, &r->req.base, &reply));
+    const Pb__ReadAuditResult *page = (const Pb__ReadAuditResult *)(const void *)reply;
+    if (page->next.len > sizeof(r->cursor) || page->n_lines > *io_left) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; i < page->n_lines; i++) {
+        TRY(line_give(v, page->lines[i]));
+    }
+    *io_left -= page->n_lines;
+    r->req.after.len = page->next.len;
+    if (page->next.len > 0) {
+        memcpy(r->cursor, page->next.data, page->next.len);
+    }
+    arena_reset(&v->arena);
+    return verb_flush(v);
+}
+
+static enum err audit_list_run(struct verb *v)
+{
+    struct audit_reading r = {.req = PB__READ_AUDIT__INIT};
+    char next[2 * CURSOR_BYTES + 1] = "";
+    size_t left = verb_page_limit(v);
+    size_t calls = verb_form(v) == FORM_DATA ? PAGE_CALLS_MAX : SIZE_MAX;
+    TRY(reading_begin(v, &r));
+    do {
+        TRY(reading_step(v, &r, &left));
+    } while (r.req.after.len > 0 && left > 0 && --calls > 0);
+    if (r.req.after.len == 0) {
+        return OK;
+    }
+    hex_encode(pb_slice(r.req.after), next);
+    return verb_next(v, next);
+}
+
+VERB(audit_list) = {
+    .name = "audit list",
+    .help = "list who has changed what, the newest first",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .errors = {{ERR_INVAL, "no page of this list has ended there"}},
+    .run = audit_list_run,
+    .route = "GET /v1/audit",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,14 @@
+#include "deploy/admin/verbs/cluster/balance.h"
+
+static enum err balance_stop_run(struct verb *v)
+{
+    return verb_balance_switch(v, PB__NODE_MARK__MARK_ON);
+}
+
+VERB(balance_stop) = {
+    .name = "balance stop",
+    .help = "stop evening out fill, replicas and leaders; moves that have begun are finished, and nodes that are "
+            "drained, removed or away are still replaced",
+    .run = balance_stop_run,
+    .route = "POST /v1/balance/stop",
+};

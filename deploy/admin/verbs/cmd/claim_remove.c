@@ -1,0 +1,27 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tenants/claims.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that was claimed"},
+    VERB_CLAIM_TENANT_PARAM,
+    {NULL},
+};
+
+static enum err claim_remove_run(struct verb *v)
+{
+    const Pb__Tenant *tenant;
+    const char *domain;
+    TRY(verb_claimant(v, &tenant));
+    TRY(verb_domain_new(v, verb_text(v, "domain"), &domain));
+    return verb_claim_drop(v, tenant, domain);
+}
+
+VERB(claim_remove) = {
+    .name = "claim remove",
+    .help = "withdraw a tenant's claim of a domain",
+    .params = params,
+    .missing = "there is no such claim",
+    .run = claim_remove_run,
+    .route = "DELETE /v1/domain-claims/{domain}",
+    .role = ROLE_TENANT,
+};

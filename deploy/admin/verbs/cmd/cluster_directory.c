@@ -1,0 +1,41 @@
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/schema/placement.pb-c.h"
+#include "storage/directory/cluster.h"
+
+static enum err nodes_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > DIR_DIRECTORY_REPLICAS_MAX) {
+        return verb_fail(v, ERR_INVAL, p->name, "the directory lies on 1 to %d nodes", DIR_DIRECTORY_REPLICAS_MAX);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "how many have a replica of the directory", .check = nodes_check},
+    {NULL},
+};
+
+static enum err cluster_directory_run(struct verb *v)
+{
+    Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
+    const Pb__ReadMapResult *map;
+    uint32_t before = DIR_DIRECTORY_REPLICAS_MAX;
+    TRY(verb_map(v, &map));
+    if (map->cluster != NULL && map->cluster->directory_replicas != 0) {
+        before = map->cluster->directory_replicas;
+    }
+    op.directory_replicas = (uint32_t)verb_number(v, "nodes");
+    verb_audit(v, "cluster", arena_printf(&v->arena, "directory=%u", before),
+               arena_printf(&v->arena, "directory=%u", op.directory_replicas));
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
+}
+
+VERB(cluster_directory) = {
+    .name = "cluster directory",
+    .help = "set on how many nodes the directory lies, if there are as many (16 at first); it never has fewer replicas "
+            "than other shards",
+    .params = params,
+    .run = cluster_directory_run,
+    .route = "PUT /v1/cluster/directory",
+};

@@ -1,0 +1,35 @@
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err odd_number_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (strlen(text) != 1 || strchr("135", text[0]) == NULL) {
+        return verb_fail(v, ERR_INVAL, p->name, "1, 3 or 5: an even number survives no more failures");
+    }
+    return slice_u64(slice_str(text), out);
+}
+
+static const struct verb_param params[] = {
+    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "of each shard", .label = "1|3|5", .check = odd_number_check},
+    {NULL},
+};
+
+static enum err cluster_replicas_run(struct verb *v)
+{
+    Pb__OpClusterSet op = PB__OP_CLUSTER_SET__INIT;
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    op.replicas = (uint32_t)verb_number(v, "replicas");
+    verb_audit(v, "cluster", arena_printf(&v->arena, "replicas=%u", verb_replicas(map)),
+               arena_printf(&v->arena, "replicas=%u", op.replicas));
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_CLUSTER_SET, &op.base, NULL);
+}
+
+VERB(cluster_replicas) = {
+    .name = "cluster replicas",
+    .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
+    .params = params,
+    .run = cluster_replicas_run,
+    .route = "PUT /v1/cluster/replicas",
+};

@@ -1,0 +1,218 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/cluster/damage.h"
+#include "deploy/admin/verbs/cluster/risk.h"
+#include "proto/base/minmax.h"
+#include "proto/rpc/level.h"
+
+static const struct verb_param params[] = {
+    {"shards", PARAM_FLAG, PARAM_OPTION, "also each shard's leader"},
+    {NULL},
+};
+
+static const struct verb_cell node_cells[] = {
+    {"node", CELL_NUMBER, "its id", .before = "node "},
+    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
+    {"leads", CELL_NUMBER, "shards that it leads", .before = "\tleads="},
+    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
+    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
+    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
+    {"damage", CELL_TEXT, "repairing, rebuilding, damaged or disputed, if a replica of it is",
+     .before = "\tdamage=", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell pin_cells[] = {
+    {"shard", CELL_NUMBER, "that is pinned", .before = "pin\tshard=", .title = "pinned shard"},
+    {"nodes", CELL_NUMBERS, "its voters", .before = "\tnodes=", .optional = true},
+    {"leader", CELL_NUMBER, "the node that should lead it", .before = "\tleader=", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell risk_cells[] = {
+    {"kind", CELL_TEXT, "zone or host", .before = "loss of ", .title = "loss of"},
+    {"name", CELL_TEXT, "empty for all nodes that have none", .before = " "},
+    {"shards", CELL_NUMBER, "that have a majority, and would lose it",
+     .before = "\twould_stop=", .title = "would stop"},
+    {NULL},
+};
+
+static const struct verb_cell leader_cells[] = {
+    {"shard", CELL_NUMBER, "0 is the directory", .before = "shard "},
+    {"leader", CELL_NUMBER, "0: none is known", .before = "\tleader="},
+    {"term", CELL_NUMBER, "its Raft term", .before = "\tterm="},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"cluster", CELL_TEXT, "its id"},
+    {"node", CELL_NUMBER, "whose view this is", .title = "node that answers"},
+    {"shards", CELL_NUMBER, "with the directory"},
+    {"led", CELL_NUMBER, "shards that have a leader"},
+    {"level", CELL_NUMBER, "says which features all nodes have, during an upgrade"},
+    {"program_level", CELL_NUMBER, "the same for the program of the node that answers"},
+    {"replicas", CELL_NUMBER, "of each shard, where there are as many nodes"},
+    {"restoring", CELL_BOOL, "a restore has not ended, so the cluster serves nobody"},
+    {"nodes", CELL_LIST, "the node table", .cells = node_cells},
+    {"pins", CELL_LIST, "shards that an operator has placed", .cells = pin_cells},
+    {"at_risk", CELL_LIST, "what the loss of each zone and host would stop; absent while that is not known",
+     .cells = risk_cells},
+    {"leaders", CELL_LIST, "with `shards`", .cells = leader_cells},
+    {NULL},
+};
+
+static size_t shards_led_by(const Pb__ReadMapResult *map, uint64_t node)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < map->n_leaders; i++) {
+        n += map->leaders[i] == node;
+    }
+    return n;
+}
+
+static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
+{
+    struct u128 id = {{0}};
+    if (map->cluster_id.len == sizeof(id.b)) {
+        memcpy(id.b, map->cluster_id.data, sizeof(id.b));
+    }
+    u128_hex(&id, out);
+}
+
+static void head_give(struct verb *v, const Pb__ReadMapResult *map)
+{
+    char hex[33];
+    const size_t led = map->n_leaders - shards_led_by(map, 0);
+    const uint32_t level = u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
+    const uint32_t known = u32_max(map->level, LEVEL_FIRST);
+    cluster_hex(map, hex);
+    if (verb_form(v) != FORM_LINES) {
+        VERB_FIELDS(v, {"cluster", .text = hex}, {"node", .number = map->node}, {"shards", .number = map->n_leaders},
+                    {"led", .number = led}, {"level", .number = level}, {"program_level", .number = known},
+                    {"replicas", .number = verb_replicas(map)}, {"restoring", .flag = verb_is_restoring(map)});
+        return;
+    }
+    verb_say(v, "cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu", hex, map->node,
+             shards_led_by(map, map->node), map->n_leaders, led);
+    verb_say(v, "level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u", level, map->node, known,
+             verb_replicas(map));
+    if (verb_is_restoring(map)) {
+        verb_say(v, "restore  not complete: the cluster serves nobody until `restore` has ended");
+    }
+}
+
+static Pb__ReplicaHealth worst_damage(const Pb__ReadMapResult *map)
+{
+    Pb__ReplicaHealth worst = PB__REPLICA_HEALTH__REPLICA_SOUND;
+    for (size_t i = 0; i < map->n_states; i++) {
+        if (map->states[i]->damage > worst) {
+            worst = map->states[i]->damage;
+        }
+    }
+    return worst;
+}
+
+/* A single server has no line in the list of nodes. */
+static enum err single_damage_say(struct verb *v, Pb__ReplicaHealth *io_worst)
+{
+    struct verb_unsound unsound;
+    TRY(verb_unsound_find(v, &unsound));
+    for (size_t i = 0; unsound.n > 0 && i < unsound.nodes[0]->n_unsound; i++) {
+        if (unsound.nodes[0]->unsound[i]->health > *io_worst) {
+            *io_worst = unsound.nodes[0]->unsound[i]->health;
+        }
+    }
+    if (*io_worst != PB__REPLICA_HEALTH__REPLICA_SOUND && verb_form(v) == FORM_LINES) {
+        verb_say(v, "damage   %s", verb_health_name(*io_worst));
+    }
+    return OK;
+}
+
+static void nodes_list(struct verb *v, const Pb__ReadMapResult *map)
+{
+    const unsigned without_damage = worst_damage(map) == PB__REPLICA_HEALTH__REPLICA_SOUND ? FORM_TABLE : 0;
+    verb_list(v, "nodes");
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *r = map->nodes[i];
+        VERB_ROW(v, {"node", .number = r->node}, {"state", .text = verb_node_state(map, r)},
+                 {"leads", .number = shards_led_by(map, r->node)}, {"peer", .text = r->peer}, {"rpc", .text = r->rpc},
+                 {"events", .text = r->events}, {"disk", .text = verb_node_disk(map, r)},
+                 {"clock", .text = verb_node_clock(&v->arena, map, r)},
+                 {"damage", .text = verb_health_name(verb_node_damage(map, r)), .hidden = without_damage});
+    }
+}
+
+static void pins_list(struct verb *v, const Pb__ReadMapResult *map)
+{
+    verb_list(v, "pins");
+    for (size_t i = 0; i < map->n_pins; i++) {
+        const Pb__ShardRow *pin = map->pins[i];
+        VERB_ROW(v, {"shard", .number = pin->shard}, {"nodes", .numbers = pin->nodes, .n = pin->n_nodes},
+                 {"leader", .number = pin->leader, .none = pin->leader == 0});
+    }
+}
+
+static void domains_list(struct verb *v, const char *kind, const struct failure_domains *domains)
+{
+    for (const struct failure_domain *d = domains->at; d < domains->at + domains->n; d++) {
+        VERB_ROW(v, {"kind", .text = kind}, {"name", .text = d->name, .shown = d->name[0] == '\0' ? "(unnamed)" : NULL},
+                 {"shards", .number = d->shards});
+    }
+}
+
+static void risks_list(struct verb *v, const Pb__ReadMapResult *map)
+{
+    struct shards_at_risk risk;
+    if (verb_shards_at_risk(v, map, &risk) == OK) {
+        verb_list(v, "at_risk");
+        domains_list(v, "zone", &risk.zones);
+        domains_list(v, "host", &risk.hosts);
+    } else if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "loss of a zone or host: the directory's leader does not say what it would stop");
+    }
+}
+
+static void leaders_list(struct verb *v, const Pb__ReadMapResult *map)
+{
+    verb_list(v, "leaders");
+    for (size_t i = 0; i < map->n_leaders; i++) {
+        VERB_ROW(v, {"shard", .number = i}, {"leader", .number = map->leaders[i]},
+                 {"term", .number = i < map->n_terms ? map->terms[i] : 0});
+    }
+}
+
+static enum err cluster_status_run(struct verb *v)
+{
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    Pb__ReplicaHealth worst = worst_damage(map);
+    head_give(v, map);
+    if (map->n_states == 0) {
+        TRY(single_damage_say(v, &worst));
+    }
+    nodes_list(v, map);
+    pins_list(v, map);
+    risks_list(v, map);
+    if (verb_given(v, "shards")) {
+        leaders_list(v, map);
+    }
+    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map) ||
+        worst > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
+        return verb_end_unhealthy(v, ERR_UNAVAILABLE);
+    }
+    return OK;
+}
+
+VERB(cluster_status) = {
+    .name = "cluster status",
+    .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
+            "down or damaged)",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = cluster_status_run,
+    .route = "GET /v1/cluster",
+    .traits = VERB_WITHOUT_MAJORITY,
+};

@@ -1,0 +1,21 @@
+#include "deploy/admin/verbs/tokens/token.h"
+
+static const struct verb_param params[] = {
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "as the list of the console's sessions has it"},
+    {NULL},
+};
+
+static enum err console_kick_run(struct verb *v)
+{
+    return verb_token_revoke(v, PB__TOKEN_KIND__TOKEN_SESSION);
+}
+
+VERB(console_kick) = {
+    .name = "console kick",
+    .help = "end a session of the console",
+    .params = params,
+    .missing = "there is no such session",
+    .run = console_kick_run,
+    .route = "DELETE /v1/console-sessions/{id}",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,46 @@
+#include "deploy/admin/verbs/domains/dkim.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    VERB_DKIM_DOMAIN_PARAM,
+    {"selector", PARAM_TEXT, PARAM_ARG | PARAM_UNSCOPED, "the key"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if it signs or is retired"},
+    {NULL},
+};
+
+static enum err remove_key(struct verb *v, struct verb_dkim *d, void *user)
+{
+    Pb__DkimKey *key;
+    (void)user;
+    TRY(verb_dkim_find(v, d, verb_text(v, "selector"), &key));
+    enum dkim_state state = dkim_state_of(key, d->now_s);
+    if (state == DKIM_SIGNING && !verb_given(v, "force")) {
+        verb_code(v, "key_in_use");
+        return verb_fail_on(v, ERR_NONEMPTY, "selector", d->stored,
+                            "the key signs the domain's mail: `dkim rotate` first, or add --force");
+    }
+    if (state == DKIM_RETIRED && !verb_given(v, "force")) {
+        verb_code(v, "key_in_use");
+        return verb_fail_on(v, ERR_NONEMPTY, "selector", d->stored,
+                            "mail that the key signed may be on its way: wait until it has expired, or add --force");
+    }
+    dkim_ring_remove(&d->ring, key);
+    return OK;
+}
+
+static enum err dkim_remove_run(struct verb *v)
+{
+    struct verb_dkim d;
+    TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
+    return verb_report(v, verb_dkim_change(v, &d, remove_key, NULL), d.stored);
+}
+
+VERB(dkim_remove) = {
+    .name = "dkim remove",
+    .help = "delete a DKIM key; --force: also one that signs or is retired",
+    .params = params,
+    .errors = {VERB_DKIM_ERRORS},
+    .run = dkim_remove_run,
+    .route = "DELETE /v1/domains/{domain}/dkim/{selector}",
+    .role = ROLE_TENANT,
+};

@@ -1,0 +1,25 @@
+#include "deploy/admin/verbs/domains/add.h"
+#include "deploy/admin/verbs/domains/add_pending.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "its name, in either spelling"},
+    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys"},
+    {"pending", PARAM_FLAG, PARAM_OPTION, "other customers' mail follows its MX records until DNS proves it"},
+    {NULL},
+};
+
+static enum err domain_add_run(struct verb *v)
+{
+    if (verb_given(v, "pending")) {
+        return verb_domain_add_pending(v, verb_text(v, "domain"), !verb_given(v, "no_dkim"));
+    }
+    return verb_domain_add(v, verb_text(v, "domain"), !verb_given(v, "no_dkim"));
+}
+
+VERB(domain_add) = {
+    .name = "domain add",
+    .help = "accept mail for a domain, and make its DKIM keys; `domain dns` then prints what to publish",
+    .params = params,
+    .run = domain_add_run,
+};

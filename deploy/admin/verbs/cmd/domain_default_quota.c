@@ -1,0 +1,109 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/directory/list.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/domains/state.h"
+#include "storage/directory/directory.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/users/account.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none", .member = "quota_bytes"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes",
+     .member = "quota_messages"},
+    {"existing", PARAM_FLAG, PARAM_OPTION, "users with no quota, or with the old default, get it too",
+     .needs = "bytes"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"bytes", CELL_BYTES, "the quota of new users", .zero = "no limit"},
+    {"messages", CELL_NUMBER, "and that of messages", .zero = "no limit"},
+    {"users_changed", CELL_NUMBER, "how many existing users got it", .optional = true},
+    {NULL},
+};
+
+struct defaults {
+    char domain[DIR_DOMAIN_BYTES_MAX + 1]; /* as it is stored; a walk over the users resets the arena */
+    struct verb_quota old;
+    struct verb_quota now;
+    bool existing;
+    uint64_t users; /* that got it */
+};
+
+static bool quota_same(const struct verb_quota *a, const struct verb_quota *b)
+{
+    return a->bytes == b->bytes && a->messages == b->messages;
+}
+
+/* Users who were given a quota of their own keep it. */
+static enum err user_follow(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct defaults *d = user;
+    const Pb__ReadAccountResult *row;
+    struct shard_id shard = {item->shard};
+    struct account_id account = {item->account};
+    enum err e = verb_account_read(v, shard, account, &row);
+    if (e == ERR_NOTFOUND) { /* removed meanwhile */
+        return OK;
+    }
+    TRY(e);
+    struct verb_quota has = {row->quota_bytes, row->quota_messages};
+    bool own = !quota_same(&has, &d->old) && !quota_same(&has, &(struct verb_quota){0, 0});
+    if (own || quota_same(&has, &d->now)) {
+        return OK;
+    }
+    d->users++;
+    return verb_quota_store(v, &(struct verb_quota_change){item->name, shard, account, has, d->now});
+}
+
+static enum err default_read(struct verb *v, const char *domain, struct defaults *d)
+{
+    TRY(verb_domain_find(v, domain, &domain));
+    snprintf(d->domain, sizeof(d->domain), "%s", domain);
+    return verb_quota_default(v, domain, &d->old);
+}
+
+/* The users come first: a run that is repeated must still know the old default. */
+static enum err default_write(struct verb *v, struct defaults *d)
+{
+    TRY(verb_require(v, FEATURE_ACCOUNTS));
+    if (d->existing) {
+        TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, d->domain, user_follow, d));
+    }
+    if (quota_same(&d->old, &d->now)) {
+        return OK;
+    }
+    return verb_default_quota_set(v, d->domain, d->now);
+}
+
+static enum err domain_default_quota_run(struct verb *v)
+{
+    struct defaults d = {.now = {verb_number(v, "bytes"), verb_number(v, "messages")},
+                         .existing = verb_given(v, "existing")};
+    TRY(default_read(v, verb_text(v, "domain"), &d));
+    if (verb_given(v, "bytes")) {
+        TRY(default_write(v, &d));
+    } else {
+        d.now = d.old;
+    }
+    VERB_FIELDS(v, {"bytes", .number = d.now.bytes}, {"messages", .number = d.now.messages},
+                {"users_changed", .number = d.users, .none = !d.existing});
+    return OK;
+}
+
+VERB(domain_default_quota) = {
+    .name = "domain default-quota",
+    .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
+            "default",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_default_quota_run,
+    .route = "POST /v1/domains/{domain}/default-quota",
+    .role = ROLE_TENANT,
+    .traits = VERB_LONG,
+};

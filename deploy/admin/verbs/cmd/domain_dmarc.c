@@ -1,0 +1,37 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/domains/state.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"policy", PARAM_CHOICE, PARAM_POSITION, "sets it", .choices = VERB_DMARC_CHOICES},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"domain", CELL_TEXT, "its name, as it is stored"},
+    {"dmarc", CELL_TEXT, "mark, quarantine or reject"},
+    {NULL},
+};
+
+static enum err domain_dmarc_run(struct verb *v)
+{
+    Pb__Incoming__Policy policy;
+    const char *domain;
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
+    if (verb_given(v, "policy")) {
+        TRY(verb_dmarc_set(v, domain, (Pb__Incoming__Policy)verb_number(v, "policy")));
+    }
+    TRY(verb_dmarc_get(v, domain, &policy));
+    VERB_FIELDS(v, {"domain", .text = domain}, {"dmarc", .text = verb_dmarc_name(policy)});
+    return OK;
+}
+
+VERB(domain_dmarc) = {
+    .name = "domain dmarc",
+    .help = "show or set the most that is done with mail for a domain that fails DMARC",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_dmarc_run,
+};

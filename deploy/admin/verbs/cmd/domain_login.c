@@ -1,0 +1,106 @@
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/external_login.h"
+#include "deploy/admin/verbs/verb.h"
+#include "frontend/backend/backend_caches.h"
+#include "frontend/backend/settings.h"
+
+#define LOGIN_URL PB__SETTING_KIND__SETTING_LOGIN_URL
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"url", PARAM_TEXT, PARAM_OPTION, "it is asked whether a password is right", .check = verb_external_url_check},
+    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token for it", .label = "FILE", .needs = "url",
+     .member = "token"},
+    {"ca_file", PARAM_INPUT, PARAM_OPTION, "the CA certificates to trust for it, in place of the system's",
+     .label = "FILE", .needs = "url", .member = "ca"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "the stored passwords count again", .excludes = "url"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"domain", CELL_TEXT, "its name, as it is stored"},
+    {"url", CELL_TEXT, "who checks its passwords; no value: they are stored here"},
+    {"token", CELL_BOOL, "whether a bearer token is sent"},
+    {NULL},
+};
+
+struct login_change {
+    Pb__LoginUrl *wanted; /* NULL: none */
+    bool had_url;
+};
+
+static const char *login_url_state(struct verb *v, const Pb__LoginUrl *url)
+{
+    if (url == NULL) {
+        return "";
+    }
+    return arena_printf(&v->arena, "url=%s", url->url);
+}
+
+/* ERR_EXISTS: it is off already. */
+static enum err login_url_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct login_change *c = user;
+    c->had_url = op->setting->login_url != NULL;
+    if (!c->had_url && c->wanted == NULL) {
+        return ERR_EXISTS;
+    }
+    verb_audit(v, op->setting->name, login_url_state(v, op->setting->login_url), login_url_state(v, c->wanted));
+    op->setting->login_url = c->wanted;
+    op->remove = c->wanted == NULL;
+    return OK;
+}
+
+/* Returns when every frontend goes by it. They learn of a domain's first URL with the addresses of its users. */
+static enum err login_url_change(struct verb *v, const char *domain)
+{
+    Pb__LoginUrl url = PB__LOGIN_URL__INIT;
+    struct login_change change = {.wanted = NULL};
+    if (verb_given(v, "url")) {
+        url.url = (char *)(uintptr_t)verb_text(v, "url");
+        TRY(verb_external_secret_read(v, "token_file", &url.token));
+        TRY(verb_external_authorities_read(v, &url.authorities));
+        change.wanted = &url;
+    }
+    enum err e = verb_setting_change(v, LOGIN_URL, domain, login_url_edit, &change);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    TRY(e);
+    backend_pause(change.had_url ? SETTINGS_KEEP_MS : BACKEND_RESOLVED_MS);
+    return OK;
+}
+
+static enum err domain_login_run(struct verb *v)
+{
+    Pb__Setting *setting;
+    const char *domain;
+    const char *url = NULL;
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
+    if (verb_given(v, "url") || verb_given(v, "off")) {
+        TRY(login_url_change(v, domain));
+    }
+    TRY(verb_setting_get(v, LOGIN_URL, domain, &setting));
+    if (setting != NULL) {
+        url = setting->login_url->url;
+    }
+    VERB_FIELDS(v, {"domain", .text = domain}, {"url", .text = url},
+                {"token", .flag = setting != NULL && setting->login_url->token[0] != '\0'});
+    return OK;
+}
+
+VERB(domain_login) = {
+    .name = "domain login",
+    .help = "show or set the URL that checks the passwords of a domain's users, such as that of a panel or of "
+            "pillarbox-ldap",
+    .params = params,
+    .usage = "DOMAIN [--url URL [--token-file FILE] [--ca-file FILE] | --off] [--json]",
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_login_run,
+    .route = "PATCH /v1/domains/{domain}/login",
+    .traits = VERB_LONG,
+};

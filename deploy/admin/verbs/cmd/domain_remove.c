@@ -1,0 +1,52 @@
+#include "deploy/admin/verbs/domains/remove.h"
+#include "deploy/admin/verbs/domains/state.h"
+#include "deploy/admin/verbs/tenants/ties.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its aliases, and its users with their mail"},
+    {NULL},
+};
+
+static enum err domain_contents_remove(struct verb *v, struct verb_domain_state *s)
+{
+    if (!verb_given(v, "recursive") && s->hosted.counted && s->counts.users + s->counts.aliases > 0) {
+        return ERR_NONEMPTY;
+    }
+    if (!verb_given(v, "recursive")) {
+        return OK;
+    }
+    struct verb_progress progress = verb_progress_begin(v, "users removed", s->counts.users);
+    enum err e = verb_domain_empty(v, &s->hosted, &progress);
+    verb_progress_end(&progress);
+    return e;
+}
+
+/* A tenant's identities for the domain are cut before it goes, and again when the tenant can add no more. */
+static enum err domain_remove_run(struct verb *v)
+{
+    struct verb_domain_state s;
+    TRY(verb_domain_state_read(v, verb_text(v, "domain"), &s));
+    TRY(verb_precondition(v, true, verb_domain_version(&s)));
+    TRY(verb_ties_check(v, s.name, VERB_NO_KEEPER));
+    TRY(domain_contents_remove(v, &s));
+    if (s.hosted.tenant == 0) {
+        return verb_domain_drop(v, &s.hosted);
+    }
+    TRY(verb_ties_cut(v, s.name, VERB_NO_KEEPER));
+    TRY(verb_domain_drop(v, &s.hosted));
+    return verb_ties_cut(v, s.name, VERB_NO_KEEPER);
+}
+
+VERB(domain_remove) = {
+    .name = "domain remove",
+    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases, unless "
+            "--recursive)",
+    .params = params,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},
+    .run = domain_remove_run,
+    .route = "DELETE /v1/domains/{domain}",
+    .role = ROLE_TENANT,
+    .traits = VERB_LONG,
+};

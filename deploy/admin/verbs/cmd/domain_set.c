@@ -1,0 +1,268 @@
+/* `tenant`, `relayed` and `pending` stay as they are unless they are given, also in a PUT: leaving one out must not
+ * hand the domain over, stop its mail, or prove it. Anybody may give them with the values that they have. */
+#include <stdio.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/domains/add.h"
+#include "deploy/admin/verbs/domains/alias_domain.h"
+#include "deploy/admin/verbs/domains/state.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/tenants/moves.h"
+#include "deploy/admin/verbs/tenants/owner.h"
+#include "deploy/admin/verbs/tenants/pending.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "its name, in either spelling; only a provider adds one"},
+    {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "its owner; only a provider changes it",
+     .label = "TENANT"},
+    {"default_quota", PARAM_BYTES, PARAM_OPTION | PARAM_NULLABLE, "the quota of new users; 0: none", .label = "BYTES",
+     .member = "default_quota_bytes"},
+    {"dmarc", PARAM_CHOICE, PARAM_OPTION, "the most that is done with mail that fails DMARC",
+     .choices = VERB_DMARC_CHOICES},
+    {"alias_of", PARAM_DOMAIN, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
+     "its unknown addresses stand for those there", .label = "DOMAIN"},
+    {"relayed", PARAM_CHOICE, PARAM_OPTION | PARAM_NULLABLE,
+     "which unknown addresses go on to another server; only an operator changes it", .choices = "no|all|listed"},
+    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys for a new domain"},
+    {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
+     "a new domain waits until DNS proves it, and one that exists stays as it is; a provider's no declares it proven"},
+    {NULL},
+};
+
+struct domain_change {
+    struct verb_transfer transfer;
+    struct verb_domain_state old;
+    struct verb_domain_state now; /* only its settings */
+    bool proves;
+};
+
+/* --- checks --- */
+
+static bool orders_as_pending(const struct verb *v)
+{
+    return verb_given(v, "pending") && verb_number(v, "pending") != 0;
+}
+
+/* This refusal goes before those of conditions (RFC 9110, 13.2.1), since it has to open a claim. */
+static enum err second_order_check(struct verb *v, const struct verb_transfer *t)
+{
+    const bool other_owner = t->exists && !verb_is_scoped(v) &&
+                             (verb_given(v, "tenant") || verb_cleared(v, "tenant")) &&
+                             strcmp(verb_text_or(v, "tenant", ""), t->from_name) != 0;
+    if (!other_owner || !(orders_as_pending(v) || (t->pending && !verb_may_move(v)))) {
+        return OK;
+    }
+    v->precondition_checked = true;
+    return verb_order_refuse(v, t->domain, verb_text(v, "tenant"));
+}
+
+static enum err change_open(struct verb *v, struct domain_change *c)
+{
+    const struct verb_param as_new = {"domain", PARAM_NEW_DOMAIN};
+    const char *domain = verb_text(v, "domain");
+    uint64_t unused;
+    TRY(verb_transfer_open(v, domain, &c->transfer));
+    if (verb_is_scoped(v) && c->transfer.from != verb_principal(v)->tenant_id) { /* it has gone meanwhile */
+        return ERR_NOTFOUND;
+    }
+    TRY(second_order_check(v, &c->transfer));
+    if (c->transfer.exists) {
+        TRY(verb_domain_state_read(v, domain, &c->old));
+    }
+    TRY(verb_precondition(v, c->transfer.exists, verb_domain_version(&c->old)));
+    c->now = c->old;
+    if (c->transfer.exists) {
+        return OK;
+    }
+    return verb_type_check(v, &as_new, domain, &unused);
+}
+
+static enum err relayed_plan(struct verb *v, struct domain_change *c)
+{
+    if (verb_given(v, "relayed") || verb_cleared(v, "relayed")) {
+        c->now.relayed = (enum verb_relayed)verb_number(v, "relayed");
+    }
+    if (c->now.relayed == c->old.relayed) {
+        return OK;
+    }
+    if (!verb_has_role(v, ROLE_OPERATOR)) {
+        return verb_fail(v, ERR_PERM, "relayed", "this needs the role operator");
+    }
+    if (c->now.relayed == VERB_RELAYED_LISTED) {
+        return verb_fail(v, ERR_INVAL, "relayed", "a list begins with its addresses (see `domain relay --only`)");
+    }
+    return verb_require(v, FEATURE_RECIPIENTS);
+}
+
+/* An alias domain counts as one alias. */
+static enum err alias_room_check(struct verb *v, const struct domain_change *c)
+{
+    const struct verb_transfer *t = &c->transfer;
+    const Pb__Tenant *owner;
+    if (t->to == 0 || c->old.alias_of[0] != '\0') {
+        return OK;
+    }
+    TRY(verb_tenant_by_id(v, t->to, &owner));
+    const uint64_t brought = c->old.counts.aliases * (t->from != t->to);
+    return verb_room_require(v, DIR_ALIASES, owner, brought + 1);
+}
+
+static enum err alias_of_plan(struct verb *v, struct domain_change *c)
+{
+    const struct verb_transfer *t = &c->transfer;
+    const Pb__HostedDomain *target = NULL;
+    if (verb_sets(v, "alias_of")) {
+        snprintf(c->now.alias_of, sizeof(c->now.alias_of), "%s", verb_text_or(v, "alias_of", ""));
+    }
+    if (c->now.alias_of[0] == '\0') {
+        return OK;
+    }
+    TRY(store_optional(verb_domain_owner(v, c->now.alias_of, &target)));
+    if (target == NULL && verb_given(v, "alias_of")) {
+        return verb_fail_on(v, ERR_INVAL, "alias_of", c->now.alias_of, "the domain is not hosted here");
+    }
+    if (target == NULL) {
+        return OK;
+    }
+    if (t->from != 0 && t->from != t->to && target->tenant != t->to) {
+        verb_code(v, "alias_domain");
+        return verb_fail_on(v, ERR_EXISTS, "alias_of", t->domain, "it would be an alias of another owner's domain");
+    }
+    snprintf(c->now.alias_of, sizeof(c->now.alias_of), "%s", target->name);
+    if (strcmp(c->now.alias_of, c->old.alias_of) == 0) {
+        return OK;
+    }
+    TRY(verb_alias_domain_check(v, t->domain, c->now.alias_of));
+    return alias_room_check(v, c);
+}
+
+/* An order may be repeated after the proof, so it makes only a new domain pending. */
+static enum err pending_plan(struct verb *v, struct domain_change *c)
+{
+    struct verb_transfer *t = &c->transfer;
+    if (orders_as_pending(v)) {
+        return verb_transfer_plan_pending(v, t);
+    }
+    c->proves = verb_given(v, "pending") && t->pending;
+    if (c->proves && verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, "pending", "this needs the role provider; DNS proves the domain for a tenant");
+    }
+    return OK;
+}
+
+static enum err change_plan(struct verb *v, struct domain_change *c)
+{
+    if (verb_cleared(v, "tenant") && verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, "tenant", "this needs the role provider");
+    }
+    TRY(relayed_plan(v, c));
+    TRY(pending_plan(v, c));
+    if ((verb_given(v, "tenant") || verb_cleared(v, "tenant")) && !verb_is_scoped(v)) {
+        TRY(verb_transfer_plan(v, verb_text(v, "tenant"), &c->transfer));
+    }
+    if (verb_sets(v, "default_quota")) {
+        c->now.quota.bytes = verb_number(v, "default_quota");
+    }
+    if (verb_sets(v, "dmarc")) {
+        c->now.dmarc = (Pb__Incoming__Policy)verb_number(v, "dmarc");
+    }
+    return alias_of_plan(v, c);
+}
+
+/* --- writes --- */
+
+static enum err relayed_write(struct verb *v, const char *domain, enum verb_relayed old, enum verb_relayed now)
+{
+    verb_audit(v, domain, arena_printf(&v->arena, "relayed=%s", verb_relayed_name(old)),
+               arena_printf(&v->arena, "relayed=%s", verb_relayed_name(now)));
+    TRY(verb_relayed_set(v, domain, now));
+    return verb_relayed_list_change(v, domain, verb_relayed_replace, &(struct verb_set){.n = 0});
+}
+
+static enum err settings_write(struct verb *v, const char *domain, const struct domain_change *c)
+{
+    if (c->now.quota.bytes != c->old.quota.bytes) {
+        TRY(verb_default_quota_set(v, domain, c->now.quota));
+    }
+    if (c->now.dmarc != c->old.dmarc) {
+        TRY(verb_dmarc_set(v, domain, c->now.dmarc));
+    }
+    if (c->now.relayed != c->old.relayed) {
+        TRY(relayed_write(v, domain, c->old.relayed, c->now.relayed));
+    }
+    if (c->now.alias_of[0] != '\0' && strcmp(c->now.alias_of, c->old.alias_of) != 0) {
+        return verb_alias_domain_set(v, domain, c->now.alias_of);
+    }
+    return OK;
+}
+
+/* A request that could have added the domain finishes an earlier one that has. */
+static enum err first_keys_write(struct verb *v, const struct domain_change *c)
+{
+    const struct verb_transfer *t = &c->transfer;
+    bool due = !t->exists;
+    if (verb_given(v, "no_dkim")) {
+        return OK;
+    }
+    if (t->exists && t->from == t->to && verb_write_mode(v) != WRITE_PATCH) {
+        TRY(verb_domain_awaits_keys(v, &c->old.hosted, &due));
+    }
+    if (!due) {
+        return OK;
+    }
+    return verb_domain_first_keys(v, t->domain);
+}
+
+static enum err proof_write(struct verb *v, const struct domain_change *c)
+{
+    struct verb_domain_state s;
+    if (!c->proves) {
+        return OK;
+    }
+    TRY(verb_domain_state_read(v, c->transfer.domain, &s));
+    return s.hosted.tenant == c->transfer.to ? verb_pending_prove(v, &s.hosted) : ERR_STALE;
+}
+
+/* An alias domain that ends does so before the domain changes hands. */
+static enum err change_write(struct verb *v, const struct domain_change *c)
+{
+    const struct verb_transfer *t = &c->transfer;
+    if (c->now.alias_of[0] == '\0' && c->old.alias_of[0] != '\0') {
+        TRY(verb_alias_domain_set(v, t->domain, NULL));
+    }
+    TRY(verb_transfer_run(v, t));
+    if (!t->exists) {
+        verb_created(v);
+        verb_advise(v, "the domain %s is new", t->domain);
+    }
+    TRY(proof_write(v, c));
+    TRY(first_keys_write(v, c));
+    TRY(settings_write(v, t->domain, c));
+    if (!verb_given(v, "tenant") || verb_is_scoped(v)) {
+        return OK;
+    }
+    return verb_transfer_quotas(v, t);
+}
+
+static enum err domain_set_run(struct verb *v)
+{
+    struct domain_change c = {.transfer.exists = false};
+    TRY(change_open(v, &c));
+    TRY(change_plan(v, &c));
+    TRY(change_write(v, &c));
+    TRY(verb_domain_state_read(v, c.transfer.domain, &c.now));
+    return verb_domain_give(v, &c.now);
+}
+
+VERB(domain_set) = {
+    .name = "domain set",
+    .help = "add a domain, give it to a tenant, or change its main settings",
+    .params = params,
+    .fields = verb_domain_cells,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_set_run,
+    .route = "PUT|PATCH /v1/domains/{domain}",
+    .role = ROLE_TENANT,
+};

@@ -1,0 +1,113 @@
+#include "deploy/admin/verbs/directory/forward.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/resource.h"
+#include "proto/message/mail_address.h"
+
+#define FORWARD_TARGETS_MAX 20
+
+static enum err forward_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    const char *problem = mail_address_problem(slice_str(text), MAIL_ADDRESS_REMOTE);
+    if (problem != NULL) {
+        return verb_fail(v, ERR_INVAL, p->name, "no mail can be sent to '%s': %s", verb_safe(&v->arena, text), problem);
+    }
+    return verb_type_check(v, p, text, out);
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"target", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "where the user's mail goes; 20 at most", .check = forward_target_check, .member = "targets"},
+    {"keep_copy", PARAM_BOOL, PARAM_OPTION, "whether the user gets it too; a new forward keeps a copy"},
+    {NULL},
+};
+
+struct forward_change {
+    const char *user;
+    struct verb_forward made;
+};
+
+/* "ann@gmail" is a slip that would lose mail. A target that the forward has already may stay. */
+static enum err target_domain_check(struct verb *v, const char *target, const struct verb_targets *old)
+{
+    const char *domain = mail_address_domain(target);
+    bool fine = strpbrk(domain, ".[") != NULL;
+    for (size_t i = 0; i < old->n && !fine; i++) {
+        fine = verb_name_same(v, old->list[i], target);
+    }
+    if (fine) {
+        return OK;
+    }
+    const enum err e = verb_domain_find(v, domain, &domain);
+    if (e == ERR_NOTFOUND) {
+        return verb_fail(v, ERR_INVAL, "target", "no mail can be sent to '%s': its domain has no dot",
+                         verb_safe(&v->arena, target));
+    }
+    return e;
+}
+
+static enum err targets_take(struct verb *v, const char *user, const struct verb_targets *old, struct verb_targets *out)
+{
+    const struct verb_texts given = verb_texts(v, "target");
+    *out = (struct verb_targets){.n = 0};
+    if (given.n > FORWARD_TARGETS_MAX) {
+        return verb_fail(v, ERR_INVAL, "target", "a forward has %d targets at most", FORWARD_TARGETS_MAX);
+    }
+    for (size_t i = 0; i < given.n; i++) {
+        if (verb_name_same(v, given.list[i], user)) {
+            return verb_fail(v, ERR_INVAL, "target", "%s is the user's own address; keep a copy instead", user);
+        }
+        TRY(target_domain_check(v, given.list[i], old));
+        TRY(verb_targets_add(v, out, given.list[i]));
+    }
+    return OK;
+}
+
+static enum err forward_set_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    struct forward_change *ch = user;
+    struct verb_forward *f = &ch->made;
+    TRY(verb_forward_of(v, ch->user, old, f));
+    const uint64_t version = verb_forward_version(f);
+    TRY(verb_precondition(v, true, version));
+    if (verb_sets(v, "target")) {
+        TRY(targets_take(v, ch->user, old, &f->targets));
+    }
+    if (verb_sets(v, "keep_copy")) {
+        f->keep_copy = !verb_given(v, "keep_copy") || verb_number(v, "keep_copy") != 0;
+    }
+    f->keep_copy = f->keep_copy || f->targets.n == 0;
+    if (verb_forward_version(f) == version) { /* the user may stand anywhere among the old targets */
+        *made = *old;
+        return OK;
+    }
+    for (size_t i = 0; i < f->targets.n; i++) {
+        TRY(verb_targets_add(v, made, f->targets.list[i]));
+    }
+    if (f->keep_copy && made->n > 0) {
+        return verb_targets_add(v, made, ch->user);
+    }
+    return OK;
+}
+
+static enum err forward_set_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *account;
+    TRY(verb_account_find(v, verb_text(v, "address"), &account));
+    struct forward_change ch = {.user = account->name};
+    TRY(verb_alias_change_of(v, account->name, account->account, forward_set_edit, &ch));
+    verb_forward_give(v, &ch.made);
+    return OK;
+}
+
+VERB(forward_set) = {
+    .name = "forward set",
+    .help = "forward a user's mail to these addresses, in place of the earlier ones",
+    .params = params,
+    .fields = verb_forward_fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = forward_set_run,
+    .route = "PUT|PATCH /v1/users/{address}/forward",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,174 @@
+#include "deploy/admin/verbs/health/ask.h"
+#include "deploy/admin/verbs/health/evaluate.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/base/minmax.h"
+
+static const struct verb_param params[] = {
+    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0"},
+    {NULL},
+};
+
+static const struct verb_cell finding_cells[] = {
+    {"id", CELL_TEXT, "names the check, and never changes"},
+    {"severity", CELL_TEXT, "critical, warning or note"},
+    {"area", CELL_TEXT,
+     "nodes, shards, frontends, disks, damage, zones, backup, certificates, queue, accounts or logins"},
+    {"summary", CELL_TEXT, "what is wrong"},
+    {"affected", CELL_TEXT, "who notices it"},
+    {"action", CELL_TEXT, "what to do"},
+    {"command", CELL_TEXT, "the command to begin with, if there is one"},
+    {"alert", CELL_TEXT, "the Prometheus alert for the same condition, if there is one"},
+    {NULL},
+};
+
+static const struct verb_cell process_cells[] = {
+    {"role", CELL_TEXT, "storage, frontend, relay or api"},
+    {"name", CELL_TEXT, "of its machine, or of its pod"},
+    {"node", CELL_NUMBER, "the id of a storage node"},
+    {"host", CELL_TEXT, "of a storage node, as in the node table"},
+    {"zone", CELL_TEXT, "the same"},
+    {"version", CELL_TEXT, "of its program, if it has told it"},
+    {"up", CELL_BOOL, "it has answered, or has reported within the last 15 seconds"},
+    {"address", CELL_TEXT, "one at which it listens, which tells it from others of that name"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"status", CELL_TEXT, "ok, warning or critical"},
+    {"majority", CELL_BOOL, "the directory and all other shards have a leader"},
+    {"last_backup", CELL_TIME, "up to when the last scheduled backup reaches"},
+    {"findings", CELL_LIST, "the worst first", finding_cells},
+    {"processes", CELL_LIST, "the storage nodes, and the processes that report to them", process_cells},
+    {NULL},
+};
+
+static const char *const severities[] = {"critical", "warning", "note"};
+static const char *const statuses[] = {"critical", "warning", "ok"};
+
+/* --- for programs --- */
+
+static const char *text_or_none(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+static void node_give(struct verb *v, const struct health_node *n)
+{
+    VERB_ROW(v, {"role", .text = health_role_name(PB__PROCESS__ROLE__STORAGE)}, {"name", .text = text_or_none(n->name)},
+             {"node", .number = n->id}, {"host", .text = text_or_none(n->host)},
+             {"zone", .text = text_or_none(n->zone)}, {"version", .text = text_or_none(n->said->self->version)},
+             {"up", .flag = n->answer != NULL || n->older}, {"address", .text = text_or_none(n->row->rpc)});
+}
+
+static void cells_give(struct verb *v, const struct health_survey *s, const struct findings *f)
+{
+    const uint64_t backup_s = health_max(s, FIGURE_BACKUP_S);
+    VERB_FIELDS(v, {"status", .text = statuses[findings_worst(f)]},
+                {"majority", .flag = s->map != NULL && s->leaderless == 0},
+                {"last_backup", .seconds = (int64_t)backup_s, .none = backup_s == 0});
+    verb_list(v, "findings");
+    for (size_t i = 0; i < f->n; i++) {
+        const struct finding *x = &f->at[i];
+        VERB_ROW(v, {"id", .text = x->check->id}, {"severity", .text = severities[x->severity]},
+                 {"area", .text = x->area}, {"summary", .text = x->summary}, {"affected", .text = x->affected},
+                 {"action", .text = x->action}, {"command", .text = x->command}, {"alert", .text = x->check->alert});
+    }
+    verb_list(v, "processes");
+    for (size_t i = 0; i < s->n_nodes; i++) {
+        node_give(v, &s->nodes[i]);
+    }
+    for (size_t i = 0; i < s->n_processes; i++) {
+        const struct health_process *p = &s->processes[i];
+        VERB_ROW(v, {"role", .text = health_role_name(p->report->role)}, {"name", .text = text_or_none(p->name)},
+                 {"node", .none = true}, {"host", .text = NULL}, {"zone", .text = NULL},
+                 {"version", .text = p->report->version}, {"up", .flag = p->up},
+                 {"address", .text = text_or_none(p->report->listen)});
+    }
+}
+
+/* --- for people --- */
+
+static void facts_say(struct verb *v, const struct health_survey *s, struct findings *f)
+{
+    const uint64_t backup_s = health_max(s, FIGURE_BACKUP_S);
+    size_t up[PB__PROCESS__ROLE__API + 1] = {0};
+    for (size_t i = 0; i < s->n_nodes; i++) {
+        up[PB__PROCESS__ROLE__STORAGE] += s->nodes[i].answer != NULL || s->nodes[i].older;
+    }
+    for (size_t i = 0; i < s->n_processes; i++) {
+        if ((unsigned)s->processes[i].report->role <= PB__PROCESS__ROLE__API) {
+            up[s->processes[i].report->role] += s->processes[i].up;
+        }
+    }
+    verb_say(v, "up        %zu of %s, %s, %s, %s", up[PB__PROCESS__ROLE__STORAGE],
+             findings_count(f, s->n_nodes, "storage node"),
+             findings_count(f, up[PB__PROCESS__ROLE__FRONTEND], "frontend"),
+             findings_count(f, up[PB__PROCESS__ROLE__RELAY], "separate relay"),
+             findings_count(f, up[PB__PROCESS__ROLE__API], "API server"));
+    verb_say(v, "shards    %zu of %zu have a leader", s->map->n_leaders - s->leaderless, s->map->n_leaders);
+    if (backup_s > 0) {
+        verb_say(v, "backup    %s ago", findings_duration(f, u64_minus(s->map->wall_ms / 1000, backup_s)));
+    }
+}
+
+static void sentences_say(struct verb *v, const struct health_survey *s, struct findings *f)
+{
+    verb_say(v, "status    %s", statuses[findings_worst(f)]);
+    if (s->map != NULL) {
+        facts_say(v, s, f);
+    }
+    for (size_t i = 0; i < f->n; i++) {
+        const struct finding *x = &f->at[i];
+        verb_say(v, "\n%-9s %s\n  affects %s\n  do      %s", severities[x->severity], x->summary, x->affected,
+                 x->action);
+        if (x->command != NULL) {
+            verb_say(v, "  run     %s", x->command);
+        }
+    }
+}
+
+static enum verb_outcome outcome_of(const struct health_survey *s, const struct findings *f)
+{
+    if (s->map == NULL) {
+        return VERB_UNDECIDED;
+    }
+    if (findings_worst(f) == HEALTH_CRITICAL) {
+        return VERB_FAILED;
+    }
+    return VERB_WARNED;
+}
+
+static enum err health_run(struct verb *v)
+{
+    struct health_survey s;
+    struct findings *f = arena_zalloc(&v->arena, sizeof(*f));
+    TRY_ALLOC(f);
+    f->arena = &v->arena;
+    enum err e = health_ask(v, &s);
+    if (e != OK) {
+        return verb_fail_as(v, VERB_UNDECIDED, verb_report(v, e, NULL));
+    }
+    TRY(health_evaluate(&s, f));
+    if ((verb_form(v) & FORMS_TEXT) != 0) {
+        sentences_say(v, &s, f);
+    } else {
+        cells_give(v, &s, f);
+    }
+    const bool ignored = findings_worst(f) == HEALTH_WARNING && verb_given(v, "ignore_warnings");
+    if (findings_worst(f) == HEALTH_NOTE || ignored || verb_end_unhealthy(v, ERR_UNAVAILABLE) == OK) {
+        return OK;
+    }
+    return verb_fail_as(v, outcome_of(&s, f), ERR_UNAVAILABLE);
+}
+
+VERB(health) = {
+    .name = "health",
+    .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
+            "no node answers)",
+    .params = params,
+    .fields = fields,
+    .forms = FORM_JSON,
+    .run = health_run,
+    .route = "GET /v1/health",
+    .traits = VERB_WITHOUT_MAJORITY,
+};

@@ -1,0 +1,25 @@
+#include "deploy/admin/verbs/directory/identity.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "who sends", .label = "USER"},
+    {"grant", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_CATCH_ALL | PARAM_NULLABLE | PARAM_OWNED,
+     "a sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN", .member = "grants"},
+    {NULL},
+};
+
+static enum err identity_set_run(struct verb *v)
+{
+    return verb_identity_replace(v, verb_text(v, "address"), "grant");
+}
+
+VERB(identity_set) = {
+    .name = "identity set",
+    .help = "replace the addresses that a user is granted to send as; without any, take all back",
+    .params = params,
+    .fields = verb_identity_fields,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = identity_set_run,
+    .route = "PUT|DELETE /v1/users/{address}/identities",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,25 @@
+#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/directory/names.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "who sends", .label = "USER"},
+    {NULL},
+};
+
+static enum err identity_show_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    return verb_identity_give(v, user->name);
+}
+
+VERB(identity_show) = {
+    .name = "identity show",
+    .help = "show the addresses that a user is granted to send as",
+    .params = params,
+    .fields = verb_identity_fields,
+    .forms = FORMS_ALL,
+    .run = identity_show_run,
+    .route = "GET /v1/users/{address}/identities",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,47 @@
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/external_login.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/base/scope.h"
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "the issuer's name"},
+    {"options", CELL_TEXT, "the other cells, as options of `issuer add`", .only = FORMS_TEXT, .before = " "},
+    {"issuer", CELL_TEXT, "its URL", .only = FORM_JSON},
+    {"audience", CELL_TEXT, "what tokens must have in `aud`", .only = FORM_JSON},
+    {"domains", CELL_TEXTS, "whose users its tokens log in", .only = FORM_JSON},
+    {"claim", CELL_TEXT, "the claim that has the address", .only = FORM_JSON},
+    {"jwks", CELL_TEXT, "the URL of its keys; empty: its OpenID configuration names it", .only = FORM_JSON},
+    {"introspect", CELL_TEXT, "where tokens are checked; empty: here", .only = FORM_JSON},
+    {"client", CELL_TEXT, "the login there", .only = FORM_JSON},
+    {"allow_unverified_email", CELL_BOOL, "`email` counts although the issuer has not verified it", .only = FORM_JSON},
+    {NULL},
+};
+
+static enum err issuer_row(struct verb *v, const Pb__Setting *setting, void *all)
+{
+    const Pb__Issuer *i = setting->issuer;
+    struct verb_set domains;
+    TRY(verb_issuer_domains_of(v, all, setting, &domains));
+    VERB_ROW(v, {"name", .text = setting->name}, {"options", .text = verb_issuer_options(v, i, &domains)},
+             {"issuer", .text = i->url}, {"audience", .text = i->audience},
+             {"domains", .texts = domains.list, .n = domains.n}, {"claim", .text = i->claim}, {"jwks", .text = i->jwks},
+             {"introspect", .text = i->introspect}, {"client", .text = i->client},
+             {"allow_unverified_email", .flag = i->allow_unverified_email});
+    return OK;
+}
+
+static enum err issuer_list_run(struct verb *v)
+{
+    SCOPED(verb_issuer_domains_fini) struct verb_issuer_domains all = {.first = NULL};
+    TRY(verb_issuer_domains_read(v, &all));
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_ISSUER, issuer_row, &all);
+}
+
+VERB(issuer_list) = {
+    .name = "issuer list",
+    .help = "list the issuers of OAuth tokens, without passwords",
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = issuer_list_run,
+    .route = "GET /v1/issuers",
+};

@@ -1,0 +1,48 @@
+#include "deploy/admin/verbs/sending/limit.h"
+#include "deploy/admin/verbs/verb.h"
+
+#define LIMIT_CELL(name) name, CELL_NUMBER, "0: no limit", .optional = true, .zero = "none", .before = "\t" name "="
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "a user, a domain or *"},
+    {"scope", CELL_TEXT, "each or total"},
+    {LIMIT_CELL("messages_hour")},
+    {LIMIT_CELL("messages_day")},
+    {LIMIT_CELL("recipients_hour")},
+    {LIMIT_CELL("recipients_day")},
+    {LIMIT_CELL("failed_percent")},
+    {NULL},
+};
+
+static void values_row(struct verb *v, const char *name, const char *scope, Pb__LimitValues *values)
+{
+    struct verb_value row[2 + LIMIT_KINDS] = {{"name", .text = name}, {"scope", .text = scope}};
+    if (values == NULL) {
+        return;
+    }
+    verb_limit_cells_fill(values, row + 2);
+    verb_row(v, row, 2 + LIMIT_KINDS);
+}
+
+static enum err limits_rows(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    (void)user;
+    values_row(v, setting->name, "each", setting->limits->each);
+    values_row(v, setting->name, "total", setting->limits->total);
+    return OK;
+}
+
+static enum err limit_list_run(struct verb *v)
+{
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_LIMITS, limits_rows, NULL);
+}
+
+VERB(limit_list) = {
+    .name = "limit list",
+    .help = "list what `limit set` has set; * stands for --all",
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = limit_list_run,
+    .route = "GET /v1/limits",
+    .role = ROLE_PROVIDER,
+};

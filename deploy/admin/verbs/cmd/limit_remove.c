@@ -1,0 +1,39 @@
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/sending/limit.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    VERB_LIMIT_SUBJECT_PARAMS,
+    VERB_LIMIT_TOTAL_PARAM,
+    {"messages_hour", PARAM_FLAG, PARAM_OPTION, "the limit of messages in an hour"},
+    {"messages_day", PARAM_FLAG, PARAM_OPTION, "that of messages in a day"},
+    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "that of recipients in an hour"},
+    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "that of recipients in a day"},
+    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "that of recipients that fail"},
+    {NULL},
+};
+
+static enum err limit_remove_run(struct verb *v)
+{
+    struct verb_limit_edit edit = {.removes = true};
+    Pb__LimitValues left;
+    bool any = false;
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        edit.named[kind] = verb_given(v, verb_limit_names[kind].field);
+        any = any || edit.named[kind];
+    }
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS && !any; kind++) {
+        edit.named[kind] = true;
+    }
+    return verb_limit_change(v, &edit, &left);
+}
+
+VERB(limit_remove) = {
+    .name = "limit remove",
+    .help = "undo `limit set` for the limits that are named, or for all five; users inherit them again",
+    .params = params,
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = limit_remove_run,
+    .route = "DELETE /v1/limits/{name}, DELETE /v1/users/{address}/limits",
+    .role = ROLE_PROVIDER,
+};

@@ -1,0 +1,70 @@
+#include "deploy/admin/verbs/sending/limit_use.h"
+#include "deploy/admin/verbs/verb.h"
+
+#define LINE "%-5s  %-15s  %10s  %10s  %s"
+
+static const struct verb_param params[] = {
+    VERB_LIMIT_SUBJECT_PARAMS,
+    {NULL},
+};
+
+#define OWN_CELL(name) name, CELL_NUMBER, "as it is set here; 0: no limit; no value: it is inherited", .only = FORM_JSON
+
+static const struct verb_cell fields[] = {
+    {OWN_CELL("messages_hour")},
+    {OWN_CELL("messages_day")},
+    {OWN_CELL("recipients_hour")},
+    {OWN_CELL("recipients_day")},
+    {OWN_CELL("failed_percent")},
+    {"held", CELL_TEXT, "why the user's account is held; empty if it is not"},
+    {"limits", CELL_LIST, "those of each user, then the totals", verb_limit_cells},
+    {NULL},
+};
+
+static void limits_say(struct verb *v, const struct verb_limit_use *use)
+{
+    verb_say(v, LINE, "SCOPE", "LIMIT", "USED", "MAX", "SET BY");
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
+        char used[16];
+        char max[16];
+        verb_say(v, LINE, r->scope, verb_limit_names[r->kind].field, verb_limit_used_text(r, used),
+                 verb_limit_max_text(r, max), verb_safe(&v->arena, r->set_by));
+    }
+    if (use->held[0] != '\0') {
+        verb_say(v, "the account is held: %s", verb_safe(&v->arena, use->held));
+    }
+}
+
+/* The members that `limit set` takes. The first rows are those of each user. */
+static void own_limits_give(struct verb *v, const char *name, const struct verb_limit_use *use)
+{
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + LIMIT_KINDS; r++) {
+        const bool own = r->max != NULL && strcmp(r->set_by, name) == 0;
+        VERB_FIELDS(v, {verb_limit_names[r->kind].field, .number = own ? *r->max : 0, .none = !own});
+    }
+}
+
+static enum err limit_show_run(struct verb *v)
+{
+    struct verb_limit_subject subject;
+    struct verb_limit_use use;
+    TRY(verb_limit_subject(v, &subject));
+    TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));
+    own_limits_give(v, subject.name, &use);
+    verb_limit_use_give(v, &use);
+    if (verb_form(v) == FORM_LINES) {
+        limits_say(v, &use);
+    }
+    return OK;
+}
+
+VERB(limit_show) = {
+    .name = "limit show",
+    .help = "show the limits that apply, where each is set, and how much of it is used",
+    .params = params,
+    .fields = fields,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = limit_show_run,
+    .route = "GET /v1/limits/{name}, GET /v1/users/{address}/limits",
+    .role = ROLE_USER,
+};

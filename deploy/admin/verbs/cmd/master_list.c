@@ -1,0 +1,43 @@
+#include "deploy/admin/verbs/logins/masters.h"
+#include "deploy/admin/verbs/logins/options.h"
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "the master's login"},
+    {"all_domains", CELL_BOOL, "it may be any user", .only = FORM_JSON},
+    {"domains", CELL_TEXTS, "otherwise those whose users it may be", .before = "\tdomains=", .between = ","},
+    {"networks", CELL_TEXT, "from where it may connect; empty: from anywhere", .before = "\tnetworks="},
+    {"protocols", CELL_TEXTS, "by which it may log in", .before = "\tprotocols=", .between = ","},
+    {NULL},
+};
+
+static enum err master_row(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    const Pb__Master *m = setting->master;
+    char *room[VERB_PROTOCOLS_MAX];
+    const struct verb_texts protocols = verb_protocol_names(m->protocols, room);
+    struct verb_texts domains = {.n = 0};
+    const char *all = "*";
+    (void)user;
+    if (!m->all_domains) {
+        all = NULL;
+        TRY(verb_master_domains(v, m->id, &domains));
+    }
+    VERB_ROW(v, {"name", .text = setting->name}, {"all_domains", .flag = m->all_domains},
+             {"domains", .texts = domains.list, .n = domains.n, .shown = all}, {"networks", .text = m->networks},
+             {"protocols", .texts = protocols.list, .n = protocols.n});
+    return OK;
+}
+
+static enum err master_list_run(struct verb *v)
+{
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_MASTER, master_row, NULL);
+}
+
+VERB(master_list) = {
+    .name = "master list",
+    .help = "list the master users",
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = master_list_run,
+    .route = "GET /v1/masters",
+};

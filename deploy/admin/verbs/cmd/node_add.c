@@ -1,0 +1,96 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "proto/base/minmax.h"
+#include "storage/directory/nodes.h"
+
+/* tcp://HOST:PORT; ipc is taken for tests. An option may be empty. */
+static enum err address_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    const bool is_option = (p->use & PARAM_OPTION) != 0;
+    const char *colon = strrchr(text, ':');
+    const bool tcp = strncmp(text, "tcp://", 6) == 0 && colon > text + 6 && colon[1] != '\0';
+    (void)out;
+    if (tcp || strncmp(text, "ipc://", 6) == 0 || (is_option && text[0] == '\0')) {
+        return OK;
+    }
+    return verb_fail_on(v, ERR_INVAL, p->name, is_option ? arena_printf(&v->arena, "--%s", p->name) : NULL,
+                        "'%s': the address of a node is tcp://HOST:PORT, as its cluster.peer_address",
+                        verb_safe(&v->arena, text));
+}
+
+static const struct verb_param params[] = {
+    {"peer_address", PARAM_TEXT, PARAM_SUBJECT, "the node's cluster.peer_address", .check = address_check},
+    {"rpc", PARAM_TEXT, PARAM_OPTION, "its address for requests", .label = "A", .otherwise = "",
+     .check = address_check},
+    {"events", PARAM_TEXT, PARAM_OPTION, "its address for change hints", .label = "A", .otherwise = "",
+     .check = address_check},
+    {"zone", PARAM_TEXT, PARAM_OPTION, "its rack or building", .label = "Z", .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "it takes the place of the node that had this address", .excludes = "once"},
+    {"once", PARAM_FLAG, PARAM_OPTION, "it is no error if a node has this address"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"node", CELL_NUMBER, "its id"},
+    {NULL},
+};
+
+static enum err limit_fail(struct verb *v, const Pb__OpNodeSet *op)
+{
+    if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
+        DIR_NODE_ADDRESS_BYTES_MAX) {
+        return verb_fail(v, ERR_LIMIT, NULL, "the limit for an address or a zone is %d bytes",
+                         DIR_NODE_ADDRESS_BYTES_MAX);
+    }
+    if (verb_require(v, FEATURE_MANY_NODES) == ERR_UNSUPPORTED) {
+        return verb_fail(
+            v, ERR_LIMIT, NULL,
+            "the limit is %d nodes while some node runs an older version (see `pillarbox ctl cluster status`)",
+            DIR_NODES_FEW_MAX);
+    }
+    return verb_fail(v, ERR_LIMIT, NULL,
+                     "a cluster has at most %d nodes; those that have not joined yet count towards "
+                     "this limit (see `pillarbox ctl node list`)",
+                     DIR_NODES_LIVE_MAX);
+}
+
+static enum err node_add_run(struct verb *v)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    ProtobufCMessage *reply = NULL;
+    op.peer = (char *)(uintptr_t)verb_text(v, "peer_address");
+    op.rpc = (char *)(uintptr_t)verb_text(v, "rpc");
+    op.events = (char *)(uintptr_t)verb_text(v, "events");
+    op.zone = (char *)(uintptr_t)verb_text(v, "zone");
+    op.replace = verb_given(v, "replace");
+    enum err e = verb_node_write(v, &op, &reply);
+    if (e == ERR_EXISTS && verb_given(v, "once")) {
+        return OK;
+    }
+    if (e == ERR_EXISTS) {
+        return verb_fail(v, e, "peer_address", "a node has %s already; if its data directory is lost: --replace",
+                         op.peer);
+    }
+    if (e == ERR_NOTFOUND && op.replace) {
+        return verb_fail_on(v, e, "peer_address", "--replace", "no node has %s", op.peer);
+    }
+    if (e == ERR_LIMIT) {
+        return limit_fail(v, &op);
+    }
+    TRY(e);
+    const uint64_t node = ((const Pb__OpNodeSetResult *)(const void *)reply)->node;
+    VERB_FIELDS(v, {"node", .number = node});
+    verb_say(v, "%" PRIu64, node);
+    return OK;
+}
+
+VERB(node_add) = {
+    .name = "node add",
+    .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
+            "--once: no error if it has been added",
+    .params = params,
+    .fields = fields,
+    .run = node_add_run,
+    .route = "POST /v1/nodes",
+};

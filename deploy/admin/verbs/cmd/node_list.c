@@ -1,0 +1,39 @@
+#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/verb.h"
+#include "storage/directory/nodes.h"
+
+static const struct verb_cell rows[] = {
+    {"node", CELL_NUMBER, "its id"},
+    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
+    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
+    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
+    {"zone", CELL_TEXT, "its rack or building", .before = "\tzone="},
+    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
+    {"host", CELL_TEXT, "the machine that it runs on", .before = "\thost=", .optional = true},
+    {NULL},
+};
+
+static enum err node_list_run(struct verb *v)
+{
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        const Pb__NodeRow *r = map->nodes[i];
+        VERB_ROW(v, {"node", .number = r->node}, {"state", .text = verb_node_state(map, r)}, {"peer", .text = r->peer},
+                 {"rpc", .text = r->rpc}, {"events", .text = r->events}, {"zone", .text = dir_node_zone(r)},
+                 {"disk", .text = verb_node_disk(map, r)}, {"clock", .text = verb_node_clock(&v->arena, map, r)},
+                 {"host", .text = dir_node_host(r)});
+    }
+    return OK;
+}
+
+VERB(node_list) = {
+    .name = "node list",
+    .help = "list the nodes of the cluster, as the asked node knows them",
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = node_list_run,
+    .route = "GET /v1/nodes",
+};

@@ -1,0 +1,32 @@
+#include "deploy/admin/verbs/cluster/nodes.h"
+
+static const struct verb_param params[] = {
+    {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
+    {"force", PARAM_FLAG, PARAM_OPTION, "although it has replicas"},
+    {NULL},
+};
+
+static enum err node_remove_run(struct verb *v)
+{
+    Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
+    uint32_t shards = 0;
+    if (!verb_given(v, "force")) {
+        TRY(verb_node_holds(v, verb_number(v, "node"), &shards));
+    }
+    if (shards > 0) {
+        return verb_fail(v, ERR_PERM, "node",
+                         "node %s has replicas of %u shards: `node drain` it first, or --force if it is lost",
+                         verb_text(v, "node"), shards);
+    }
+    op.remove = true;
+    return verb_node_set(v, &op);
+}
+
+VERB(node_remove) = {
+    .name = "node remove",
+    .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
+    .params = params,
+    .run = node_remove_run,
+    .route = "DELETE /v1/nodes/{node}",
+    .traits = VERB_LONG,
+};

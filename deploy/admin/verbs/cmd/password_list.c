@@ -1,0 +1,44 @@
+#include "deploy/admin/verbs/logins/app_passwords.h"
+#include "deploy/admin/verbs/logins/options.h"
+#include "proto/base/clock.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "of the device or program"},
+    {"protocols", CELL_TEXTS, "where it counts", .before = "\tprotocols=", .between = ","},
+    {"created", CELL_TIME, "when it was made", .before = "\tcreated="},
+    {"expires", CELL_TIME, "when it ends, if ever", .before = "\texpires="},
+    {"expired", CELL_BOOL, "whether that is over", .before = "\texpired="},
+    {NULL},
+};
+
+static enum err password_list_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    const Pb__Credentials *c;
+    TRY(verb_app_passwords_read(v, verb_text(v, "address"), &user, &c));
+    for (size_t i = 0; i < c->n_app_passwords; i++) {
+        const Pb__AppPassword *p = c->app_passwords[i];
+        char *room[VERB_PROTOCOLS_MAX];
+        const struct verb_texts protocols = verb_protocol_names(p->protocols, room);
+        VERB_ROW(v, {"name", .text = p->name}, {"protocols", .texts = protocols.list, .n = protocols.n},
+                 {"created", .seconds = p->created_s}, {"expires", .seconds = p->expires_s, .none = p->expires_s == 0},
+                 {"expired", .flag = p->expires_s != 0 && p->expires_s <= clock_wall_s(clock_system())});
+    }
+    return OK;
+}
+
+VERB(password_list) = {
+    .name = "password list",
+    .help = "list a user's application passwords",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = password_list_run,
+    .route = "GET /v1/users/{address}/app-passwords",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,34 @@
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/public.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/zone/zone_public.h"
+
+static const struct verb_param params[] = {
+    {"source", PARAM_CHOICE, PARAM_SUBJECT, "whose values", .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
+    {NULL},
+};
+
+static enum err profile_remove(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    (void)user;
+    if (op->setting->version == 0) {
+        return ERR_NOTFOUND;
+    }
+    op->remove = true;
+    verb_audit(v, op->setting->name, verb_public_state(v, op->setting), "");
+    return OK;
+}
+
+static enum err public_remove_run(struct verb *v)
+{
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, verb_text(v, "source"), profile_remove, NULL);
+}
+
+VERB(public_remove) = {
+    .name = "public remove",
+    .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
+    .params = params,
+    .run = public_remove_run,
+    .route = "DELETE /v1/public/{source}",
+};

@@ -1,0 +1,74 @@
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/public.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/zone/zone_public.h"
+#include "proto/base/scope.h"
+
+#define WHY_BYTES_MAX 4096
+
+static const struct verb_param params[] = {
+    {"hostname", PARAM_TEXT, PARAM_OPTION, "as the key public.hostname", .label = "HOST"},
+    {"ports", PARAM_TEXT, PARAM_OPTION, "as public.ports", .label = "LIST"},
+    {"spf", PARAM_TEXT, PARAM_OPTION, "as public.spf", .label = "TERMS"},
+    {"mx", PARAM_TEXT, PARAM_OPTION, "as public.mx", .label = "HOSTS"},
+    {"https", PARAM_TEXT, PARAM_OPTION, "as public.https", .label = "on|off"},
+    {"mta_sts", PARAM_TEXT, PARAM_OPTION, "as public.mta_sts", .label = "MODE"},
+    {NULL},
+};
+
+static void field_change(const struct verb *v, const char *name, char **field)
+{
+    if (verb_given(v, name)) {
+        *field = (char *)(uintptr_t)verb_text(v, name);
+    }
+}
+
+/* What is not given stays as it is. */
+static void profile_change(const struct verb *v, Pb__PublicProfile *io)
+{
+    field_change(v, "hostname", &io->hostname);
+    field_change(v, "ports", &io->ports);
+    field_change(v, "spf", &io->spf);
+    field_change(v, "mx", &io->mx);
+    field_change(v, "https", &io->https);
+    field_change(v, "mta_sts", &io->mta_sts);
+}
+
+/* given: the profile if none is stored yet. */
+static enum err profile_edit(struct verb *v, Pb__OpSettingSet *op, void *given)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    const char *before = verb_public_state(v, op->setting);
+    if (op->setting->public_profile == NULL) {
+        op->setting->public_profile = given;
+    }
+    profile_change(v, op->setting->public_profile);
+    TRY(verb_fail_why(v, zone_public_check_whole(op->setting->public_profile, &why), &why));
+    verb_audit(v, op->setting->name, before, verb_public_state(v, op->setting));
+    return OK;
+}
+
+static enum err public_set_run(struct verb *v)
+{
+    Pb__PublicProfile given = PB__PUBLIC_PROFILE__INIT;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (v->n_args == 0) {
+        return verb_misuse(v, NULL, "it needs a value");
+    }
+    profile_change(v, &given);
+    enum err e = zone_public_check(&given, &why);
+    if (e != OK) {
+        return verb_fail_as(v, VERB_REFUSED, verb_fail_why(v, e, &why));
+    }
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, PUBLIC_BY_OPERATOR, profile_edit, &given);
+}
+
+VERB(public_set) = {
+    .name = "public set",
+    .help = "set what `domain dns` and mail programs get, written as the keys public.*; \"\" unsets one",
+    .params = params,
+    .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},
+    .run = public_set_run,
+    .route = "PATCH /v1/public",
+};

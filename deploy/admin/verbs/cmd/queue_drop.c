@@ -1,0 +1,20 @@
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err queue_drop_run(struct verb *v)
+{
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__DROP);
+}
+
+VERB(queue_drop) = {
+    .name = "queue drop",
+    .help = "delete queued mail, and tell nobody (filters: see `queue list`)",
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_drop_run,
+    .route = "POST /v1/queue/drop",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,169 @@
+#include <inttypes.h>
+#include <string.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/admin/verbs/own_arena.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/queue_lease.h"
+#include "proto/schema/queue_admin.pb-c.h"
+
+#define NAMES_MAX 10
+
+static const struct verb_param params[] = {
+    {"host", PARAM_WORD, PARAM_SUBJECT, "the name of the relay's machine, or its relay.pod_name"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"dead", CELL_NUMBER, "the host's relays whose leases end, with those of its earlier processes"},
+    {"heard", CELL_NUMBER, "its relays that a node still hears; they keep their mail"},
+    {NULL},
+};
+
+/* The relays of one host, as all nodes know them. */
+struct host_relays {
+    size_t n;
+    uint64_t ids[QUEUE_DEAD_RELAYS_MAX];
+    bool heard[QUEUE_DEAD_RELAYS_MAX]; /* by any node */
+};
+
+static enum err node_ask(struct verb *v, uint64_t node, Pb__ReadQueueRelays req, const Pb__ReadQueueRelaysResult **out)
+{
+    ProtobufCMessage *reply = NULL;
+    req.node = node;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_QUEUE_RELAYS, &req.base, &reply));
+    *out = (const Pb__ReadQueueRelaysResult *)(const void *)reply;
+    return OK;
+}
+
+static enum err node_report(struct verb *v, uint64_t node, enum err e)
+{
+    if (e == OK) {
+        return OK;
+    }
+    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node,
+                     e == ERR_UNSUPPORTED ? "it runs an older version, or the node that ctl talks to does"
+                                          : err_text(e));
+}
+
+static enum err relays_add(struct verb *v, uint64_t node, Pb__ReadQueueRelays req, struct host_relays *all)
+{
+    const Pb__ReadQueueRelaysResult *known;
+    VERB_OWN_ARENA(v);
+    TRY(node_ask(v, node, req, &known));
+    for (size_t i = 0; i < known->n_relays; i++) {
+        size_t at = 0;
+        while (at < all->n && all->ids[at] != known->relays[i]->id) {
+            at++;
+        }
+        if (at < QUEUE_DEAD_RELAYS_MAX) {
+            all->n += at == all->n;
+            all->ids[at] = known->relays[i]->id;
+            all->heard[at] = all->heard[at] || known->relays[i]->heard;
+        }
+    }
+    return OK;
+}
+
+static bool is_named_before(const Pb__ReadQueueRelaysResult *known, size_t at)
+{
+    for (size_t i = 0; i < at; i++) {
+        if (!known->relays[i]->heard && known->relays[i]->host != NULL &&
+            strcmp(known->relays[i]->host->name, known->relays[at]->host->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err host_unknown(struct verb *v)
+{
+    const Pb__ReadQueueRelays all = PB__READ_QUEUE_RELAYS__INIT;
+    const Pb__ReadQueueRelaysResult *known;
+    const char *names = "";
+    TRY(node_ask(v, 0, all, &known));
+    for (size_t i = 0, n = 0; i < known->n_relays && n < NAMES_MAX; i++) {
+        const Pb__QueueRelay *r = known->relays[i];
+        if (!r->heard && r->host != NULL && !is_named_before(known, i)) {
+            names = arena_printf(&v->arena, "%s%s%s", names, n++ == 0 ? "; relays have fallen silent on " : ", ",
+                                 verb_safe(&v->arena, r->host->name));
+        }
+        TRY_ALLOC(names);
+    }
+    return verb_fail(v, ERR_NOTFOUND, "host", "no relay has called from '%s'%s",
+                     verb_safe(&v->arena, verb_text(v, "host")), names);
+}
+
+/* Any node may come to lead a shard with their leases. */
+static enum err nodes_tell(struct verb *v, const struct verb_node_list *nodes, Pb__ReadQueueRelays req)
+{
+    struct host_relays unwanted = {.n = 0};
+    enum err failed = OK;
+    bool audited = false;
+    for (size_t i = 0; i < nodes->n; i++) {
+        if (nodes->at[i].down) {
+            continue;
+        }
+        if (!audited) {
+            verb_audit(v, arena_printf(&v->arena, "host %s", req.host), "", "relays=dead");
+            verb_audit_scope(v, NULL, NULL);
+            verb_audit_with_read(v->audit);
+        }
+        const enum err e = relays_add(v, nodes->at[i].id, req, &unwanted);
+        audited = audited || e == OK;
+        if (e != OK) {
+            failed = node_report(v, nodes->at[i].id, e);
+        }
+    }
+    return failed;
+}
+
+static enum err queue_reclaim_run(struct verb *v)
+{
+    struct verb_node_list nodes;
+    struct host_relays all = {.n = 0};
+    uint64_t dead[QUEUE_DEAD_RELAYS_MAX];
+    Pb__ReadQueueRelays req = PB__READ_QUEUE_RELAYS__INIT;
+    req.host = (char *)(uintptr_t)verb_text(v, "host");
+    TRY(verb_node_list(v, &nodes));
+    for (size_t i = 0; i < nodes.n; i++) {
+        if (!nodes.at[i].down) {
+            TRY(node_report(v, nodes.at[i].id, relays_add(v, nodes.at[i].id, req, &all)));
+        }
+    }
+    if (all.n == 0) {
+        return host_unknown(v);
+    }
+    req.dead = dead;
+    for (size_t i = 0; i < all.n; i++) {
+        if (!all.heard[i]) {
+            dead[req.n_dead++] = all.ids[i];
+        }
+    }
+    if (req.n_dead == 0) {
+        return verb_fail(v, ERR_LOCKED, "host",
+                         "its relays are still heard, and keep their mail; if they have just died, repeat this in 30 "
+                         "seconds");
+    }
+    TRY(nodes_tell(v, &nodes, req));
+    VERB_FIELDS(v, {"dead", .number = req.n_dead}, {"heard", .number = all.n - req.n_dead});
+    verb_say(v, "the mail of the host's silent relays goes to other relays in two seconds");
+    if (all.n > req.n_dead) {
+        verb_warn(v, "some of its relays are still heard, and keep their mail; if they have just died, repeat this in "
+                     "30 seconds");
+    }
+    return OK;
+}
+
+VERB(queue_reclaim) = {
+    .name = "queue reclaim",
+    .help = "give the mail of a relay that you know to be dead to other relays, without waiting for relay.lease; if it "
+            "is only cut off, mail can arrive twice",
+    .params = params,
+    .fields = fields,
+    .run = queue_reclaim_run,
+    .route = "POST /v1/queue/reclaim",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,21 @@
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err queue_release_run(struct verb *v)
+{
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__RELEASE);
+}
+
+VERB(queue_release) = {
+    .name = "queue release",
+    .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
+            "see `queue list`)",
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_release_run,
+    .route = "POST /v1/queue/release",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
+};

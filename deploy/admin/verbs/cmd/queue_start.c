@@ -1,0 +1,22 @@
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err start_shard(struct verb *v, struct shard_id shard, void *user)
+{
+    (void)user;
+    return verb_queue_stop_shard(v, shard, NULL);
+}
+
+static enum err queue_start_run(struct verb *v)
+{
+    return verb_queue_shards(v, start_shard, NULL);
+}
+
+VERB(queue_start) = {
+    .name = "queue start",
+    .help = "send again after `queue stop`, a restore or a recovery; held mail stays held",
+    .run = queue_start_run,
+    .route = "POST /v1/queue/start",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,29 @@
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"reason", PARAM_WORD, PARAM_OPTION, "one line, which `queue status` shows", .label = "TEXT",
+     .otherwise = "stopped by the operator", .check = verb_queue_reason_check},
+    {NULL},
+};
+
+static enum err stop_shard(struct verb *v, struct shard_id shard, void *user)
+{
+    (void)user;
+    return verb_queue_stop_shard(v, shard, verb_text(v, "reason"));
+}
+
+static enum err queue_stop_run(struct verb *v)
+{
+    return verb_queue_shards(v, stop_shard, NULL);
+}
+
+VERB(queue_stop) = {
+    .name = "queue stop",
+    .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
+    .params = params,
+    .run = queue_stop_run,
+    .route = "POST /v1/queue/stop",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,57 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/domains/report.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the reports for this one"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"day", CELL_TEXT, "in UTC"},
+    {"kind", CELL_TEXT, "dmarc or tls"},
+    {"domain", CELL_TEXT, "the one that gets it"},
+    {"count", CELL_NUMBER, "messages or sessions"},
+    {"omitted", CELL_NUMBER, "messages that are left out"},
+    {NULL},
+};
+
+struct listing {
+    struct verb *verb;
+    const char *domain; /* NULL: all */
+};
+
+static enum err report_row(const Pb__Report *report, void *user)
+{
+    const struct listing *l = user;
+    char day[REPORT_DAY_BYTES];
+    report_day_text(report->day, day);
+    if (l->domain == NULL || slice_ieq_str(slice_str(report->domain), l->domain)) {
+        VERB_ROW(l->verb, {"day", .text = day}, {"kind", .text = report_kind_name(report)},
+                 {"domain", .text = report->domain}, {"count", .number = report->count},
+                 {"omitted", .number = report->omitted});
+    }
+    return OK;
+}
+
+static enum err report_list_run(struct verb *v)
+{
+    const struct report_source directory = verb_report_source(v);
+    struct listing l = {.verb = v};
+    if (verb_given(v, "domain")) {
+        TRY(verb_domain_new(v, verb_text(v, "domain"), &l.domain));
+    }
+    return report_read_list(&directory, report_row, &l);
+}
+
+VERB(report_list) = {
+    .name = "report list",
+    .help = "list the DMARC and TLS reports that are not sent yet: day, kind, domain, messages or sessions, messages "
+            "left out",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = report_list_run,
+    .route = "GET /v1/reports",
+    .role = ROLE_PROVIDER,
+};

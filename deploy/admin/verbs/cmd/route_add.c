@@ -1,0 +1,243 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/sending/route.h"
+#include "deploy/admin/verbs/verb.h"
+#include "frontend/route/route_rule.h"
+#include "frontend/route/smarthost.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define NAME_BYTES_MAX 63
+
+#define WHY_BYTES_MAX 4096
+
+static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    char option[64];
+    if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
+        return verb_fail(v, ERR_INVAL, p->name, "%s takes a number from 1 to %" PRIu64,
+                         verb_option_name(p->name, option), p->max);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "routes are looked at in the order of their names"},
+    {"from", PARAM_TEXT, PARAM_OPTION, "it is for these senders and their domains", .otherwise = ""},
+    {"to", PARAM_TEXT, PARAM_OPTION, "for these domains of recipients", .otherwise = ""},
+    {"site", PARAM_TEXT, PARAM_OPTION, "for these MX hosts", .otherwise = ""},
+    {"direct", PARAM_FLAG, PARAM_OPTION, "the mail goes to the MX hosts"},
+    {"smarthost", PARAM_TEXT, PARAM_OPTION, "it goes to these servers", .otherwise = ""},
+    {"tls", PARAM_TEXT, PARAM_OPTION, "with them: verify, require, may or off", .otherwise = "verify"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "the login there", .otherwise = ""},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .otherwise = ""},
+    {"source", PARAM_TEXT, PARAM_OPTION, "it leaves from these IP addresses", .otherwise = ""},
+    {"helo", PARAM_TEXT, PARAM_OPTION, "the name in EHLO", .otherwise = ""},
+    {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000, .check = limit_check},
+    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000, .check = limit_check},
+    {"dkim", PARAM_TEXT, PARAM_OPTION, "the signatures that it gets: both, rsa or none", .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "a route of this name"},
+    {NULL},
+};
+
+/* --- lists --- */
+
+/* Each checks one item, and appends it as it is stored. ERR_INVAL. */
+typedef enum err (*item_fn)(struct slice item, struct arena *arena, struct buf *out);
+
+static enum err pattern_append(struct slice item, enum domain_syntax syntax, struct arena *arena, struct buf *out)
+{
+    if (slice_istarts_with(item, "*.")) {
+        TRY(buf_append_str(out, "*."));
+        item = slice_sub(item, 2, item.n);
+    }
+    TRY(domain_name_parse(arena, item, syntax, &item));
+    return buf_append_slice(out, item);
+}
+
+static enum err host_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    return pattern_append(item, DOMAIN_DNS, arena, out);
+}
+
+static enum err domain_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    return pattern_append(item, DOMAIN_HOSTED, arena, out);
+}
+
+static enum err sender_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    struct mail_address sender = mail_address_split(item);
+    if (!sender.has_at) {
+        return domain_item(item, arena, out);
+    }
+    if (sender.local.n == 0 || slice_eq_str(sender.local, "*") || mail_address_has_at(sender.local) ||
+        slice_find(sender.local, ' ') < sender.local.n) {
+        return ERR_INVAL;
+    }
+    TRY(buf_append(out, item.p, sender.local.n + 1));
+    return domain_item(sender.domain, arena, out);
+}
+
+static enum err address_item(struct slice item, struct arena *arena, struct buf *out)
+{
+    struct ip ip;
+    (void)arena;
+    TRY(ip_parse(item, &ip));
+    return buf_append_slice(out, item);
+}
+
+struct list_param {
+    const char *name, *takes;
+    item_fn item;
+    char ***items;
+    size_t *n_items;
+};
+
+static enum err item_read(struct verb *v, const struct list_param *p, struct slice item)
+{
+    SCOPED_BUF(text, 512);
+    enum err e = p->item(item, &v->arena, &text);
+    if (e != OK) {
+        return verb_fail(v, e, p->name, "--%s takes %s, not '%.*s'", p->name, p->takes, (int)item.n,
+                         (const char *)item.p);
+    }
+    char *copy = arena_slice_str(&v->arena, buf_slice(&text));
+    TRY_ALLOC(copy);
+    (*p->items)[(*p->n_items)++] = copy;
+    return OK;
+}
+
+static enum err list_read(struct verb *v, const struct list_param *p)
+{
+    struct slice rest = slice_str(verb_text(v, p->name));
+    *p->items = arena_calloc(&v->arena, rest.n, sizeof(char *));
+    TRY_ALLOC(*p->items);
+    while (rest.n > 0) {
+        TRY(item_read(v, p, piece_take(&rest, ',')));
+    }
+    return OK;
+}
+
+static enum err lists_read(struct verb *v, Pb__Route *r)
+{
+    const struct list_param lists[] = {
+        {"from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
+        {"to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
+        {"site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
+        {"source", "IP addresses", address_item, &r->sources, &r->n_sources},
+    };
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        TRY(list_read(v, &lists[i]));
+    }
+    return OK;
+}
+
+static enum err password_read(void *verb, struct buf *out, struct buf *why)
+{
+    return verb_read(verb, "password_file", out, why);
+}
+
+static enum err smarthosts_read(struct verb *v, Pb__Route *r)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    const struct smarthost_options options = {verb_text(v, "smarthost"),     verb_text(v, "tls"), verb_text(v, "user"),
+                                              verb_text(v, "password_file"), password_read,       v};
+    if (!verb_given(v, "smarthost") &&
+        (verb_given(v, "tls") || verb_given(v, "user") || verb_given(v, "password_file"))) {
+        return verb_fail(v, ERR_INVAL, "smarthost", "--tls, --user and --password-file need --smarthost");
+    }
+    return verb_fail_why(v, smarthosts_parse(&options, &v->arena, r, &why), &why);
+}
+
+static enum err route_read(struct verb *v, Pb__Route *r)
+{
+    for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
+        /* A script's empty --to must not make a route for all mail. */
+        if (arg->text != NULL && (arg->text[0] == '\0' || !verb_printable(arg->text))) {
+            return verb_fail(v, ERR_INVAL, arg->name, "an argument is empty, or has control characters");
+        }
+    }
+    r->direct = verb_given(v, "direct");
+    r->helo = (char *)(uintptr_t)verb_text(v, "helo");
+    r->dkim = (char *)(uintptr_t)verb_text(v, "dkim");
+    r->connections_max = (uint32_t)verb_number(v, "connections");
+    r->messages_minute = (uint32_t)verb_number(v, "messages_minute");
+    TRY(lists_read(v, r));
+    return smarthosts_read(v, r);
+}
+
+/* --- the route --- */
+
+/* NULL: there is none. */
+static const char *route_problem(const char *name, const Pb__Route *r)
+{
+    bool limits = route_decides(r, ROUTE_TOPIC_SITE_LIMITS) || route_decides(r, ROUTE_TOPIC_DOMAIN_LIMITS);
+    if (strlen(name) > NAME_BYTES_MAX || strchr(name, '.') != NULL || !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
+        return "a name has up to 63 letters, digits, '-' and '_'";
+    }
+    if (r->helo[0] != '\0' && !domain_name_valid(slice_str(r->helo), DOMAIN_DNS)) {
+        return "--helo takes a host name";
+    }
+    enum route_dkim dkim;
+    if (route_decides(r, ROUTE_TOPIC_DKIM) && route_dkim_parse(r->dkim, &dkim) != OK) {
+        return "--dkim takes both, rsa or none";
+    }
+    if (r->direct && r->n_smarthosts > 0) {
+        return "mail goes either --direct or to a --smarthost";
+    }
+    if (limits && r->n_from > 0 && r->n_sources == 0) {
+        return "senders share a site's limits unless they have their own --source or --smarthost (see `pillarbox ctl "
+               "limit`)";
+    }
+    if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
+        !route_decides(r, ROUTE_TOPIC_DKIM)) {
+        return "it needs --smarthost, --direct, --source, --helo, --dkim or a limit";
+    }
+    return NULL;
+}
+
+static enum err route_put(struct verb *v, Pb__OpSettingSet *op, void *route)
+{
+    if (op->setting->version != 0 && !verb_given(v, "replace")) {
+        return verb_fail(v, ERR_EXISTS, "name", "there is a route of this name; --replace changes it");
+    }
+    verb_audit(v, op->setting->name, verb_route_options(v, op->setting->route), verb_route_options(v, route));
+    op->setting->route = route;
+    return OK;
+}
+
+static enum err route_add_run(struct verb *v)
+{
+    Pb__Route route = PB__ROUTE__INIT;
+    const char *name = verb_text(v, "name");
+    TRY(route_read(v, &route));
+    if (name[0] == '-') {
+        return verb_misuse(v, "name", "it does not begin with a dash");
+    }
+    const char *problem = route_problem(name, &route);
+    if (problem != NULL) {
+        return verb_fail(v, ERR_INVAL, NULL, "%s", problem);
+    }
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
+    if (e == ERR_LIMIT) {
+        return verb_fail(v, e, NULL, "there can be 1,000 routes, of 64 KiB each");
+    }
+    return e;
+}
+
+VERB(route_add) = {
+    .name = "route add",
+    .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
+            "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
+            "has them",
+    .params = params,
+    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
+             "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
+             "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
+    .run = route_add_run,
+    .route = "POST /v1/routes",
+};

@@ -1,0 +1,16 @@
+#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/verb.h"
+
+static enum err sender_block_run(struct verb *v)
+{
+    return verb_senders_run(v, &(struct verb_senders_kind){.edit = verb_senders_put});
+}
+
+VERB(sender_block) = {
+    .name = "sender block",
+    .help = "refuse these senders' mail for a user, or put it into Junk; --file: those of a file (-: stdin)",
+    .params = verb_senders_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SENDERS_TOO_LARGE},
+    .run = sender_block_run,
+};

@@ -1,0 +1,54 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only this user's lists"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"user", CELL_TEXT, "whose list it is on"},
+    {"sender", CELL_TEXT, "an address, or @DOMAIN"},
+    {"list", CELL_TEXT, "blocked or allowed"},
+    {NULL},
+};
+
+static void entry_rows(struct verb *v, const char *user, char *const *entries, size_t n, const char *list)
+{
+    for (size_t i = 0; i < n; i++) {
+        VERB_ROW(v, {"user", .text = user}, {"sender", .text = entries[i]}, {"list", .text = list});
+    }
+}
+
+static enum err lists_give(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    (void)user;
+    if (setting != NULL) {
+        entry_rows(v, setting->name, setting->senders->blocked, setting->senders->n_blocked, "blocked");
+        entry_rows(v, setting->name, setting->senders->allowed, setting->senders->n_allowed, "allowed");
+    }
+    return OK;
+}
+
+static enum err sender_list_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *account;
+    Pb__Setting *setting;
+    if (!verb_given(v, "user")) {
+        return verb_setting_list(v, PB__SETTING_KIND__SETTING_SENDERS, lists_give, NULL);
+    }
+    TRY(verb_account_find(v, verb_text(v, "user"), &account));
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SENDERS, account->name, &setting));
+    return lists_give(v, setting, NULL);
+}
+
+VERB(sender_list) = {
+    .name = "sender list",
+    .help = "list the senders that a user, or each user, has blocked and allowed",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = sender_list_run,
+};

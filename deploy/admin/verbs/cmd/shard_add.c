@@ -1,0 +1,64 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/cluster/growth.h"
+#include "deploy/admin/verbs/sending/queue.h"
+#include "proto/rpc/queue.h"
+
+static const struct verb_param params[] = {
+    {"count", PARAM_NUMBER, PARAM_POSITION, "how many are added", .otherwise = "1", .min = 1, .excludes = "total"},
+    {"total", PARAM_NUMBER, PARAM_OPTION, "how many the cluster is to have", .label = "COUNT", .min = 1},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"shards", CELL_NUMBER, "that the cluster has, without the directory"},
+    {"added", CELL_NUMBER, "those of them that are new"},
+    {NULL},
+};
+
+/* A queue that is stopped stays so for the accounts of the new shards. */
+static enum err queue_stop_follows(struct verb *v, uint32_t before, uint32_t total)
+{
+    const Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
+    ProtobufCMessage *reply;
+    TRY(verb_call(v, (struct shard_id){1}, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
+    char reason[QUEUE_REPLY_BYTES_MAX + 1]; /* each stop resets the arena */
+    snprintf(reason, sizeof(reason), "%s", ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped);
+    for (struct shard_id shard = {before + 1}; reason[0] != '\0' && shard.v <= total; shard.v++) {
+        TRY(verb_queue_stop_shard(v, shard, reason));
+    }
+    return OK;
+}
+
+static enum err shard_add_run(struct verb *v)
+{
+    Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
+    uint32_t before;
+    uint32_t total;
+    if (verb_number(v, "total") > SHARDS_MAX || verb_number(v, "count") > SHARDS_MAX) {
+        return ERR_LIMIT;
+    }
+    op.total = (uint32_t)verb_number(v, "total");
+    if (op.total == 0) {
+        op.more = (uint32_t)verb_number(v, "count");
+    }
+    TRY(verb_shards_add(v, op, &before, &total));
+    TRY(queue_stop_follows(v, before, total));
+    if (op.total != 0 && op.total < before) {
+        return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and their number never falls", before);
+    }
+    VERB_FIELDS(v, {"shards", .number = total}, {"added", .number = total - before});
+    verb_say(v, "%u shards, %u of them new", total, total - before);
+    return OK;
+}
+
+VERB(shard_add) = {
+    .name = "shard add",
+    .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
+    .params = params,
+    .fields = fields,
+    .errors = VERB_GROWTH_ERRORS,
+    .run = shard_add_run,
+    .route = "POST /v1/shards",
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,49 @@
+#include "deploy/admin/verbs/cluster/balance.h"
+
+static const struct verb_cell rows[] = {
+    {"shard", CELL_NUMBER, "0 is the directory"},
+    {"bytes", CELL_BYTES, "of one replica", .before = "\tbytes=", .title = "size"},
+    {"requests_per_minute", CELL_NUMBER, "its load", .before = "\trequests/min=", .title = "requests/min"},
+    {"leader", CELL_NUMBER, "the node that leads it", .before = "\tleader="},
+    {"planned", CELL_NUMBERS, "the nodes that should have it", .before = "\tplanned="},
+    {"pinned", CELL_BOOL, "an operator has placed it", .before = "\tpinned="},
+    {NULL},
+};
+
+static enum err shard_row(struct verb *v, const Pb__BalanceShard *s)
+{
+    if (s->plan == NULL) {
+        return ERR_CORRUPT;
+    }
+    VERB_ROW(v, {"shard", .number = s->plan->shard}, {"bytes", .number = s->bytes, .none = !s->reported},
+             {"requests_per_minute", .number = s->requests, .none = !s->reported || s->plan->shard == 0},
+             {"leader", .number = s->leader, .none = !s->reported},
+             {"planned", .numbers = s->plan->nodes, .n = s->plan->n_nodes}, {"pinned", .flag = s->pinned});
+    return OK;
+}
+
+static enum err shard_list_run(struct verb *v)
+{
+    Pb__ReadBalance req = PB__READ_BALANCE__INIT;
+    req.shards = true;
+    for (;;) {
+        const Pb__ReadBalanceResult *page;
+        TRY(verb_balance_read(v, &req, &page));
+        for (size_t i = 0; i < page->n_shards; i++) {
+            TRY(shard_row(v, page->shards[i]));
+        }
+        if (page->next <= req.from) {
+            return OK;
+        }
+        req.from = page->next;
+    }
+}
+
+VERB(shard_list) = {
+    .name = "shard list",
+    .help = "list each shard's size, load and leader, the nodes that it is planned on, and whether it is pinned",
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = shard_list_run,
+    .route = "GET /v1/shards",
+};

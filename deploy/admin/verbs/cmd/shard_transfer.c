@@ -1,0 +1,44 @@
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/admin/verbs/cluster/shards.h"
+
+static const struct verb_param params[] = {
+    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {"node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the transfer"},
+    {NULL},
+};
+
+static bool is_led_by(const Pb__ReadShardResult *s, uint64_t node)
+{
+    return s->leader == node;
+}
+
+static enum err shard_transfer_run(struct verb *v)
+{
+    Pb__OpShardSet op = PB__OP_SHARD_SET__INIT;
+    const Pb__ReadShardResult *s;
+    op.shard = (uint32_t)verb_number(v, "shard");
+    op.leader = verb_number(v, "node");
+    TRY(verb_shard(v, op.shard, &s));
+    if (!verb_shard_has_voter(s, op.leader)) {
+        return verb_fail(v, ERR_INVAL, "node",
+                         "the node is no voter of the shard (see `pillarbox ctl shard status`) %s: %s",
+                         verb_text(v, "node"), err_text(ERR_INVAL));
+    }
+    TRY(verb_shard_set(v, &op));
+    if (verb_given(v, "no_wait")) {
+        return OK;
+    }
+    return verb_shard_wait(v, op.shard, is_led_by, op.leader);
+}
+
+VERB(shard_transfer) = {
+    .name = "shard transfer",
+    .help = "let a voter lead a shard, now and whenever it is up",
+    .params = params,
+    .rows = verb_shard_cells,
+    .forms = FORM_LINES,
+    .run = shard_transfer_run,
+    .route = "POST /v1/shards/{shard}/transfer",
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,22 @@
+#include "deploy/admin/verbs/cluster/shards.h"
+
+static const struct verb_param params[] = {
+    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {NULL},
+};
+
+static enum err shard_unpin_run(struct verb *v)
+{
+    Pb__OpShardSet op = PB__OP_SHARD_SET__INIT;
+    op.shard = (uint32_t)verb_number(v, "shard");
+    op.unpin = true;
+    return verb_shard_set(v, &op);
+}
+
+VERB(shard_unpin) = {
+    .name = "shard unpin",
+    .help = "return a moved or transferred shard to automatic placement",
+    .params = params,
+    .run = shard_unpin_run,
+    .route = "POST /v1/shards/{shard}/unpin",
+};

@@ -1,0 +1,28 @@
+#include "deploy/admin/verbs/users/share.h"
+
+static const struct verb_param params[] = {
+    {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
+    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user, or anyone"},
+    {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this one"},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
+    {NULL},
+};
+
+static enum err share_remove_run(struct verb *v)
+{
+    struct account_ref owner;
+    struct share_change change = {.folder = verb_text_or(v, "folder", ""),
+                                  .subtree = !verb_given(v, "folder") || verb_given(v, "recursive")};
+    TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
+    TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
+    return verb_share_set(v, &owner, &change);
+}
+
+VERB(share_remove) = {
+    .name = "share remove",
+    .help = "take a grantee's rights away, also in running sessions; without FOLDER, on all of the owner's folders",
+    .params = params,
+    .run = share_remove_run,
+    .route = "DELETE /v1/users/{address}/shares/{grantee}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,40 @@
+#include "deploy/admin/verbs/sieve/sieve.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/base/scope.h"
+
+static const struct verb_param params[] = {
+    VERB_SIEVE_OWNER_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "the script's name"},
+    {"bytes", CELL_BYTES, "the size of its text"},
+    {"active", CELL_BOOL, "whether it runs at each delivery", .title = "state"},
+    {NULL},
+};
+
+static enum err sieve_list_run(struct verb *v)
+{
+    struct verb_scripts all;
+    SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
+    TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
+    TRY(verb_scripts_list(&s, &all));
+    for (size_t i = 0; i < all.n; i++) {
+        const struct script_info *script = &all.list[i];
+        VERB_ROW(v, {"name", .text = script->name}, {"bytes", .number = script->bytes},
+                 {"active", .flag = script->active, .shown = script->active ? "active" : "-"});
+    }
+    return OK;
+}
+
+VERB(sieve_list) = {
+    .name = "sieve list",
+    .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = sieve_list_run,
+    .route = "GET /v1/users/{address}/scripts",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,392 @@
+#include "deploy/admin/migration/maildir/maildir_probe.h"
+#include "deploy/admin/migration/maildir/maildir_reader.h"
+#include "deploy/admin/migration/protocols/source_probe.h"
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/sources/source.h"
+#include "deploy/admin/verbs/users/walk.h"
+#include "frontend/backend/folders.h"
+#include "frontend/dns/endpoint.h"
+#include "frontend/external/external_url.h"
+#include "frontend/net/tls_clients.h"
+#include "frontend/route/smarthost.h"
+#include "frontend/source/source_name.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
+#include "proto/rpc/flags.h"
+#include "proto/rpc/namespace.h"
+
+#define TEXT_BYTES_MAX 4096 /* of each option */
+#define CA_BYTES_MAX (48 * 1024)
+#define REASON_BYTES_MAX 8192
+
+static const struct verb_param params[] = {
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "the source's name, for `account import --source`"},
+    {"imap", PARAM_TEXT, PARAM_OPTION, "its IMAP server", .label = "HOST:PORT"},
+    {"pop3", PARAM_TEXT, PARAM_OPTION, "its POP3 server", .label = "HOST:PORT"},
+    {"managesieve", PARAM_TEXT, PARAM_OPTION, "its ManageSieve server", .label = "HOST:PORT"},
+    {"lmtp", PARAM_TEXT, PARAM_OPTION, "where it takes the mail of remote accounts", .label = "HOST:PORT"},
+    {"tls", PARAM_CHOICE, PARAM_OPTION, "what is required of their TLS", .otherwise = "verify",
+     .choices = VERB_SOURCE_TLS_WORDS},
+    {"ca_file", PARAM_INPUT, PARAM_OPTION, "the certificates to trust instead of the system's", .label = "FILE"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "its master user", .label = "MASTER", .otherwise = "", .needs = "password_file"},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "that user's password", .label = "FILE", .needs = "user"},
+    {"login_format", PARAM_TEXT, PARAM_OPTION,
+     "the one name with which that user logs in for an account, with %m, %u, %n and %d", .label = "FORMAT",
+     .otherwise = "", .needs = "user", .excludes = "token_url"},
+    {"token_url", PARAM_TEXT, PARAM_OPTION, "where that user, an OAuth client, gets a token for XOAUTH2",
+     .label = "URL", .otherwise = "", .needs = "user"},
+    {"token_scope", PARAM_TEXT, PARAM_OPTION, "the scope of that token", .label = "SCOPE", .otherwise = "",
+     .needs = "token_url"},
+    {"try", PARAM_TEXT, PARAM_OPTION, "log in once for this user, as a test", .label = "USER", .needs = "user"},
+    {"connections", PARAM_NUMBER, PARAM_OPTION, "how many accounts may be read at once", .label = "N", .min = 1,
+     .max = 1000},
+    {"estimated_sizes", PARAM_FLAG, PARAM_OPTION, "the sizes that its IMAP server tells are estimates"},
+    {"skip_folders", PARAM_TEXT, PARAM_OPTION, "folders that hold no mail, such as Calendar", .label = "NAME,...",
+     .otherwise = ""},
+    {"maildir", PARAM_TEXT, PARAM_OPTION, "an account's Maildir, with %d, %n and %u", .label = "PATH", .otherwise = ""},
+    {"layout", PARAM_CHOICE, PARAM_OPTION, "how folders lie in it", .otherwise = "maildir++",
+     .choices = VERB_SOURCE_LAYOUT_WORDS},
+    {"scripts", PARAM_TEXT, PARAM_OPTION, "the directory of its Sieve scripts", .label = "PATH", .otherwise = ""},
+    {"active_script", PARAM_TEXT, PARAM_OPTION, "the link to the active one", .label = "PATH", .otherwise = ""},
+    {"prefix", PARAM_TEXT, PARAM_OPTION, "what clients see in front of each folder", .label = "TEXT", .otherwise = ""},
+    {"separator", PARAM_TEXT, PARAM_OPTION, "what they see between the levels", .label = "CHAR", .otherwise = "."},
+    {"uidl_format", PARAM_TEXT, PARAM_OPTION, "Dovecot's pop3_uidl_format", .label = "FORMAT",
+     .otherwise = "%08Xu%08Xv"},
+    {"uses", PARAM_TEXT, PARAM_OPTION, "more special uses, such as junk=spam", .label = "USE=NAME,...",
+     .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "a source of this name"},
+    {NULL},
+};
+
+static char *option_text(const struct verb *v, const char *name)
+{
+    return (char *)(uintptr_t)verb_text(v, name);
+}
+
+static enum err source_arguments_check(struct verb *v)
+{
+    const char *name = verb_text(v, "name");
+    for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
+        bool may_be_empty = strcmp(arg->name, "prefix") == 0;
+        if (arg->text != NULL && ((arg->text[0] == '\0' && !may_be_empty) || !verb_printable(arg->text) ||
+                                  strlen(arg->text) > TEXT_BYTES_MAX)) {
+            return verb_fail(v, ERR_INVAL, arg->name, "an argument is empty, too long, or has control characters");
+        }
+    }
+    if (name[0] == '-') {
+        return verb_misuse(v, "name", "it does not begin with a dash");
+    }
+    if (strlen(name) > VERB_SOURCE_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
+        !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
+        return verb_fail(v, ERR_INVAL, "name", "a name has up to 63 letters, digits, '-' and '_'");
+    }
+    if (!verb_given(v, "imap") && !verb_given(v, "maildir")) {
+        return verb_fail(v, ERR_INVAL, NULL, "a source needs --imap or --maildir");
+    }
+    return OK;
+}
+
+/* --- servers --- */
+
+struct server_option {
+    const char *name;
+    uint16_t port;
+    const char *tls_scheme; /* NULL: TLS never starts with the first byte */
+    uint16_t tls_port;
+    Pb__SourceServer **server;
+};
+
+static enum err server_option_read(struct verb *v, const struct server_option *o, Pb__Source__Tls tls)
+{
+    Pb__SourceServer server = PB__SOURCE_SERVER__INIT;
+    struct endpoint endpoint;
+    struct slice text = slice_str(verb_text(v, o->name));
+    uint16_t port = o->port;
+    server.implicit_tls = o->tls_scheme != NULL && slice_istarts_with(text, o->tls_scheme);
+    if (server.implicit_tls) {
+        text = slice_sub(text, strlen(o->tls_scheme), text.n);
+        port = o->tls_port;
+    }
+    if (endpoint_parse(text, port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
+        return verb_fail(v, ERR_INVAL, o->name, "--%s takes HOST, HOST:PORT or [IPv6]:PORT", o->name);
+    }
+    server.implicit_tls = server.implicit_tls || endpoint.port == o->tls_port;
+    if (server.implicit_tls && tls == PB__SOURCE__TLS__OFF) {
+        return verb_fail(v, ERR_INVAL, o->name, "this --%s speaks only TLS, which --tls turns off", o->name);
+    }
+    server.host = arena_slice_str(&v->arena, endpoint.host);
+    server.port = endpoint.port;
+    *o->server = arena_dup(&v->arena, &server, sizeof(server));
+    if (server.host == NULL || *o->server == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err master_password_read(struct verb *v, Pb__Source *s)
+{
+    SCOPED_BUF(why, REASON_BYTES_MAX);
+    SCOPED(buf_wipe) struct buf text = {.limit_bytes = PASSWORD_FILE_BYTES_MAX};
+    TRY(verb_fail_why(v, verb_read(v, "password_file", &text, &why), &why));
+    TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, "password_file"), &text, &why), &why));
+    s->password = arena_slice_str(&v->arena, buf_slice(&text));
+    TRY_ALLOC(s->password);
+    return OK;
+}
+
+static enum err authorities_try(struct slice pem, struct buf *why)
+{
+    struct tls_clients *clients;
+    struct tls_client *client;
+    if (pem.n == 0) {
+        return EXPLAIN(why, ERR_INVAL, "the file of --ca-file is empty");
+    }
+    TRY(tls_clients_open(NULL, &clients));
+    enum err e = tls_clients_get(clients, pem, &client, why);
+    tls_clients_close(clients);
+    return e;
+}
+
+static enum err authorities_read(struct verb *v, Pb__Source *s)
+{
+    SCOPED_BUF(why, REASON_BYTES_MAX);
+    SCOPED_BUF(pem, CA_BYTES_MAX);
+    if (s->tls != PB__SOURCE__TLS__VERIFY) {
+        return verb_fail(v, ERR_INVAL, "ca_file", "--ca-file needs --tls verify");
+    }
+    TRY(verb_fail_why(v, verb_read(v, "ca_file", &pem, &why), &why));
+    TRY(verb_fail_why(v, authorities_try(buf_slice(&pem), &why), &why));
+    s->ca = (ProtobufCBinaryData){pem.len, arena_dup(&v->arena, buf_slice(&pem).p, pem.len)};
+    TRY_ALLOC(s->ca.data);
+    return OK;
+}
+
+static enum err master_login_read(struct verb *v, Pb__Source *s)
+{
+    struct external_url url;
+    SCOPED_BUF(name, SOURCE_NAME_BYTES_MAX);
+    SCOPED_BUF(why, REASON_BYTES_MAX);
+    s->login_format = option_text(v, "login_format");
+    s->token_url = option_text(v, "token_url");
+    s->token_scope = option_text(v, "token_scope");
+    if (s->token_url[0] != '\0' && external_url_parse(s->token_url, &url) != OK) { /* not quoted, as a server's */
+        return verb_fail(v, ERR_INVAL, "token_url", "--token-url takes a URL with HTTPS, or with HTTP on this machine");
+    }
+    if (s->login_format[0] == '\0') {
+        return OK;
+    }
+    return verb_fail_why(v, source_name_write(s->login_format, s->user, "user", &name, &why), &why);
+}
+
+static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
+{
+    struct slice rest = slice_str(verb_text(v, "skip_folders"));
+    s->skip_folders = arena_calloc(&v->arena, rest.n + 1, sizeof(char *));
+    TRY_ALLOC(s->skip_folders);
+    while (rest.n > 0) {
+        const struct slice name = piece_take(&rest, ',');
+        if (name.n == 0 || slice_ieq_str(name, "INBOX")) {
+            return verb_fail(v, ERR_INVAL, "skip_folders", "--skip-folders takes names of folders other than INBOX");
+        }
+        s->skip_folders[s->n_skip_folders] = arena_slice_str(&v->arena, name);
+        if (s->skip_folders[s->n_skip_folders++] == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+static enum err server_options_read(struct verb *v, Pb__Source *s)
+{
+    const struct server_option options[] = {
+        {"imap", 143, "imaps://", 993, &s->imap},
+        {"pop3", 110, "pop3s://", 995, &s->pop3},
+        {"managesieve", 4190, NULL, 0, &s->managesieve},
+        {"lmtp", 24, NULL, 0, &s->lmtp},
+    };
+    s->tls = (Pb__Source__Tls)verb_number(v, "tls");
+    s->user = option_text(v, "user");
+    s->connections_max = (uint32_t)verb_number(v, "connections");
+    s->estimates_sizes = verb_given(v, "estimated_sizes");
+    TRY(master_login_read(v, s));
+    TRY(skipped_folders_read(v, s));
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        if (verb_given(v, options[i].name)) {
+            TRY(server_option_read(v, &options[i], s->tls));
+        }
+    }
+    if (verb_given(v, "password_file")) {
+        TRY(master_password_read(v, s));
+    }
+    if (verb_given(v, "ca_file")) {
+        TRY(authorities_read(v, s));
+    }
+    return OK;
+}
+
+/* --- files --- */
+
+static enum err use_read(struct verb *v, struct slice item, Pb__SourceUse **out)
+{
+    Pb__SourceUse use = PB__SOURCE_USE__INIT;
+    struct slice name = item;
+    use.special_use = folders_use_of(piece_take(&name, '='));
+    if (use.special_use == SPECIAL_USE_NONE || name.n == 0) {
+        return verb_fail(v, ERR_INVAL, "uses",
+                         "--uses takes USE=NAME with all, archive, drafts, flagged, junk, sent or trash, not '%.*s'",
+                         (int)item.n, (const char *)item.p);
+    }
+    use.name = arena_slice_str(&v->arena, name);
+    *out = arena_dup(&v->arena, &use, sizeof(use));
+    if (use.name == NULL || *out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err uses_read(struct verb *v, Pb__Source *s)
+{
+    struct slice rest = slice_str(verb_text(v, "uses"));
+    s->uses = arena_calloc(&v->arena, rest.n + 1, sizeof(Pb__SourceUse *));
+    TRY_ALLOC(s->uses);
+    for (; rest.n > 0; s->n_uses++) {
+        TRY(use_read(v, piece_take(&rest, ','), &s->uses[s->n_uses]));
+    }
+    return OK;
+}
+
+static enum err file_options_read(struct verb *v, Pb__Source *s)
+{
+    struct folder_namespace names;
+    SCOPED_BUF(why, REASON_BYTES_MAX);
+    TRY(verb_fail_why(v, namespace_parse(verb_text(v, "prefix"), verb_text(v, "separator"), &names, &why), &why));
+    s->prefix = (char *)(uintptr_t)namespace_prefix(names);
+    s->separator = option_text(v, "separator");
+    s->maildir = option_text(v, "maildir");
+    s->layout = (Pb__Source__Layout)verb_number(v, "layout");
+    s->scripts = option_text(v, "scripts");
+    s->active_script = option_text(v, "active_script");
+    s->uidl_format = option_text(v, "uidl_format");
+    TRY(uses_read(v, s));
+    if (s->maildir[0] == '\0') {
+        return OK;
+    }
+    return verb_fail_why(v, maildir_source_check(s, &why), &why);
+}
+
+/* --- what the operator should know --- */
+
+static void options_warn(struct verb *v, const Pb__Source *s)
+{
+    static const char *const for_files[] = {"layout",    "scripts",     "active_script", "prefix",
+                                            "separator", "uidl_format", "uses"};
+    char option[64];
+    for (size_t i = 0; s->maildir[0] == '\0' && i < sizeof(for_files) / sizeof(for_files[0]); i++) {
+        if (verb_given(v, for_files[i])) {
+            verb_warn(v, "%s has no effect without --maildir", verb_option_name(for_files[i], option));
+        }
+    }
+    if (s->maildir[0] != '\0' && maildir_path_is_shared(s->maildir)) {
+        verb_warn(v, "--maildir has neither %%n nor %%u, so several accounts would get the same mail");
+    }
+    if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
+        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' unless it has another set, but the default "
+                     "here is '.'; give --separator");
+    }
+    if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
+        verb_warn(v, "without --user, mail can be imported only with the users' own passwords (--passwords)");
+    }
+    if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
+        verb_warn(
+            v, "without --user, a run without --passwords reads only --maildir, which must be the server's own files");
+    }
+    if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
+        verb_warn(v, "--login-format has neither %%u nor %%d, so namesakes in several domains would get the same mail");
+    }
+    if (s->imap != NULL && s->pop3 == NULL) {
+        verb_warn(v, "without --pop3 the UIDLs are not kept, and POP3 clients fetch all mail again");
+    }
+    if (s->imap != NULL && s->managesieve == NULL && s->scripts[0] == '\0') {
+        verb_warn(v, "without --managesieve no Sieve script is imported");
+    }
+}
+
+static void probe_finding_tell(void *verb, enum probe_finding finding, const char *text)
+{
+    if (finding == PROBE_FAULT) {
+        verb_warn(verb, "%s", text);
+    } else {
+        verb_say(verb, "%s", text);
+    }
+}
+
+static void files_finding_tell(void *verb, enum reader_finding finding, const char *text)
+{
+    struct verb *v = verb;
+    probe_finding_tell(v, finding == READER_PROBLEM ? PROBE_FAULT : PROBE_SEEN, verb_safe(&v->arena, text));
+}
+
+/* The import reads the files of ctl's machine, which the API's is not. */
+static enum err files_probe(struct verb *v, const Pb__Source *s)
+{
+    if (s->maildir[0] == '\0' || v->caller->client_address != NULL) {
+        return OK;
+    }
+    return maildir_probe(s, &(struct reader_options){.report = files_finding_tell, .user = v});
+}
+
+static enum err servers_probe(struct verb *v, const Pb__Source *s)
+{
+    SCOPED(verb_sources_close) struct verb_sources sources = {NULL};
+    TRY(verb_sources_open(v, &sources));
+    source_probe_run(&(struct source_probe){sources.sources, s, verb_text(v, "try"), probe_finding_tell, v});
+    if (s->imap != NULL && s->user[0] != '\0' && !verb_given(v, "try")) {
+        verb_say(
+            v, "Add --try USER to test the master user's login, and to see the extensions that IMAP offers after it.");
+    }
+    return OK;
+}
+
+/* --- the verb --- */
+
+static enum err source_put(struct verb *v, Pb__OpSettingSet *op, void *source)
+{
+    if (op->setting->version != 0 && !verb_given(v, "replace")) {
+        return verb_fail(v, ERR_EXISTS, "name", "there is a source of this name; --replace changes it");
+    }
+    verb_audit(v, op->setting->name, verb_source_options(v, op->setting->source), verb_source_options(v, source));
+    op->setting->source = source;
+    return OK;
+}
+
+static enum err source_add_run(struct verb *v)
+{
+    Pb__Source source = PB__SOURCE__INIT;
+    TRY(source_arguments_check(v));
+    TRY(server_options_read(v, &source));
+    TRY(file_options_read(v, &source));
+    TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "name"), source_put, &source));
+    options_warn(v, &source);
+    TRY(files_probe(v, &source));
+    return servers_probe(v, &source);
+}
+
+VERB(source_add) = {
+    .name = "source add",
+    .help = "describe an old server from which accounts move in, by its servers, its Maildirs or both, and try the "
+            "servers; one that does not answer gives a warning",
+    .params = params,
+    .usage = "NAME [--imap HOST:PORT] [--pop3 HOST:PORT] [--managesieve HOST:PORT] [--lmtp HOST:PORT] "
+             "[--tls verify|require|may|off] [--ca-file FILE] [--user MASTER --password-file FILE "
+             "[--login-format FORMAT | --token-url URL [--token-scope SCOPE]] [--try USER]] [--estimated-sizes] "
+             "[--skip-folders NAME,...] "
+             "[--connections N] [--maildir PATH] [--layout maildir++|fs] [--scripts PATH] [--active-script PATH] "
+             "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
+    .errors = {{ERR_LIMIT, "there can be 1,000 sources, of 64 KiB each"}},
+    .run = source_add_run,
+    .route = "POST /v1/sources",
+    .traits = VERB_LONG,
+};

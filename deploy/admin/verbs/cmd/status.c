@@ -1,0 +1,90 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_cell fields[] = {
+    {"version", CELL_TEXT, "of the node's program"},
+    {"node", CELL_NUMBER, "its id"},
+    {"uptime_seconds", CELL_NUMBER, "since its start", .title = "uptime"},
+    {"shards", CELL_NUMBER, "that it has a replica of"},
+    {"leads", CELL_NUMBER, "shards that it leads"},
+    {"accounts", CELL_NUMBER, "in its replicas"},
+    {"messages", CELL_NUMBER, "in its replicas"},
+    {"used_bytes", CELL_BYTES, "of its store", .title = "store used"},
+    {"map_bytes", CELL_BYTES, "what the store may grow to", .title = "store limit"},
+    {"file_bytes", CELL_BYTES, "the size of the store's file", .title = "store file"},
+    {"full", CELL_BOOL, "it refuses mail"},
+    {NULL},
+};
+
+struct totals {
+    uint64_t accounts;
+    uint64_t messages;
+    size_t leads;
+};
+
+static struct totals totals_of(const Pb__ReadStatusResult *r)
+{
+    struct totals t = {.leads = 0};
+    for (size_t i = 0; i < r->n_shards; i++) {
+        t.accounts += r->shards[i]->accounts;
+        t.messages += r->shards[i]->messages;
+        t.leads += r->shards[i]->leads != 0;
+    }
+    return t;
+}
+
+static void status_lines(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
+{
+    verb_say(v, "version   %s\nnode      %" PRIu64 "\nuptime    %" PRIu64 " s\nshards    %zu, leads %zu", r->version,
+             r->node, r->uptime_ms / 1000, r->n_shards, t->leads);
+    verb_say(v, "accounts  %" PRIu64 "\nmessages  %" PRIu64, t->accounts, t->messages);
+    verb_say(v, "store     %" PRIu64 " MiB used of %" PRIu64 " MiB, file %" PRIu64 " MiB%s", r->used_bytes >> 20,
+             r->map_bytes >> 20, r->file_bytes >> 20, r->read_only ? ", FULL: mail is refused" : "");
+}
+
+static void status_fields(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
+{
+    const uint64_t s = r->uptime_ms / 1000;
+    char uptime[48];
+    snprintf(uptime, sizeof(uptime), "%" PRIu64 " d %" PRIu64 " h %" PRIu64 " min", s / 86400, s / 3600 % 24,
+             s / 60 % 60);
+    VERB_FIELDS(v, {"version", .text = r->version}, {"node", .number = r->node},
+                {"uptime_seconds", .number = s, .shown = uptime}, {"shards", .number = r->n_shards},
+                {"leads", .number = t->leads}, {"accounts", .number = t->accounts}, {"messages", .number = t->messages},
+                {"used_bytes", .number = r->used_bytes}, {"map_bytes", .number = r->map_bytes},
+                {"file_bytes", .number = r->file_bytes}, {"full", .flag = r->read_only});
+}
+
+static enum err status_run(struct verb *v)
+{
+    const Pb__ReadStatus req = PB__READ_STATUS__INIT;
+    ProtobufCMessage *reply;
+    const Pb__ReadMapResult *map;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &req.base, &reply));
+    const Pb__ReadStatusResult *r = (const Pb__ReadStatusResult *)(const void *)reply;
+    const struct totals t = totals_of(r);
+    if (verb_form(v) == FORM_LINES) {
+        status_lines(v, r, &t);
+    } else {
+        status_fields(v, r, &t);
+    }
+    verb_end(v);
+    TRY(verb_map(v, &map));
+    for (size_t i = 0; i < map->n_leaders; i++) {
+        if (map->leaders[i] == 0) {
+            return verb_end_unhealthy(v, ERR_UNAVAILABLE);
+        }
+    }
+    return OK;
+}
+
+VERB(status) = {
+    .name = "status",
+    .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = status_run,
+    .route = "GET /v1/status",
+};

@@ -1,0 +1,210 @@
+/* A team's mailbox is an ordinary account whose password nobody knows. Each step can be repeated, and so can the
+ * command. */
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/batch.h"
+#include "deploy/admin/verbs/users/share.h"
+#include "frontend/auth/auth.h"
+#include "frontend/backend/dot_levels.h"
+#include "proto/base/rng.h"
+#include "proto/message/mail_address.h"
+#include "storage/mailbox/name.h"
+
+static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct name_path path;
+    *out = 0;
+    if (name_split(slice_str(text), &path) != OK) {
+        return verb_fail(v, ERR_INVAL, p->name, "'%s' cannot be a folder's name", verb_safe(&v->arena, text));
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the team's address"},
+    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user of the same domain",
+     .member = "members"},
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "to be made beside the usual ones",
+     .label = "NAME", .check = folder_check, .member = "folders"},
+    VERB_RIGHTS_PARAM,
+    {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"team", CELL_TEXT, "its address"},
+    {"created", CELL_BOOL, "whether the account is new"},
+    {"members", CELL_TEXTS, "those that were named"},
+    {NULL},
+};
+
+/* Before anything is made. It leaves the members' stored addresses in the list. */
+static enum err members_find(struct verb *v, const char *team, struct verb_texts members)
+{
+    const char *domain;
+    const char *other;
+    TRY(verb_domain_find(v, mail_address_domain(team), &domain));
+    TRY(verb_share_other_domain(v, team, &other));
+    for (size_t i = 0; i < members.n; i++) {
+        const char *name;
+        TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
+        if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
+            (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
+            return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s", domain);
+        }
+        members.list[i] = (char *)(uintptr_t)name;
+    }
+    return OK;
+}
+
+struct former_alias {
+    char *name;
+    struct verb_targets targets;
+    struct verb_quota quota;
+};
+
+static enum err former_alias_name(struct verb *v, size_t i, void *user, char **out)
+{
+    (void)v;
+    (void)i;
+    *out = ((struct former_alias *)user)->name;
+    return OK;
+}
+
+static struct verb_quota former_alias_quota(size_t i, void *user)
+{
+    (void)i;
+    return ((const struct former_alias *)user)->quota;
+}
+
+static const char *former_alias_audit(struct verb *v, size_t i, void *user)
+{
+    const struct former_alias *a = user;
+    (void)i;
+    verb_audit(v, a->name, verb_targets_text(v, &a->targets), "");
+    return "";
+}
+
+/* An alias of members gives way in one write, so no mail is refused meanwhile. ERR_EXISTS: somebody else gets its
+ * mail. */
+static enum err alias_replace(struct verb *v, char *team, struct verb_texts members)
+{
+    struct former_alias a = {.name = team};
+    const struct verb_targets named = {members.list, members.n};
+    TRY(verb_alias_get(v, team, &a.targets));
+    if (a.targets.n == 0) {
+        return OK;
+    }
+    for (size_t i = 0; i < a.targets.n; i++) {
+        if (verb_targets_find(v, &named, a.targets.list[i]) == named.n) {
+            return ERR_EXISTS;
+        }
+    }
+    TRY(verb_quota_default(v, mail_address_domain(team), &a.quota));
+    const struct verb_batch_maker maker = {.threads = 1,
+                                           .user = &a,
+                                           .name = former_alias_name,
+                                           .quota = former_alias_quota,
+                                           .reserve = former_alias_audit,
+                                           .replaces_aliases = true};
+    return verb_batch_reserve(v, &maker, 1);
+}
+
+static enum err account_ensure(struct verb *v, char *team, struct verb_texts members, bool *out_created)
+{
+    struct shard_id shard;
+    struct account_id account;
+    const Pb__ReadAccountResult *row;
+    Pb__Credentials credentials = PB__CREDENTIALS__INIT;
+    const struct u128 random = rng_u128(rng_system());
+    char password[33];
+    enum err e = verb_account(v, team, &shard, &account);
+    if (e == OK) {
+        e = verb_account_read(v, shard, account, &row);
+    }
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(alias_replace(v, team, members));
+    u128_hex(&random, password);
+    TRY(credentials_make(slice_str(password), rng_system(), &v->arena, &credentials));
+    *out_created = true;
+    return verb_account_make(v, team, &credentials, NULL);
+}
+
+static enum err folder_ensure(struct verb *v, const struct account_ref *team, char *name)
+{
+    Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
+    op.account = team->id.v;
+    op.name = name;
+    verb_audit(v, team->name, "", arena_printf(&v->arena, "mailbox=%s", name));
+    enum err e = verb_call(v, team->shard, team->id, METHOD_MAILBOX_CREATE, &op.base, NULL);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err member_add(struct verb *v, struct account_ref *team, const char *member, size_t *io_revoked)
+{
+    const struct share_change change = {
+        .folder = "", .subtree = true, .identifier = member, .rights = verb_rights(v, VERB_RIGHTS_WRITE)};
+    TRY(verb_share_set(v, team, &change));
+    if (verb_given(v, "no_send")) {
+        return verb_identity_revoke(v, member, team->id, io_revoked);
+    }
+    return verb_identity_grant(v, member, team->name);
+}
+
+static enum err team_add_run(struct verb *v)
+{
+    const struct verb_texts members = verb_texts(v, "member");
+    const struct verb_texts folders = verb_texts(v, "folder");
+    struct account_ref team;
+    bool created = false;
+    size_t revoked = 0;
+    char *address;
+    for (size_t i = 0; i < folders.n; i++) {
+        if (dot_level_is_in(folders.list[i])) {
+            return verb_fail(v, ERR_INVAL, "folder", "no level of a folder's name may be '.' or '..'");
+        }
+    }
+    TRY(verb_require(v, FEATURE_SHARES));
+    TRY(verb_name(v, verb_text(v, "address"), &address));
+    TRY(members_find(v, address, members));
+    TRY(account_ensure(v, address, members, &created));
+    TRY(verb_share_user(v, address, &team));
+    for (size_t i = 0; i < folders.n; i++) {
+        TRY(folder_ensure(v, &team, folders.list[i]));
+    }
+    for (size_t i = 0; i < members.n; i++) {
+        TRY(member_add(v, &team, members.list[i], &revoked));
+    }
+    verb_identity_await(revoked);
+    if (created) {
+        verb_created(v);
+    }
+    VERB_FIELDS(v, {"team", .text = team.name}, {"created", .flag = created},
+                {"members", .texts = members.list, .n = members.n});
+    verb_say(v, "%s %s; these members have all its folders%s", team.name, created ? "was made" : "existed already",
+             verb_given(v, "no_send") ? "" : ", and may send as it");
+    return OK;
+}
+
+VERB(team_add) = {
+    .name = "team add",
+    .help = "make a mailbox that its members share and may send as, or add members and folders to one; default "
+            "rights: write",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_DOMAIN,
+    .errors = {{ERR_EXISTS, "it is an alias; remove that first (see `pillarbox ctl alias remove`)"}},
+    .run = team_add_run,
+    .route = "POST /v1/teams/{address}/members",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,65 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/tenants/cells.h"
+#include "proto/base/minmax.h"
+
+static const struct verb_param params[] = {
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose name or external id has this",
+     .label = "TEXT"},
+    {"external_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only those with this external id", .label = "ID"},
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+static enum err own_tenant_give(struct verb *v, const Pb__ReadTenants *req)
+{
+    const Pb__Tenant *t;
+    TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &t));
+    if (strcmp(t->name, req->after) > 0 &&
+        (strcasestr(t->name, req->search) != NULL || strcasestr(t->external_id, req->search) != NULL) &&
+        (req->external_id[0] == '\0' || strcmp(t->external_id, req->external_id) == 0)) {
+        verb_tenant_give(v, t, verb_row);
+    }
+    return OK;
+}
+
+static enum err tenant_list_run(struct verb *v)
+{
+    char after[VERB_CURSOR_BYTES];
+    Pb__ReadTenants req = PB__READ_TENANTS__INIT;
+    size_t left = verb_page_limit(v);
+    snprintf(after, sizeof(after), "%s", verb_text_or(v, "after", ""));
+    req.after = after;
+    req.search = (char *)(uintptr_t)verb_text_or(v, "search", "");
+    req.external_id = (char *)(uintptr_t)verb_text_or(v, "external_id", "");
+    if (verb_is_scoped(v)) {
+        return own_tenant_give(v, &req);
+    }
+    do {
+        ProtobufCMessage *reply = NULL;
+        req.limit = (uint32_t)size_min(left, VERB_PAGE_ROWS_MAX);
+        arena_reset(&v->arena);
+        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TENANTS, &req.base, &reply));
+        const Pb__ReadTenantsResult *r = (const Pb__ReadTenantsResult *)(const void *)reply;
+        for (size_t i = 0; i < r->n_tenants; i++) {
+            verb_tenant_give(v, r->tenants[i], verb_row);
+        }
+        left -= r->n_tenants;
+        snprintf(after, sizeof(after), "%s", r->next);
+    } while (after[0] != '\0' && left > 0);
+    if (after[0] == '\0') {
+        return OK;
+    }
+    return verb_next(v, after);
+}
+
+VERB(tenant_list) = {
+    .name = "tenant list",
+    .help = "list tenants with what they have, and their limits",
+    .params = params,
+    .rows = verb_tenant_cells,
+    .forms = FORMS_ALL,
+    .run = tenant_list_run,
+    .route = "GET /v1/tenants",
+    .role = ROLE_TENANT,
+};

@@ -1,0 +1,107 @@
+#include "deploy/admin/verbs/tenants/cells.h"
+#include "deploy/admin/verbs/tenants/write.h"
+#include "proto/message/utf8.h"
+#include "storage/directory/tenants.h"
+
+static enum err tenant_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!dir_tenant_name_valid(slice_str(text))) {
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "a tenant's name has up to 63 of a-z, 0-9, '.', '_' and '-', and begins with a-z or 0-9");
+    }
+    return OK;
+}
+
+static enum err external_id_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    enum utf8_stop stop;
+    (void)out;
+    if (!dir_external_id_valid(slice_str(text)) || !verb_printable(text) ||
+        utf8_valid_bytes(slice_str(text), &stop) != strlen(text)) {
+        return verb_fail(v, ERR_INVAL, p->name, "an external id has up to 128 bytes of UTF-8, and no controls");
+    }
+    return OK;
+}
+
+#define LIMIT_USE (PARAM_OPTION | PARAM_NULLABLE)
+
+static const struct verb_param params[] = {
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name", .check = tenant_name_check},
+    {"suspended", PARAM_BOOL, PARAM_OPTION, "refuse its users' logins and its changes; mail still arrives"},
+    {"external_id", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE, "what a billing system calls it", .label = "ID",
+     .check = external_id_check},
+    {"domains", PARAM_NUMBER, LIMIT_USE, "the most domains; 0: no limit", .label = "N", .max = INT64_MAX,
+     .member = "limits.domains"},
+    {"users", PARAM_NUMBER, LIMIT_USE, "the most users; 0: no limit", .label = "N", .max = INT64_MAX,
+     .member = "limits.users"},
+    {"aliases", PARAM_NUMBER, LIMIT_USE, "the most aliases; 0: no limit", .label = "N", .max = INT64_MAX,
+     .member = "limits.aliases"},
+    {"quota", PARAM_BYTES, LIMIT_USE, "the most that its users' quotas may add up to; 0: no limit", .label = "BYTES",
+     .member = "limits.quota_bytes"},
+    {NULL},
+};
+
+static void member_take(const struct verb *v, const char *name, uint64_t *io)
+{
+    if (verb_sets(v, name)) {
+        *io = verb_number(v, name);
+    }
+}
+
+static enum err tenant_edit(struct verb *v, Pb__Tenant *io)
+{
+    TRY(verb_precondition(v, io->id != 0, io->version));
+    if (verb_given(v, "suspended")) { /* an order that is repeated must not end a suspension */
+        io->suspended = verb_number(v, "suspended") != 0;
+    }
+    if (verb_sets(v, "external_id")) {
+        io->external_id = (char *)(uintptr_t)verb_text_or(v, "external_id", "");
+    }
+    member_take(v, "domains", &io->limits->domains);
+    member_take(v, "users", &io->limits->users);
+    member_take(v, "aliases", &io->limits->aliases);
+    member_take(v, "quota", &io->limits->quota_bytes);
+    return OK;
+}
+
+static void excess_warn(struct verb *v, const char *what, uint64_t count, uint64_t limit)
+{
+    if (limit != 0 && count > limit) {
+        verb_warn_on(v, verb_text(v, "tenant"), "it is above its limit of %s, and keeps what it has", what);
+    }
+}
+
+static enum err tenant_set_run(struct verb *v)
+{
+    const Pb__Tenant *t;
+    bool made;
+    TRY(verb_tenant_change(v, verb_text(v, "tenant"), tenant_edit, &made));
+    TRY(verb_tenant_get(v, verb_text(v, "tenant"), &t));
+    if (made) {
+        verb_created(v);
+        verb_advise(v, "the tenant %s is new", t->name);
+    }
+    excess_warn(v, "domains", t->counts->domains, t->limits->domains);
+    excess_warn(v, "users", t->counts->users, t->limits->users);
+    excess_warn(v, "aliases", t->counts->aliases, t->limits->aliases);
+    excess_warn(v, "quota", t->counts->quota_bytes, t->limits->quota_bytes);
+    if (t->limits->quota_bytes != 0 && t->counts->unlimited_users > 0) {
+        verb_warn_on(v, t->name, "some of its users have no quota, so the limit does not bound their mail");
+    }
+    verb_version(v, t->version);
+    verb_tenant_give(v, t, verb_fields);
+    return OK;
+}
+
+VERB(tenant_set) = {
+    .name = "tenant set",
+    .help = "make a tenant, change its limits, or suspend it",
+    .params = params,
+    .fields = verb_tenant_cells,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_TENANT,
+    .run = tenant_set_run,
+    .route = "PUT|PATCH /v1/tenants/{tenant}",
+    .role = ROLE_PROVIDER,
+};

@@ -1,0 +1,27 @@
+#include "deploy/admin/verbs/tenants/cells.h"
+
+static const struct verb_param params[] = {
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
+    {NULL},
+};
+
+static enum err tenant_show_run(struct verb *v)
+{
+    const Pb__Tenant *t;
+    TRY(verb_tenant_get(v, verb_text(v, "tenant"), &t));
+    verb_version(v, t->version);
+    verb_tenant_give(v, t, verb_fields);
+    return OK;
+}
+
+VERB(tenant_show) = {
+    .name = "tenant show",
+    .help = "show a tenant's limits, and what it has",
+    .params = params,
+    .fields = verb_tenant_cells,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_TENANT,
+    .run = tenant_show_run,
+    .route = "GET /v1/tenants/{tenant}",
+    .role = ROLE_TENANT,
+};

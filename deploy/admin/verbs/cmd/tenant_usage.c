@@ -1,0 +1,67 @@
+#include "deploy/admin/verbs/tenants/accounts.h"
+#include "deploy/admin/verbs/tenants/tenant.h"
+
+static const struct verb_param params[] = {
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"tenant", CELL_TEXT, "its name"},
+    {"domains", CELL_NUMBER, "how many it has"},
+    {"users", CELL_NUMBER, "how many it has"},
+    {"aliases", CELL_NUMBER, "how many it has, without users' forwards"},
+    {"quota_bytes", CELL_BYTES, "the sum of its users' quotas"},
+    {"unlimited_users", CELL_NUMBER, "its users without a quota"},
+    {"used_bytes", CELL_BYTES, "the size of its users' mail"},
+    {"used_messages", CELL_NUMBER, "the number of their messages"},
+    {NULL},
+};
+
+static enum err use_sum(struct verb *v, const struct verb_domain_account *page, size_t n, void *user)
+{
+    struct verb_domain_account *sum = user;
+    (void)v;
+    for (size_t i = 0; i < n; i++) {
+        sum->used_bytes += page[i].used_bytes;
+        sum->used_messages += page[i].used_messages;
+    }
+    return OK;
+}
+
+static enum err domain_use_sum(struct verb *v, const Pb__HostedDomain *domain, void *sum)
+{
+    arena_reset(&v->arena);
+    if (domain->counts->users == 0) {
+        return OK;
+    }
+    return verb_domain_accounts(v, domain->name, use_sum, sum);
+}
+
+static enum err tenant_usage_run(struct verb *v)
+{
+    struct verb_domain_account sum = {.item = NULL};
+    const Pb__Tenant *t;
+    TRY(verb_tenant_get(v, verb_text(v, "tenant"), &t));
+    const uint64_t id = t->id;
+    TRY(verb_tenant_domains_visit(v, id, domain_use_sum, &sum));
+    TRY(verb_tenant_by_id(v, id, &t));
+    VERB_FIELDS(v, {"tenant", .text = t->name}, {"domains", .number = t->counts->domains},
+                {"users", .number = t->counts->users}, {"aliases", .number = t->counts->aliases},
+                {"quota_bytes", .number = t->counts->quota_bytes},
+                {"unlimited_users", .number = t->counts->unlimited_users}, {"used_bytes", .number = sum.used_bytes},
+                {"used_messages", .number = sum.used_messages});
+    return OK;
+}
+
+VERB(tenant_usage) = {
+    .name = "tenant usage",
+    .help = "add up what a tenant has, with the mail of all its users",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_TENANT,
+    .run = tenant_usage_run,
+    .route = "GET /v1/tenants/{tenant}/usage",
+    .role = ROLE_TENANT,
+};

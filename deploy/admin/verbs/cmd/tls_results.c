@@ -1,0 +1,60 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/verb.h"
+#include "frontend/report/report.h"
+#include "proto/schema/tls_report.pb-c.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the results with this one"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"day", CELL_TEXT, "in UTC"},
+    {"domain", CELL_TEXT, "of the recipients"},
+    {"policy", CELL_TEXT, "its policy type (RFC 8460)"},
+    {"result", CELL_TEXT, "success, or the result type of a failure"},
+    {"sessions", CELL_NUMBER, "how many ended so"},
+    {"host", CELL_TEXT, "the MX host"},
+    {NULL},
+};
+
+static void count_row(struct verb *v, const Pb__TlsCount *count)
+{
+    char day[REPORT_DAY_BYTES];
+    report_day_text(count->day, day);
+    VERB_ROW(v, {"day", .text = day}, {"domain", .text = count->domain}, {"policy", .text = count->policy},
+             {"result", .text = count->result[0] != '\0' ? count->result : "success"},
+             {"sessions", .number = count->sessions}, {"host", .text = count->host});
+}
+
+static enum err tls_results_run(struct verb *v)
+{
+    Pb__ReadTlsCounts read = PB__READ_TLS_COUNTS__INIT;
+    const char *domain = verb_text(v, "domain");
+    if (domain != NULL) {
+        TRY(verb_domain_new(v, domain, &domain));
+        read.domain = (char *)(uintptr_t)domain;
+    }
+    do {
+        ProtobufCMessage *reply;
+        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TLS_COUNTS, &read.base, &reply));
+        const Pb__ReadTlsCountsResult *page = (const Pb__ReadTlsCountsResult *)reply;
+        for (size_t i = 0; i < page->n_counts; i++) {
+            count_row(v, page->counts[i]);
+        }
+        read.after = page->next;
+    } while (read.after.len > 0);
+    return OK;
+}
+
+VERB(tls_results) = {
+    .name = "tls results",
+    .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
+            "host",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = tls_results_run,
+    .route = "GET /v1/tls-results",
+    .role = ROLE_PROVIDER,
+};

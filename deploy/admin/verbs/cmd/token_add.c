@@ -1,0 +1,58 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/logins/options.h"
+#include "deploy/admin/verbs/tokens/rights.h"
+
+static const struct verb_param params[] = {
+    {"name", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "what the audit log calls it", .check = verb_label_check},
+    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what it may do", .choices = VERB_ROLES},
+    VERB_SCOPE_PARAMS,
+    {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when it ends; otherwise when its maker does",
+     .label = "TIME|AGE", .check = verb_expires_check},
+    {"networks", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED | PARAM_NULLABLE,
+     "from where it counts; otherwise from where its maker does", .label = "NETWORK"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"id", CELL_TEXT, "by which it is removed"},
+    {"name", CELL_TEXT, "what the audit log calls it"},
+    {"token", CELL_TEXT, "it is not shown again"},
+    VERB_RIGHTS_CELLS,
+    {NULL},
+};
+
+static enum err token_add_run(struct verb *v)
+{
+    Pb__Token t = PB__TOKEN__INIT;
+    struct token_secret secret;
+    struct verb_value rights[VERB_RIGHTS_VALUES];
+    t.kind = PB__TOKEN_KIND__TOKEN_BEARER;
+    TRY(verb_rights_take(v, &t));
+    TRY(verb_rights_narrow(v, &t));
+    t.name = (char *)(uintptr_t)verb_text(v, "name");
+    verb_token_audit(v, verb_token_login(&v->arena, &t), NULL, &t);
+    TRY(verb_rights_give(v, &t, &secret));
+    verb_created(v);
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "%s", secret.text);
+        return OK;
+    }
+    TRY(verb_rights_values(v, &t, rights));
+    VERB_FIELDS(v, {"id", .text = arena_printf(&v->arena, "%016" PRIx64, t.id)}, {"name", .text = t.name},
+                {"token", .text = secret.text});
+    verb_fields(v, rights, VERB_RIGHTS_VALUES);
+    return OK;
+}
+
+VERB(token_add) = {
+    .name = "token add",
+    .help = "make a token for the HTTP API, and print it once",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .errors = {{ERR_LIMIT, "a scope has up to 100 tokens, and a user 20; remove one first"}},
+    .run = token_add_run,
+    .route = "POST /v1/tokens",
+    .role = ROLE_DOMAIN,
+};

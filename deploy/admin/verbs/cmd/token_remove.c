@@ -1,0 +1,21 @@
+#include "deploy/admin/verbs/tokens/token.h"
+
+static const struct verb_param params[] = {
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "as the list of tokens has it"},
+    {NULL},
+};
+
+static enum err token_remove_run(struct verb *v)
+{
+    return verb_token_revoke(v, PB__TOKEN_KIND__TOKEN_BEARER);
+}
+
+VERB(token_remove) = {
+    .name = "token remove",
+    .help = "revoke a token at once, with the links and sessions that it has made",
+    .params = params,
+    .missing = "there is no such token",
+    .run = token_remove_run,
+    .route = "DELETE /v1/tokens/{id}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,97 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/sending/trace.h"
+#include "proto/base/minmax.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/trace_id.h"
+
+static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (text[0] == '-') {
+        return verb_misuse(v, p->name, "it does not begin with a dash");
+    }
+    return verb_type_check(v, p, text, out);
+}
+
+/* A customer may search for any name, since storage gives only the events of its scope. */
+static const struct verb_param params[] = {
+    {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED, "a message's id, or a sender or recipient",
+     .label = "ID|ADDRESS", .check = subject_check},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender", .label = "ADDRESS|DOMAIN",
+     .check = verb_queue_from_check},
+    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "a recipient", .label = "ADDRESS|DOMAIN",
+     .check = verb_queue_from_check},
+    {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the value of its Message-ID field", .label = "TEXT"},
+    {"since", PARAM_TIME, PARAM_OPTION, "only events from this time on", .label = "TIME"},
+    {"until", PARAM_TIME, PARAM_OPTION, "only events up to this time", .label = "TIME"},
+    {"plain", PARAM_FLAG, PARAM_OPTION, "print the events in plain words; JSON always has them"},
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+/* An address stays as it is. A domain loses its "@", and gets the spelling of DNS. */
+static enum err side_take(struct verb *v, const char *param, char **out)
+{
+    const char *name = verb_text_or(v, param, "");
+    name += mail_address_is_whole_domain(name);
+    if (name[0] != '\0' && !mail_address_has_at(slice_str(name))) {
+        TRY(verb_domain_new(v, name, &name));
+    }
+    *out = (char *)(uintptr_t)name;
+    return OK;
+}
+
+static enum err filter_take(struct verb *v, Pb__ReadTrace *req)
+{
+    char *subject = (char *)(uintptr_t)verb_text_or(v, "subject", "");
+    if (mail_address_has_at(slice_str(subject))) {
+        req->address = subject;
+    } else {
+        req->id = subject;
+    }
+    req->since_ms = verb_number(v, "since");
+    if (verb_given(v, "until")) {
+        req->until_ms = u64_max(verb_number(v, "until"), 1); /* 0 would mean any time */
+    }
+    req->message_id = arena_slice_str(&v->arena, trace_id_bare(slice_str(verb_text_or(v, "message_id", ""))));
+    TRY_ALLOC(req->message_id);
+    TRY(side_take(v, "from", &req->from));
+    TRY(side_take(v, "to", &req->to));
+    return verb_queue_scope(v, &req->scope);
+}
+
+static enum err trace_run(struct verb *v)
+{
+    Pb__ReadTrace req = PB__READ_TRACE__INIT;
+    const bool paged = verb_page_limit(v) != SIZE_MAX || verb_given(v, "after");
+    const bool filtered = v->n_args > (size_t)verb_given(v, "subject") + verb_given(v, "plain");
+    size_t n;
+    if (!paged && !filtered && !verb_given(v, "subject")) {
+        return verb_misuse(v, "subject", "it needs an id, an address or a filter");
+    }
+    if (paged || filtered) { /* an older node would skip what it does not know */
+        TRY(verb_require(v, FEATURE_TRACE));
+    }
+    TRY(filter_take(v, &req));
+    if (paged) {
+        return verb_trace_page(v, &req);
+    }
+    TRY(verb_trace_all(v, &req, &n));
+    if (n == 0) {
+        return verb_missing(
+            v, ERR_NOTFOUND, verb_subject(v),
+            "the history has no such mail within relay.history and relay.history_size; the log has all mail");
+    }
+    return OK;
+}
+
+VERB(trace) = {
+    .name = "trace",
+    .help = "say what became of a message, or of all mail from and to an address; with --limit the newest come first",
+    .params = params,
+    .rows = verb_trace_cells,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = trace_run,
+    .route = "GET /v1/trace",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,35 @@
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/config/config.h"
+
+static enum err quota_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+{
+    if (config_bytes_parse(text, out_bytes) != OK) {
+        return verb_fail_on(v, ERR_INVAL, p->name, "--quota", "'%s': " VERB_BAD_SIZE, text);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
+    {"quota", PARAM_BYTES, PARAM_OPTION, "in place of the domain's default", .label = "BYTES", .check = quota_check},
+    VERB_PASSWORD_PARAM,
+    {NULL},
+};
+
+static enum err user_add_run(struct verb *v)
+{
+    const uint64_t quota = verb_number(v, "quota");
+    Pb__Credentials cred = PB__CREDENTIALS__INIT;
+    TRY(verb_credentials(v, &cred));
+    return verb_account_make(v, verb_text(v, "address"), &cred, verb_given(v, "quota") ? &quota : NULL);
+}
+
+VERB(user_add) = {
+    .name = "user add",
+    .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
+    .params = params,
+    .missing = VERB_NO_DOMAIN,
+    .run = user_add_run,
+};

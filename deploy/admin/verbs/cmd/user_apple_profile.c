@@ -1,0 +1,34 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/domains/public.h"
+#include "proto/base/scope.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static enum err user_apple_profile_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    struct autoconfig_settings settings;
+    SCOPED_BUF(profile, AUTOCONFIG_DOCUMENT_BYTES_MAX);
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    TRY(verb_public_settings(v, &settings));
+    if (!autoconfig_is_complete(&settings)) {
+        verb_code(v, "no_mail_ports");
+        return verb_fail(v, ERR_NOTFOUND, NULL, "the server has no public ports for both reading and sending mail");
+    }
+    TRY(autoconfig_apple(&settings, user->name, &profile));
+    return verb_write(v, buf_slice(&profile));
+}
+
+VERB(user_apple_profile) = {
+    .name = "user apple-profile",
+    .help = "print a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
+    .params = params,
+    .missing = VERB_NO_USER,
+    .run = user_apple_profile_run,
+    .route = "GET /v1/users/{address}/apple.mobileconfig",
+    .role = ROLE_USER,
+    .media_type = AUTOCONFIG_APPLE_TYPE,
+};

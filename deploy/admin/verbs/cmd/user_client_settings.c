@@ -1,0 +1,51 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/domains/public.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static const struct verb_cell servers[] = {
+    {"protocol", CELL_TEXT, "imap, pop3, smtp or managesieve"},
+    {"host", CELL_TEXT, "the server's name"},
+    {"port", CELL_NUMBER, "its port"},
+    {"security", CELL_TEXT, "tls from the first octet, or starttls"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the user's address"},
+    {"username", CELL_TEXT, "the name to log in with"},
+    {"servers", CELL_LIST, "the preferred ones first", .cells = servers},
+    {NULL},
+};
+
+static enum err user_client_settings_run(struct verb *v)
+{
+    static const char *const security[] = {"tls", "starttls"};
+    const Pb__ResolvedTarget *user;
+    struct autoconfig_settings settings;
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    TRY(verb_public_settings(v, &settings));
+    VERB_FIELDS(v, {"user", .text = user->name}, {"username", .text = user->name});
+    verb_list(v, "servers");
+    for (size_t i = 0; i < settings.n_services; i++) {
+        const struct autoconfig_service *s = &settings.services[i];
+        VERB_ROW(v, {"protocol", .text = autoconfig_protocol_name(s->protocol)}, {"host", .text = settings.host},
+                 {"port", .number = s->port}, {"security", .text = security[s->starttls]});
+    }
+    return OK;
+}
+
+VERB(user_client_settings) = {
+    .name = "user client-settings",
+    .help = "show what a user enters in a mail program",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_client_settings_run,
+    .route = "GET /v1/users/{address}/client-settings",
+    .role = ROLE_USER,
+};

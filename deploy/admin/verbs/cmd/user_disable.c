@@ -1,0 +1,21 @@
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static enum err user_disable_run(struct verb *v)
+{
+    struct verb_user_row user;
+    TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
+    return verb_user_disabled_set(v, &user, true);
+}
+
+VERB(user_disable) = {
+    .name = "user disable",
+    .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
+    .params = params,
+    .run = user_disable_run,
+};

@@ -1,0 +1,28 @@
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
+    {"scheme", PARAM_TEXT, PARAM_OPTION, "of a hash that names none", .label = "NAME"},
+    {"hash", PARAM_SECRET, 0, "of the user's password", .label = "Password hash"},
+    {NULL},
+};
+
+static enum err user_import_run(struct verb *v)
+{
+    const char *address = verb_text(v, "address");
+    Pb__Credentials credentials = PB__CREDENTIALS__INIT;
+    struct verb_password hash;
+    TRY(verb_hash_take(v, "hash", verb_text(v, "scheme"), &hash));
+    TRY(verb_password_make(v, &hash, &credentials));
+    return verb_account_make(v, address, &credentials, NULL);
+}
+
+VERB(user_import) = {
+    .name = "user import",
+    .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
+    .params = params,
+    .missing = VERB_NO_DOMAIN,
+    .run = user_import_run,
+};

@@ -1,0 +1,61 @@
+#include <string.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/users/account.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"state", PARAM_CHOICE, PARAM_POSITION, "sets the switch", .choices = "on|off"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the user's address"},
+    {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    {NULL},
+};
+
+static const char *switch_words(bool off)
+{
+    return off ? "text_index=no" : "text_index=yes";
+}
+
+static enum err switch_set(struct verb *v, struct verb_exchange *x, const Pb__ReadAccountResult *before)
+{
+    Pb__OpIndexSet op = PB__OP_INDEX_SET__INIT;
+    op.account = x->account.v;
+    op.off = strcmp(verb_text(v, "state"), "off") == 0;
+    if ((op.off != 0) == (before->index_off != 0)) {
+        return OK;
+    }
+    x->message = &op.base;
+    verb_audit(v, before->name, switch_words(before->index_off), switch_words(op.off));
+    return verb_exchange(v, x);
+}
+
+static enum err user_index_run(struct verb *v)
+{
+    struct verb_exchange x = {.method = METHOD_INDEX_SET};
+    const Pb__ReadAccountResult *r;
+    TRY(verb_account(v, verb_text(v, "address"), &x.shard, &x.account));
+    TRY(verb_account_read(v, x.shard, x.account, &r));
+    if (verb_given(v, "state")) {
+        TRY(switch_set(v, &x, r));
+        TRY(verb_account_read(v, x.shard, x.account, &r));
+    }
+    VERB_FIELDS(v, {"user", .text = r->name}, {"text_index", .flag = !r->index_off});
+    return OK;
+}
+
+VERB(user_index) = {
+    .name = "user index",
+    .help = "show or set whether the nodes keep a full-text index of a user's mail; searches find the same without it",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_index_run,
+    .route = "PUT /v1/users/{address}/index",
+    .role = ROLE_DOMAIN,
+};

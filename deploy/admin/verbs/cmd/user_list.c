@@ -1,0 +1,96 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/scope.h"
+#include "deploy/admin/verbs/users/batch.h"
+#include "deploy/admin/verbs/users/usage.h"
+
+static const struct verb_param params[] = {
+    VERB_LIST_PARAMS,
+    {"usage", PARAM_FLAG, PARAM_OPTION, "also each user's use, quota and state; the API always gives them"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"user", CELL_TEXT, "the address, as it is stored"},
+    {"account", CELL_NUMBER, "the account's id", .before = "\taccount="},
+    {"shard", CELL_NUMBER, "where it lives", .before = "\tshard="},
+    {"used_bytes", CELL_BYTES, "the size of the user's mail", .title = "used", .before = "\tused_bytes="},
+    {"quota_bytes", CELL_BYTES, "its limit; 0: none", .title = "quota", .before = "\tquota_bytes="},
+    {"used_messages", CELL_NUMBER, "the number of messages", .only = FORM_JSON},
+    {"quota_messages", CELL_NUMBER, "its limit; 0: none", .only = FORM_JSON},
+    {"percent", CELL_NUMBER, "of the quota that is nearer to its end", .only = FORM_TABLE | FORM_JSON},
+    {"disabled", CELL_BOOL, "whether logins are refused", .before = "\tdisabled="},
+    {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
+     .only = FORM_LINES},
+    {NULL},
+};
+
+/* It stays zero for a name whose account is being made or removed. */
+struct listed_account {
+    struct verb_usage usage;
+    bool disabled;
+};
+
+static enum err listed_account_note(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *all)
+{
+    (void)v;
+    ((struct listed_account *)all)[i] = (struct listed_account){verb_usage_of(account), account->disabled};
+    return OK;
+}
+
+static enum err listed_accounts_read(struct verb *v, Pb__DirectoryItem *const *items, size_t n,
+                                     struct listed_account *out)
+{
+    const struct verb_batch_reader reader = {.threads = VERB_CALLERS, .user = out, .visit = listed_account_note};
+    struct verb_batch_item *batch = arena_calloc(&v->arena, n + 1, sizeof(*batch));
+    TRY_ALLOC(batch);
+    for (size_t i = 0; i < n; i++) {
+        batch[i] = (struct verb_batch_item){{items[i]->shard}, {items[i]->account}, i};
+    }
+    return verb_batch_read(v, &reader, batch, n);
+}
+
+static void user_row(struct verb *v, const Pb__DirectoryItem *item, const struct listed_account *a, unsigned hidden)
+{
+    const char *people = verb_name_for_people(v, item->name);
+    const struct verb_usage *u = &a->usage;
+    VERB_ROW(v, {"user", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
+             {"account", .number = item->account}, {"shard", .number = item->shard},
+             {"used_bytes", .number = u->used_bytes, .hidden = hidden},
+             {"quota_bytes", .number = u->quota_bytes, .shown = verb_quota_shown(v, u->quota_bytes), .hidden = hidden},
+             {"used_messages", .number = u->used_messages, .hidden = hidden},
+             {"quota_messages", .number = u->quota_messages, .hidden = hidden},
+             {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u), .hidden = hidden},
+             {"disabled", .flag = a->disabled, .hidden = hidden}, {"spelling", .text = people});
+}
+
+static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
+{
+    struct listed_account *accounts = arena_calloc(&v->arena, n + 1, sizeof(*accounts));
+    unsigned hidden = FORMS_ALL;
+    TRY_ALLOC(accounts);
+    if (verb_given(v, "usage") || verb_form(v) == FORM_DATA) {
+        TRY(listed_accounts_read(v, items, n, accounts));
+        hidden = 0;
+    }
+    for (size_t i = 0; i < n; i++) {
+        user_row(v, items[i], &accounts[i], hidden);
+    }
+    return OK;
+}
+
+static enum err user_list_run(struct verb *v)
+{
+    return verb_list_page(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_rows);
+}
+
+VERB(user_list) = {
+    .name = "user list",
+    .help = "list users",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = user_list_run,
+    .route = "GET /v1/users",
+    .role = ROLE_DOMAIN,
+};

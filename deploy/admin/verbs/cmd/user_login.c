@@ -1,0 +1,108 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/logins/login_names.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/login.h"
+
+static enum err login_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!login_name_valid(slice_str(text))) {
+        return verb_refuse(v, p->name, "'%s' is no login name: " LOGIN_NAME_RULE, verb_safe(&v->arena, text));
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "these replace the present ones",
+     .check = login_name_check, .member = "login_names"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "remove all", .excludes = "name"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the user's address"},
+    {"login_names", CELL_TEXTS, "under which the user also logs in"},
+    {NULL},
+};
+
+/* A login looks for the address first, so a name that is another user's address would never count. */
+static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = verb_login_user_find(v, name, &owner);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    if (owner->account != user->account) {
+        return verb_fail(v, ERR_EXISTS, "name", "%s belongs to the user %s", name, verb_safe(&v->arena, owner->name));
+    }
+    return OK;
+}
+
+static const char *name_at_source(const Pb__ResolvedTarget *user, struct verb_texts names)
+{
+    if (names.n == 0) {
+        return user->name;
+    }
+    return names.list[0];
+}
+
+static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts before,
+                                 struct verb_texts after)
+{
+    const Pb__ReadAccountResult *r;
+    const char *name = name_at_source(user, after);
+    if (strcmp(name_at_source(user, before), name) == 0) {
+        return OK;
+    }
+    TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
+    if (r->remote != NULL && r->remote->remote) {
+        verb_warn(v, "the account is remote, so its sessions now open the mailbox of %s at the source %s",
+                  verb_safe(&v->arena, name), r->remote->source);
+    }
+    return OK;
+}
+
+static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
+{
+    if (names.n > LOGIN_NAMES_MAX) {
+        return verb_refuse(v, "name", "a user has up to %d login names", LOGIN_NAMES_MAX);
+    }
+    TRY(verb_require(v, FEATURE_LOGIN_NAMES));
+    for (size_t i = 0; i < names.n; i++) {
+        TRY(login_name_unused(v, user, names.list[i]));
+    }
+    return verb_login_names_set(v, user->name, names);
+}
+
+static enum err user_login_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    struct verb_texts names;
+    const struct verb_texts wanted = verb_texts(v, "name");
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    TRY(verb_login_names_get(v, user->name, &names));
+    if ((wanted.n > 0 || verb_given(v, "off") || verb_cleared(v, "name")) && !verb_login_names_same(names, wanted)) {
+        TRY(login_names_replace(v, user, wanted));
+        TRY(source_name_warn(v, user, names, wanted));
+        names = wanted;
+    }
+    VERB_FIELDS(v, {"user", .text = user->name}, {"login_names", .texts = names.list, .n = names.n});
+    return OK;
+}
+
+VERB(user_login) = {
+    .name = "user login",
+    .help = "show or set further names under which a user logs in; they receive no mail",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .errors = {{ERR_EXISTS, "another user has one of these names"}},
+    .run = user_login_run,
+    .route = "PUT /v1/users/{address}/login-names",
+    .role = ROLE_PROVIDER,
+};

@@ -1,0 +1,53 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/usage.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the quota; 0: none"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    VERB_USAGE_CELLS,
+    {NULL},
+};
+
+static void quota_say(struct verb *v, const struct verb_usage *u)
+{
+    verb_say(v, "bytes\t%" PRIu64 " of %" PRIu64 "\nmessages\t%" PRIu64 " of %" PRIu64 "\n(0 = no limit)",
+             u->used_bytes, u->quota_bytes, u->used_messages, u->quota_messages);
+    if (u->kept_messages > 0) {
+        verb_say(v, "expunged\t%" PRIu64 " bytes in %" PRIu64 " messages that can be brought back (not counted)",
+                 u->kept_bytes, u->kept_messages);
+    }
+}
+
+static enum err user_quota_run(struct verb *v)
+{
+    struct verb_user_row user;
+    TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
+    if (verb_given(v, "bytes")) {
+        TRY(verb_user_quota_set(v, &user, (struct verb_quota){verb_number(v, "bytes"), verb_number(v, "messages")}));
+        TRY(verb_account_read(v, user.shard, user.account, &user.row));
+    }
+    const struct verb_usage usage = verb_usage_of(user.row);
+    verb_usage_give(v, user.row->name, &usage, verb_fields);
+    if (verb_form(v) == FORM_LINES) {
+        quota_say(v, &usage);
+    }
+    return OK;
+}
+
+VERB(user_quota) = {
+    .name = "user quota",
+    .help = "show or set an account's quota in bytes (or 5GiB) and messages; 0: none",
+    .params = params,
+    .fields = fields,
+    .forms = FORM_TABLE | FORM_JSON,
+    .missing = VERB_NO_USER,
+    .run = user_quota_run,
+};

@@ -1,0 +1,89 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/apply/nested.h"
+#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/shorter_name.h"
+#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/memberships.h"
+#include "deploy/admin/verbs/users/remove.h"
+#include "storage/mailbox/key.h"
+
+/* The check of the address refuses "", which verb_removed_list takes for all. */
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
+    {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
+    {"from_aliases", PARAM_FLAG, PARAM_OPTION, "also take the address off its tenant's aliases and forwards"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"kept", CELL_BOOL, "whether `user restore` can bring it back"},
+    {"dropped_recipients", CELL_NUMBER, "of the user's mail that had not left yet"},
+    {NULL},
+};
+
+static enum err removal_precondition(struct verb *v, const char *address)
+{
+    struct verb_user_row user;
+    if (v->caller->if_match == NULL && v->caller->if_none_match == NULL) { /* the name may have no account */
+        return OK;
+    }
+    TRY(verb_user_row_find(v, address, &user));
+    return verb_precondition(v, true, verb_user_version(user.row));
+}
+
+/* They would count for the address's next holder. They go first, so that a run can be repeated. The document of `apply`
+ * says itself what the tenant's own users may. */
+static enum err others_grants_revoke(struct verb *v, const char *address)
+{
+    const Pb__ResolvedTarget *user = NULL;
+    TRY(store_optional(verb_account_find(v, address, &user)));
+    if (user == NULL) {
+        return OK;
+    }
+    return verb_identity_revoke_all(v, address, verb_is_nested(v));
+}
+
+static enum err user_remove_run(struct verb *v)
+{
+    const char *address = verb_text(v, "address");
+    struct verb_removal r = {.erase = verb_given(v, "erase")};
+    size_t aliases = 0;
+    TRY(verb_address_free_guard(v, "address", address));
+    TRY(removal_precondition(v, address));
+    TRY(others_grants_revoke(v, address));
+    if (verb_given(v, "from_aliases")) {
+        TRY(store_optional(verb_memberships_end(v, address, &aliases)));
+    }
+    enum err e = verb_user_remove(v, address, &r);
+    if (e == ERR_NOTFOUND && aliases > 0) { /* the user was removed before */
+        e = OK;
+    }
+    if (r.dropped > 0) {
+        verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);
+    }
+    TRY(e);
+    VERB_FIELDS(v, {"kept", .flag = r.kept}, {"dropped_recipients", .number = r.dropped});
+    if (r.kept) {
+        verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);
+    }
+    if (!verb_given(v, "from_aliases") && verb_form(v) != FORM_DATA && !verb_is_nested(v)) {
+        verb_memberships_advise(v, address);
+    }
+    verb_freed_address_warn(v, address);
+    return OK;
+}
+
+VERB(user_remove) = {
+    .name = "user remove",
+    .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
+            "`user restore`; --from-aliases: also take it off its tenant's aliases and forwards",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_USER,
+    .run = user_remove_run,
+    .route = "DELETE /v1/users/{address}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,143 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/rename.h"
+#include "deploy/admin/verbs/directory/shorter_name.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/tenants/moves.h"
+#include "deploy/admin/verbs/tenants/revoke.h"
+#include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/message/mail_address.h"
+#include "deploy/admin/verbs/users/account.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
+    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG | PARAM_OWNED, "the new address and login", .member = "to"},
+    {"no_alias", PARAM_FLAG, PARAM_OPTION, "the old address gets no more mail"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"from", CELL_TEXT, "the old address, as it was stored"},
+    {"to", CELL_TEXT, "the new one"},
+    {NULL},
+};
+
+struct renaming {
+    struct verb_rename names;
+    struct shard_id shard;
+    struct account_id account;
+    bool found;   /* the user, under the old name */
+    bool refused; /* as a move, which is reported */
+    bool begun;   /* the directory has the new name */
+};
+
+/* The account learns its new name last. So one that still knows itself by the old name is that of an earlier run, and a
+ * plain alias of a user is not taken for one. */
+static enum err earlier_run_find(struct verb *v, struct renaming *r)
+{
+    const Pb__ReadAccountResult *row;
+    TRY(verb_account(v, r->names.to, &r->shard, &r->account));
+    TRY(verb_account_read(v, r->shard, r->account, &row));
+    if (!verb_name_same(v, row->name, r->names.from)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err directory_step(struct verb *v, struct renaming *r)
+{
+    const Pb__ResolvedTarget *user;
+    enum err e = verb_account_find(v, r->names.from, &user);
+    if (e == ERR_NOTFOUND) {
+        return earlier_run_find(v, r);
+    }
+    TRY(e);
+    r->found = true;
+    r->shard.v = user->shard;
+    r->account.v = user->account;
+    TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
+    TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
+    struct verb_transfer arrival;
+    TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));
+    TRY(verb_rename_check_alias(v, &r->names, &arrival));
+    e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
+    if (e == ERR_PERM) {
+        r->refused = true;
+        return verb_move_refuse(v, "new_address", r->names.from);
+    }
+    return verb_tenant_refusal(v, e, r->names.to, (struct verb_growth){.aliases = r->names.keep_old});
+}
+
+static enum err user_rename(struct verb *v, struct renaming *r)
+{
+    char *from;
+    char *to;
+    struct verb_unshared unshared;
+    struct verb_move move;
+    TRY(verb_name(v, verb_text(v, "address"), &from));
+    TRY(verb_name(v, verb_text(v, "new_address"), &to));
+    TRY(verb_rename_init(v, from, to, &r->names));
+    TRY(directory_step(v, r));
+    r->begun = true;
+    TRY(verb_move_between(v, r->names.from, r->names.to, &move));
+    TRY(verb_move_warn(v, r->names.from, move, 1));
+    TRY(verb_departures_finish(v));
+    TRY(verb_rename_references(v, &r->names));
+    if (!r->names.keep_old) {
+        TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));
+    }
+    TRY(verb_rename_in_shard(v, r->names.to, NULL, r->shard, r->account, &unshared));
+    verb_unshared_warn(v, r->names.to, &unshared);
+    return OK;
+}
+
+static enum err rename_explain(struct verb *v, const struct renaming *r, enum err e)
+{
+    const char *to = verb_text(v, "new_address");
+    if (r->begun) {
+        return verb_rename_interrupted(v, e, verb_text(v, "address"));
+    }
+    if (e == ERR_EXISTS && !r->refused) {
+        verb_code(v, "address_taken");
+        return verb_fail(v, e, "new_address", "%s is a user already, or an alias of others", to);
+    }
+    if (e == ERR_NOTFOUND && r->found) {
+        return verb_missing(v, e, to, VERB_NO_DOMAIN);
+    }
+    return e;
+}
+
+static enum err user_rename_run(struct verb *v)
+{
+    const char *from = verb_text(v, "address");
+    const char *to = verb_text(v, "new_address");
+    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
+    if (verb_name_same(v, from, to)) {
+        return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
+    }
+    TRY(verb_address_free_guard(v, "address", from));
+    enum err e = user_rename(v, &r);
+    if (e != OK) {
+        return rename_explain(v, &r, e);
+    }
+    VERB_FIELDS(v, {"from", .text = r.names.from}, {"to", .text = r.names.to});
+    const char *old_mail = "still arrives, by an alias";
+    if (!r.names.keep_old) {
+        old_mail = verb_freed_address_warn(v, r.names.from) ? "goes to a shorter name" : "does not reach this user";
+    }
+    verb_say(v, "%s logs in as %s now; mail for the old address %s", r.names.from, r.names.to, old_mail);
+    verb_taken_address_warn(v, r.names.to);
+    return OK;
+}
+
+VERB(user_rename) = {
+    .name = "user rename",
+    .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_USER,
+    .run = user_rename_run,
+    .route = "POST /v1/users/{address}/rename",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

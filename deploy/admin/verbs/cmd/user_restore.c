@@ -1,0 +1,291 @@
+/* The name, the settings and the forward come first, and the account last. So an account that lives has all of them,
+ * and until then the command can be repeated. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/shorter_name.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/tenants/moves.h"
+#include "deploy/admin/verbs/tenants/revoke.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/users/share.h"
+#include "proto/message/mail_address.h"
+#include "storage/directory/directory.h"
+#include "storage/mailbox/name.h"
+
+#define LOCKED_TRIES 600
+#define LOCKED_PAUSE_MS 100
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "that the user had"},
+    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED, "the address that the user is to have",
+     .label = "NEW-ADDRESS", .member = "to"},
+    {"account", PARAM_NUMBER, PARAM_OPTION, "which one, as `user removed` lists it", .label = "ID", .min = 1},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the address that it has now"},
+    {"account", CELL_NUMBER, "its id"},
+    {"messages", CELL_NUMBER, "how many it has"},
+    {NULL},
+};
+
+struct restoring {
+    uint64_t wanted; /* --account; 0: the one that was removed last */
+    const Pb__RemovedAccount *found;
+    struct shard_id shard;
+    char *name;
+    struct verb_move move;
+    bool refused; /* as a move; it is not reported yet */
+    bool named;   /* the directory has taken the name */
+};
+
+static enum err candidate_take(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    struct restoring *r = user;
+    (void)v;
+    bool later = r->found == NULL || a->removed_ms > r->found->removed_ms;
+    if (r->wanted == a->account || (r->wanted == 0 && later)) {
+        r->found = a;
+        r->shard = shard;
+    }
+    return OK;
+}
+
+static enum err name_is_own(struct verb *v, const struct restoring *r, const char *name, bool *out)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = verb_account_find(v, name, &owner);
+    *out = e == OK && owner->account == r->found->account;
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+/* Takes the name away if it is this account's. */
+static enum err name_drop(struct verb *v, const struct restoring *r)
+{
+    bool own;
+    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    TRY(name_is_own(v, r, r->name, &own));
+    if (!own) {
+        return OK;
+    }
+    op.name = r->name;
+    op.name_only = true;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){r->found->account}, METHOD_DIR_ACCOUNT_REMOVE,
+                     &op.base, NULL);
+}
+
+/* It replaces a name that was put before. */
+static enum err name_put(struct verb *v, struct restoring *r, char *name)
+{
+    Pb__DomainOwner owner = PB__DOMAIN_OWNER__INIT;
+    Pb__OpDirAccountRestore op = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
+    op.name = name;
+    op.account = r->found->account;
+    op.shard = r->shard.v;
+    op.quota_bytes = r->found->quota_bytes;
+    if (!verb_may_move(v) && !verb_is_scoped(v)) {
+        owner.tenant = r->found->tenant;
+        op.owner = &owner;
+    }
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+    r->refused = e == ERR_PERM;
+    return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = 1});
+}
+
+/* A removal that was cut short has left the old name. It is replaced and not removed: another restore may be under way,
+ * and the account must not come to life without any name. */
+static enum err name_give(struct verb *v, struct restoring *r)
+{
+    bool left;
+    TRY(name_is_own(v, r, r->found->name, &left));
+    if (left) {
+        TRY(name_put(v, r, r->found->name));
+    }
+    TRY(name_put(v, r, r->name));
+    r->named = true;
+    return verb_removed_directory_restore(v, r->name, r->found->name, r->found->directory);
+}
+
+static struct account_ref owner_of(const struct restoring *r)
+{
+    struct account_ref owner = {.id = {r->found->account}, .shard = r->shard};
+    snprintf(owner.name, sizeof(owner.name), "%s", r->name);
+    return owner;
+}
+
+/* For some seconds after the removal the shard is still dropping the account's queued mail. */
+static enum err account_revive(struct verb *v, const struct restoring *r)
+{
+    Pb__OpAccountRestore op = PB__OP_ACCOUNT_RESTORE__INIT;
+    const struct account_ref owner = owner_of(r);
+    op.account = r->found->account;
+    op.name = r->name;
+    for (int i = 0; i < LOCKED_TRIES; i++) {
+        struct verb_unshared unshared;
+        TRY(verb_unshared_find(v, &owner, r->found->name, &unshared));
+        verb_audit(v, r->found->name, "", arena_printf(&v->arena, "name=%s account=%" PRIu64, r->name, op.account));
+        enum err e = verb_call(v, r->shard, (struct account_id){op.account}, METHOD_ACCOUNT_RESTORE, &op.base, NULL);
+        if (e == OK) {
+            verb_unshared_warn(v, r->name, &unshared);
+        }
+        if (e != ERR_LOCKED) {
+            return e;
+        }
+        backend_pause(LOCKED_PAUSE_MS);
+    }
+    return ERR_LOCKED;
+}
+
+/* The account was erased meanwhile, or somebody else has brought it back. Then it gets the name that it has from
+ * them, which ours may have replaced. */
+static enum err revival_missed(struct verb *v, struct restoring *r)
+{
+    const Pb__ReadAccountResult *row;
+    enum err e = verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row);
+    if (e == ERR_NOTFOUND) {
+        TRY(name_drop(v, r));
+    }
+    TRY(e);
+    bool same = verb_name_same(v, row->name, r->name);
+    r->name = row->name;
+    TRY(name_give(v, r));
+    return same ? OK : ERR_NOTFOUND;
+}
+
+/* The second step of the account's removal may have come late, and taken the name away again. */
+static enum err name_confirm(struct verb *v, struct restoring *r)
+{
+    const Pb__ReadAccountResult *row = NULL;
+    bool own;
+    TRY(name_is_own(v, r, r->name, &own));
+    if (own) {
+        return OK;
+    }
+    TRY(verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row));
+    r->name = row->name;
+    return name_give(v, r);
+}
+
+/* Only who names the account may give one tenant's mail to another. */
+static enum err kept_owner_check(struct verb *v, struct restoring *r)
+{
+    const Pb__HostedDomain *domain;
+    TRY(verb_domain_owner(v, r->name, &domain));
+    r->move = (struct verb_move){r->found->tenant, domain->tenant};
+    r->refused = r->move.from != r->move.to && !verb_may_move(v) && !verb_is_scoped(v);
+    if (r->refused) {
+        return ERR_PERM;
+    }
+    if (r->move.from != 0 && r->move.from != r->move.to && r->wanted == 0) {
+        return verb_fail(v, ERR_PERM, "account",
+                         "the account %" PRIu64 " was another tenant's; name it with --account to hand its mail over",
+                         r->found->account);
+    }
+    return OK;
+}
+
+static enum err former_owner_revoke(struct verb *v, const struct restoring *r)
+{
+    Pb__HostedDomain left = PB__HOSTED_DOMAIN__INIT;
+    left.name = (char *)(uintptr_t)mail_address_domain(r->found->name);
+    left.tenant = r->found->tenant;
+    left.generation = r->found->generation;
+    return verb_scope_revoke_unless_kept(v, &left, r->name, r->shard, (struct account_id){r->found->account});
+}
+
+static enum err user_restore(struct verb *v, const char *address, const char *as, struct restoring *r)
+{
+    char *old_name;
+    TRY(verb_name(v, address, &old_name));
+    TRY(verb_name(v, as, &r->name));
+    TRY(verb_removed_list(v, old_name, candidate_take, r));
+    if (r->found == NULL) {
+        return ERR_NOTFOUND;
+    }
+    TRY(kept_owner_check(v, r));
+    if (!verb_is_scoped(v)) { /* a customer restores only its own */
+        TRY(former_owner_revoke(v, r));
+    }
+    TRY(name_give(v, r));
+    TRY(verb_departures_finish(v));
+    enum err e = account_revive(v, r);
+    if (e == ERR_NOTFOUND) {
+        return revival_missed(v, r);
+    }
+    TRY(e);
+    return name_confirm(v, r);
+}
+
+/* Its rights have come back with it. The domain may have dropped its pointer meanwhile. */
+static void shares_restore(struct verb *v, const struct restoring *r)
+{
+    const struct account_ref owner = owner_of(r);
+    if (verb_share_announce(v, &owner) != OK) {
+        verb_warn_on(
+            v, r->name,
+            "if it shares with anyone, give one such right again to have that listed (see `pillarbox ctl share add`)");
+    }
+}
+
+static void source_loss_warn(struct verb *v, const struct restoring *r)
+{
+    const Pb__ReadAccountResult *row;
+    bool same = true;
+    if (name_casefold_same(&v->arena, slice_str(r->name), slice_str(r->found->name), &same) == OK && !same &&
+        verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row) == OK && row->remote != NULL &&
+        row->remote->period > 0) {
+        verb_warn_on(v, r->name,
+                     "it has no source under this address; if it was remote, it has only the imported mail");
+    }
+}
+
+static enum err user_restore_run(struct verb *v)
+{
+    const char *as = verb_text_or(v, "as", verb_text(v, "address"));
+    struct restoring r = {.wanted = verb_number(v, "account")};
+    enum err e = user_restore(v, verb_text(v, "address"), as, &r);
+    if (r.refused) {
+        return verb_move_refuse(v, "address", verb_text(v, "address"));
+    }
+    if (e == ERR_EXISTS) {
+        verb_code(v, "address_taken");
+        if (verb_form(v) == FORM_DATA) {
+            return verb_fail(v, e, "as", "%s is a user or an alias now; name another address", as);
+        }
+        return verb_fail(v, e, "as", "%s is a user or an alias now; name another address with --as", as);
+    }
+    if (r.found != NULL && !r.named) {
+        return verb_missing(v, e, as, VERB_NO_DOMAIN);
+    }
+    TRY(e);
+    if (!verb_is_scoped(v)) {
+        TRY(verb_move_warn(v, r.name, r.move, 1));
+    }
+    shares_restore(v, &r);
+    source_loss_warn(v, &r);
+    verb_taken_address_warn(v, r.name);
+    VERB_FIELDS(v, {"user", .text = as}, {"account", .number = r.found->account},
+                {"messages", .number = r.found->used_messages});
+    verb_say(v, "%s is back, with its password, its quota and %" PRIu64 " messages", as, r.found->used_messages);
+    return OK;
+}
+
+VERB(user_restore) = {
+    .name = "user restore",
+    .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
+    .params = params,
+    .fields = fields,
+    .missing = "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)",
+    .run = user_restore_run,
+    .route = "POST /v1/users/{address}/restore",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

@@ -1,0 +1,201 @@
+/* Takes a stolen account back. Sessions need seconds to end, and one of them may meanwhile put back what was just
+ * removed. So a pass over all steps is followed by a wait for the sessions, until a pass finds nothing. No step
+ * depends on an earlier run, so one that was interrupted is repeated. */
+#include <stdio.h>
+
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/sieve/sieve_running.h"
+#include "deploy/admin/verbs/tokens/token.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/users/secure.h"
+#include "deploy/admin/verbs/users/session.h"
+#include "deploy/admin/verbs/users/share.h"
+#include "frontend/backend/backend_caches.h"
+#include "frontend/backend/backend_node.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define WAITS_MAX 4
+
+_Static_assert(2 * VERB_SESSIONS_UPDATE_MS >= BACKEND_RESOLVED_MS,
+               "a wait outlasts the frontends' copies of a forward");
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show what there is"},
+    {"password", PARAM_SECRET, PARAM_OPTION, "the new password; ctl asks for it also without this",
+     .label = "Password"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the address, as it is stored"},
+    {"dry_run", CELL_BOOL, "whether all was left as it is"},
+    {"new_password", CELL_BOOL, "whether the user gets one; not if it is off, or only another server has it"},
+    {"disables", CELL_BOOL,
+     "whether the user is disabled, since a login URL or an OAuth issuer would let the thief in"},
+    {"administrator", CELL_TEXT, "the user's role, which stays; none for other users"},
+    {"sessions", CELL_LIST, "of mail programs, which end", verb_session_cells},
+    {"tokens", CELL_LIST, "of the user, or made by the user or by such a token, which end", verb_secure_token_cells},
+    {"application_passwords", CELL_TEXTS, "the names of those that are removed"},
+    {"totp", CELL_BOOL, "whether there is a second factor, which is removed"},
+    {"forward", CELL_TEXTS, "the targets of the forward, which is removed"},
+    {"vacation", CELL_TEXT, "the text of an enabled reply, which is switched off and kept"},
+    {"scripts", CELL_LIST, "that run; those that can send mail are switched off and kept", verb_running_script_cells},
+    {"shares", CELL_LIST, "the rights on the user's folders, which stay", verb_share_cells},
+    {"held_recipients", CELL_NUMBER, "of the queued and the scheduled mail, which is held"},
+    {NULL},
+};
+
+/* The ways in come first, and the password before what a login could set again. */
+static enum err (*const steps[])(struct verb *v, struct verb_secure *s) = {
+    verb_secure_tokens,  verb_secure_passwords, verb_secure_totp,
+    verb_secure_forward, verb_secure_vacation,  verb_secure_scripts,
+};
+
+/* --- before anything is changed --- */
+
+static enum err new_password_make(struct verb *v, const Pb__Credentials *has, Pb__Credentials *out)
+{
+    struct verb_password password;
+    bool same;
+    if (v->caller->principal != NULL && !verb_given(v, "password")) {
+        return verb_refuse(v, "password", "the user needs a new password");
+    }
+    TRY(verb_password_take(v, "password", &password));
+    TRY(verb_password_is_set(&password, has, &same));
+    if (same) {
+        verb_warn(v, "the user has this password already; unless you are repeating a run, set another one");
+    }
+    return verb_password_make(v, &password, out);
+}
+
+static enum err new_password_take(struct verb *v, const Pb__Credentials *has, struct arena *arena,
+                                  Pb__Credentials **out)
+{
+    Pb__Credentials made = PB__CREDENTIALS__INIT;
+    ProtobufCMessage *copy;
+    TRY(new_password_make(v, has, &made));
+    TRY(backend_message_copy(&made.base, arena, &copy));
+    *out = (Pb__Credentials *)(void *)copy;
+    return OK;
+}
+
+/* Says what lies beyond this command. */
+static void rest_warn(struct verb *v, const struct verb_secure *s, const Pb__ReadAccountResult *row, bool administrator)
+{
+    if (s->external && !s->dry_run) {
+        verb_warn(v, "another server signs this user in, so the user is disabled: secure the account there, and then "
+                     "enable the user");
+    }
+    if (administrator && !s->dry_run) {
+        verb_warn(v, "the user is an administrator: look in the audit log for what the thief has changed");
+    }
+    if (row->remote != NULL && row->remote->remote) {
+        verb_warn(v, "the account is remote: its source has a password, scripts and a queue of its own");
+    }
+}
+
+static enum err secure_prepare(struct verb *v, struct arena *arena, struct verb_secure *s)
+{
+    const Pb__ResolvedTarget *user;
+    const Pb__ReadAccountResult *row;
+    const Pb__TokenState *grant;
+    Pb__Setting *issuer;
+    TRY(verb_account_find(v, verb_text(v, "address"), &user));
+    TRY(verb_require(v, FEATURE_TOKENS));
+    TRY(verb_administrator_guard(v, "address", user->name));
+    s->user = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
+    snprintf(s->user.name, sizeof(s->user.name), "%s", user->name);
+    TRY(verb_account_read(v, s->user.shard, s->user.id, &row));
+    TRY(verb_grant_find(v, user->name, &grant));
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DOMAIN_ISSUER, mail_address_domain(user->name), &issuer));
+    const bool off = row->credentials->password_off;
+    const bool new_password = !off && !verb_password_is_external(user, row->credentials);
+    s->external = issuer != NULL || (user->has_login_url && !off);
+    if (new_password && !s->dry_run) {
+        TRY(new_password_take(v, row->credentials, arena, &s->credentials));
+    }
+    rest_warn(v, s, row, grant != NULL);
+    VERB_FIELDS(v, {"user", .text = user->name}, {"dry_run", .flag = s->dry_run},
+                {"new_password", .flag = new_password}, {"disables", .flag = s->external},
+                {"administrator", .text = grant != NULL ? verb_role_name(verb_token_role(grant->token)) : NULL});
+    return OK;
+}
+
+/* --- passes --- */
+
+/* Queued mail is changed in the shard that is named, so the account is looked up anew: it may have moved. */
+static enum err pass_run(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_account_find(v, s->user.name, &user));
+    if (user->account != s->user.id.v) {
+        return ERR_NOTFOUND;
+    }
+    s->user.shard.v = user->shard;
+    s->found = 0;
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        TRY(steps[i](v, s));
+    }
+    s->first_pass = false;
+    return verb_queue_hold_stolen(v, &s->user, s->dry_run, out_queued);
+}
+
+static enum err passes_repeat(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
+{
+    for (int waits = 0; waits < WAITS_MAX; waits++) {
+        (void)verb_flush(v);
+        TRY(verb_sessions_kick(v, s->user.shard, s->user.id, s->user.name));
+        backend_pause(VERB_SESSIONS_UPDATE_MS);
+        TRY(pass_run(v, s, out_queued));
+        if (s->found == 0) {
+            return OK;
+        }
+        verb_warn(v, "something was set again meanwhile, and is ended too; the audit log has it");
+    }
+    return verb_fail(v, ERR_LOCKED, NULL, "somebody still changes the account; the audit log says who");
+}
+
+static enum err user_secure_run(struct verb *v)
+{
+    SCOPED_ARENA(arena, v->arena.limit_bytes);
+    struct verb_secure s = {.dry_run = verb_given(v, "dry_run"), .first_pass = true};
+    bool partial = false;
+    struct verb_queue_stolen queued = {.held = 0};
+    TRY(secure_prepare(v, &arena, &s));
+    verb_list(v, "sessions");
+    TRY(verb_session_rows(v, s.user.shard, s.user.id, &partial));
+    if (partial) {
+        verb_warn(v, "the list of sessions is not whole; those that it lacks end too");
+    }
+    TRY(pass_run(v, &s, &queued));
+    if (!s.dry_run) {
+        TRY(passes_repeat(v, &s, &queued));
+    }
+    if (queued.unheld > 0) {
+        verb_warn(v, "some waiting mail was forwarded to mailboxes here and cannot be held: it has other recipients "
+                     "too, or waits for room");
+    }
+    verb_list(v, "shares");
+    TRY(verb_share_rows(v, s.user, NULL));
+    VERB_FIELDS(v, {"held_recipients", .number = queued.held});
+    return OK;
+}
+
+VERB(user_secure) = {
+    .name = "user secure",
+    .help = "take a stolen account back: set a new password, end all other ways in and all that passes mail on, and "
+            "hold the queued mail",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_secure_run,
+    .route = "POST /v1/users/{address}/secure",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

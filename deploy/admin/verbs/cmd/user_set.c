@@ -1,0 +1,167 @@
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/users/usage.h"
+#include "proto/message/mail_address.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
+    {"password", PARAM_SECRET, PARAM_OPTION, "the password; without it or its hash the present one stays",
+     .label = "Password", .excludes = "password_hash"},
+    {"password_hash", PARAM_SECRET, PARAM_OPTION, "its hash: crypt(3), Argon2, or one of Dovecot's {SCHEME}s",
+     .label = "Password hash"},
+    {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "of the user's mail; 0: none; default: the domain's",
+     .label = "BYTES", .member = "quota_bytes"},
+    {"quota_messages", PARAM_NUMBER, PARAM_OPTION, "the same for the number of messages", .label = "N"},
+    {"disabled", PARAM_BOOL, PARAM_OPTION, "whether logins are refused; without it that stays as it is"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the address, as it is stored"},
+    {"quota_bytes", CELL_BYTES, "the limit of the user's mail; 0: none", .title = "quota"},
+    {"quota_messages", CELL_NUMBER, "that of the number of messages; 0: none", .title = "message quota"},
+    {"disabled", CELL_BOOL, "whether logins are refused"},
+    {NULL},
+};
+
+static enum err wanted_password_take(struct verb *v, struct verb_password *io)
+{
+    if (verb_given(v, "password")) {
+        return verb_password_take(v, "password", io);
+    }
+    if (verb_given(v, "password_hash")) {
+        return verb_hash_take(v, "password_hash", NULL, io);
+    }
+    return OK;
+}
+
+/* has: NULL for a new user. */
+static enum err wanted_quota_find(struct verb *v, const char *name, const Pb__ReadAccountResult *has,
+                                  struct verb_quota *out)
+{
+    if (has == NULL || verb_write_mode(v) == WRITE_REPLACE) {
+        TRY(verb_quota_default(v, mail_address_domain(name), out));
+    } else {
+        *out = (struct verb_quota){has->quota_bytes, has->quota_messages};
+    }
+    if (verb_given(v, "quota")) {
+        out->bytes = verb_number(v, "quota");
+    }
+    if (verb_given(v, "quota_messages")) {
+        out->messages = verb_number(v, "quota_messages");
+    }
+    return OK;
+}
+
+static enum err new_user_make(struct verb *v, const char *address, const struct verb_password *password)
+{
+    static const struct verb_param new_address = {"address", PARAM_NEW_ADDRESS};
+    Pb__Credentials made = PB__CREDENTIALS__INIT;
+    struct verb_quota quota;
+    uint64_t unused = 0;
+    char *name;
+    TRY(verb_precondition(v, false, 0));
+    TRY(verb_type_check(v, &new_address, address, &unused));
+    TRY(verb_name(v, address, &name));
+    TRY(wanted_quota_find(v, name, NULL, &quota));
+    if (password->text.n > 0) {
+        TRY(verb_password_make(v, password, &made));
+    }
+    made.disabled = verb_number(v, "disabled") != 0;
+    enum err e = verb_account_create(v, name, &made, quota);
+    if (e == ERR_NOTFOUND) {
+        return verb_missing(v, e, address, VERB_NO_DOMAIN);
+    }
+    return e;
+}
+
+/* The guard comes before the password is compared, or the answer would tell whether a guess is right. The quota is
+ * written first, since only it can be refused. */
+static enum err user_change(struct verb *v, const struct verb_user_row *user, const struct verb_password *password)
+{
+    Pb__Credentials made = PB__CREDENTIALS__INIT;
+    struct verb_quota quota;
+    const bool disabled = verb_number(v, "disabled") != 0;
+    const bool switches = verb_given(v, "disabled") && disabled != (user->row->disabled != 0);
+    bool same_password = true;
+    TRY(verb_precondition(v, true, verb_user_version(user->row)));
+    if (switches || password->text.n > 0) {
+        TRY(verb_administrator_guard(v, "address", user->name));
+    }
+    if (password->text.n > 0) {
+        TRY(verb_password_is_set(password, user->row->credentials, &same_password));
+    }
+    if (!same_password) {
+        TRY(verb_password_make(v, password, &made));
+    }
+    TRY(wanted_quota_find(v, user->name, user->row, &quota));
+    if (verb_sets(v, "quota") || verb_sets(v, "quota_messages")) {
+        TRY(verb_user_quota_set(v, user, quota));
+    }
+    if (!same_password) {
+        TRY(verb_user_credentials_set(v, user, &made));
+    }
+    if (!same_password && user->row->credentials->n_app_passwords > 0) {
+        verb_warn(v, "the user's application passwords still work");
+    }
+    if (switches) {
+        TRY(verb_user_disabled_set(v, user, disabled));
+    }
+    return OK;
+}
+
+/* Of two runs that make the same user, the second one changes it. */
+static enum err user_write(struct verb *v, const char *address, const struct verb_password *password)
+{
+    struct verb_user_row user;
+    enum err e = verb_user_row_find(v, address, &user);
+    if (e == ERR_NOTFOUND) {
+        e = new_user_make(v, address, password);
+        if (e == OK) {
+            verb_created(v);
+        }
+        if (e != ERR_EXISTS) {
+            return e;
+        }
+        e = verb_user_row_find(v, address, &user);
+    }
+    if (e == ERR_NOTFOUND) {
+        verb_code(v, "address_taken");
+        return verb_fail_on(v, ERR_EXISTS, "address", address, "it is an alias, or a user who is being removed");
+    }
+    TRY(e);
+    return user_change(v, &user, password);
+}
+
+static enum err user_set_run(struct verb *v)
+{
+    const char *address = verb_text(v, "address");
+    struct verb_password password = {.is_hash = false};
+    struct verb_user_row user;
+    TRY(wanted_password_take(v, &password));
+    TRY(user_write(v, address, &password));
+    TRY(verb_user_row_find(v, address, &user));
+    verb_version(v, verb_user_version(user.row));
+    VERB_FIELDS(
+        v, {"user", .text = user.name},
+        {"quota_bytes", .number = user.row->quota_bytes, .shown = verb_quota_shown(v, user.row->quota_bytes)},
+        {"quota_messages", .number = user.row->quota_messages, .shown = verb_quota_shown(v, user.row->quota_messages)},
+        {"disabled", .flag = user.row->disabled});
+    return OK;
+}
+
+VERB(user_set) = {
+    .name = "user set",
+    .help = "make a user, or change one; the same password, or the same hash, ends no session",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_set_run,
+    .route = "PUT|PATCH /v1/users/{address}",
+    .role = ROLE_DOMAIN,
+};

@@ -1,0 +1,258 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/aliases_of.h"
+#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/logins/login_names.h"
+#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/sending/limit_use.h"
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/sieve/sieve.h"
+#include "deploy/admin/verbs/tokens/totp.h"
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/mailboxes.h"
+#include "deploy/admin/verbs/users/namespace.h"
+#include "deploy/admin/verbs/users/session.h"
+#include "deploy/admin/verbs/users/usage.h"
+#include "deploy/admin/verbs/verb.h"
+#include "frontend/auth/auth.h"
+#include "proto/message/mail_address.h"
+#include "storage/directory/directory.h"
+#include "deploy/admin/verbs/users/account.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static const struct verb_cell mailbox_cells[] = {
+    {"mailbox", CELL_TEXT, "its name"},
+    {"messages", CELL_NUMBER, "how many it has"},
+    {"unseen", CELL_NUMBER, "of those, without \\Seen"},
+    {"bytes", CELL_BYTES, "their size", .title = "size"},
+    {NULL},
+};
+
+static const struct verb_cell alias_cells[] = {
+    {"alias", CELL_TEXT, "its address, or @DOMAIN"},
+    {"kind", CELL_TEXT, "alias or catch-all"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    VERB_USAGE_CELLS,
+    {"account", CELL_NUMBER, "the account's id"},
+    {"shard", CELL_NUMBER, "where it lives"},
+    {"disabled", CELL_BOOL, "whether logins are refused"},
+    {"password_scheme", CELL_TEXT, "how the password is kept"},
+    {"password_imported", CELL_BOOL, "whether that is another server's hash"},
+    {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
+    {"application_passwords", CELL_NUMBER, "how many `password list` has"},
+    {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_JSON},
+    {"login_names", CELL_TEXTS, "under which the user also logs in"},
+    {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
+    {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
+    {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    VERB_NAMESPACE_CELLS,
+    {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end; for a customer, its targets"},
+    {"sieve_script", CELL_TEXT, "the active script"},
+    {"blocked_senders", CELL_NUMBER, "entries on that list"},
+    {"allowed_senders", CELL_NUMBER, "entries on that list"},
+    {"identities", CELL_TEXTS, "what `identity add` has granted", .title = "may also send as"},
+    {"queued_recipients", CELL_NUMBER, "of mail that has not left yet"},
+    {"queued_since", CELL_TIME_MS, "when the oldest of it was accepted"},
+    {"held", CELL_TEXT, "why the account is held; empty if it is not"},
+    {"limits", CELL_LIST, "as `limit show` has them", verb_limit_cells},
+    {"mailboxes", CELL_LIST, "those that can hold mail", mailbox_cells},
+    {"aliases", CELL_LIST, "that lead to the user, by however many steps", alias_cells},
+    {"sessions", CELL_LIST, "as `session list` has them", verb_session_cells},
+    {NULL},
+};
+
+/* Outside of the arena, which the parts reset. */
+struct showing {
+    char name[512];
+    struct shard_id shard;
+    struct account_id account;
+    bool partial; /* the list of sessions */
+};
+
+/* Lines have some fields only if they say something unusual. */
+static unsigned lines_unless(bool unusual)
+{
+    return unusual ? 0 : FORM_LINES;
+}
+
+/* Lines and tables have these only for the few users who use them. */
+static unsigned text_unless(bool used)
+{
+    if (used) {
+        return 0;
+    }
+    return FORMS_TEXT;
+}
+
+static enum err logins_show(struct verb *v, const struct showing *s, const Pb__Credentials *c)
+{
+    struct verb_texts names;
+    bool totp;
+    if ((verb_form(v) & FORMS_TEXT) == 0) {
+        TRY(verb_totp_is_on(v, s->name, &totp));
+        VERB_FIELDS(v, {"totp", .flag = totp});
+    }
+    TRY(verb_login_names_get(v, s->name, &names));
+    VERB_FIELDS(v, {"password_off", .flag = c->password_off, .hidden = text_unless(c->password_off)},
+                {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)},
+                {"login_names", .texts = names.list, .n = names.n, .hidden = text_unless(names.n > 0)});
+    return OK;
+}
+
+static void source_show(struct verb *v, const Pb__Remote *r)
+{
+    const char *source = NULL;
+    const char *state = "local";
+    if (r != NULL && r->source[0] != '\0') {
+        source = r->source;
+    }
+    if (r != NULL && r->held) {
+        state = "held";
+    } else if (r != NULL && r->remote) {
+        state = "remote";
+    }
+    VERB_FIELDS(v, {"source", .text = source, .hidden = text_unless(r != NULL)},
+                {"state", .text = state, .hidden = text_unless(r != NULL)});
+}
+
+static enum err account_show(struct verb *v, const struct showing *s)
+{
+    const Pb__ReadAccountResult *r;
+    TRY(verb_account_read(v, s->shard, s->account, &r));
+    struct verb_usage usage = verb_usage_of(r);
+    struct credentials_scheme scheme = credentials_scheme_of(r->credentials);
+    verb_version(v, verb_user_version(r));
+    verb_usage_give(v, s->name, &usage, verb_fields);
+    VERB_FIELDS(v, {"account", .number = s->account.v}, {"shard", .number = s->shard.v},
+                {"disabled", .flag = r->disabled}, {"password_scheme", .text = scheme.name},
+                {"password_imported", .flag = scheme.imported},
+                {"text_index", .flag = !r->index_off, .hidden = lines_unless(r->index_off)});
+    verb_namespace_give(v, namespace_of(r->folder_namespace), lines_unless(r->folder_namespace != NULL));
+    source_show(v, r->remote);
+    return logins_show(v, s, r->credentials);
+}
+
+/* A customer must not learn where another's aliases lead. */
+static enum err forward_targets_show(struct verb *v, const struct showing *s)
+{
+    struct verb_targets targets;
+    TRY(verb_alias_get(v, s->name, &targets));
+    VERB_FIELDS(v, {"forward", .texts = targets.list, .n = targets.n});
+    return OK;
+}
+
+/* Where the mail goes in the end: aliases among the forward's targets are expanded. */
+static enum err forward_show(struct verb *v, const struct showing *s)
+{
+    const Pb__ReadResolveResult *r;
+    char *addresses[DIR_TARGETS_MAX];
+    size_t n = 0;
+    if (verb_is_scoped(v)) {
+        return forward_targets_show(v, s);
+    }
+    TRY(verb_resolve(v, s->name, &r));
+    for (; r->forwarded != NULL && n < r->forwarded->n_targets && n < DIR_TARGETS_MAX; n++) {
+        const Pb__ResolvedTarget *t = r->forwarded->targets[n];
+        addresses[n] = t->account != 0 ? t->name : t->remote_address;
+    }
+    VERB_FIELDS(v, {"forward", .texts = addresses, .n = n});
+    return OK;
+}
+
+static enum err active_script_show(struct verb *v, const struct showing *s)
+{
+    const char *name;
+    TRY(verb_sieve_active_name(v, s->shard, s->account, &name));
+    VERB_FIELDS(v, {"sieve_script", .text = name, .hidden = lines_unless(name != NULL)});
+    return OK;
+}
+
+/* Only their sizes: `sender list` has the entries. */
+static enum err senders_show(struct verb *v, const struct showing *s)
+{
+    struct verb_senders lists;
+    TRY(verb_senders_get(v, s->name, &lists));
+    const unsigned hidden = lines_unless(lists.blocked.n + lists.allowed.n > 0);
+    VERB_FIELDS(v, {"blocked_senders", .number = lists.blocked.n, .hidden = hidden},
+                {"allowed_senders", .number = lists.allowed.n, .hidden = hidden});
+    return OK;
+}
+
+static enum err sending_show(struct verb *v, const struct showing *s)
+{
+    struct verb_texts grants;
+    struct verb_limit_use use;
+    struct verb_queue_counts queued = {.oldest_ms = 0};
+    const Pb__ResolvedTarget user = {.account = s->account.v, .shard = s->shard.v};
+    TRY(verb_identity_grants(v, s->name, &grants));
+    TRY(verb_queue_count(v, s->shard, s->account, &queued));
+    VERB_FIELDS(v, {"identities", .texts = grants.list, .n = grants.n},
+                {"queued_recipients", .number = queued.recipients[PB__QUEUE_ITEM__STATE__ANY]},
+                {"queued_since", .number = queued.oldest_ms});
+    TRY(verb_limit_use_read(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user}, &use));
+    verb_limit_use_give(v, &use);
+    return OK;
+}
+
+static enum err mailbox_row(struct verb *v, const Pb__MailboxInfo *m, void *user)
+{
+    (void)user;
+    VERB_ROW(v, {"mailbox", .text = m->name}, {"messages", .number = m->messages}, {"unseen", .number = m->unseen},
+             {"bytes", .number = m->size_bytes});
+    return OK;
+}
+
+static void alias_of_user_row(struct verb *v, const char *user, const char *alias, const char *kind, bool sends)
+{
+    (void)user;
+    (void)sends;
+    VERB_ROW(v, {"alias", .text = alias}, {"kind", .text = kind});
+}
+
+static enum err lists_show(struct verb *v, struct showing *s)
+{
+    verb_list(v, "mailboxes");
+    TRY(verb_mailboxes(v, s->shard, s->account, NULL, mailbox_row, NULL));
+    verb_list(v, "aliases");
+    TRY(verb_aliases_of(v, s->name, s->account, alias_of_user_row));
+    verb_list(v, "sessions");
+    return verb_session_rows(v, s->shard, s->account, &s->partial);
+}
+
+static enum err user_show_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    struct showing s = {.shard = {user->shard}, .account = {user->account}};
+    snprintf(s.name, sizeof(s.name), "%s", user->name);
+    TRY(account_show(v, &s));
+    TRY(forward_show(v, &s));
+    TRY(active_script_show(v, &s));
+    TRY(senders_show(v, &s));
+    TRY(sending_show(v, &s));
+    TRY(lists_show(v, &s));
+    return verb_sessions_end(v, s.partial);
+}
+
+VERB(user_show) = {
+    .name = "user show",
+    .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
+            "sessions",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = user_show_run,
+    .route = "GET /v1/users/{address}",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,191 @@
+#include "deploy/admin/verbs/domains/state.h"
+
+#include <stdio.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/tenants/pending.h"
+#include "deploy/admin/zone/zone.h"
+#include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
+
+/* --- DMARC --- */
+
+static Pb__Incoming__Policy policy_of(const Pb__Setting *setting)
+{
+    if (setting == NULL || setting->incoming == NULL ||
+        (unsigned)setting->incoming->dmarc > PB__INCOMING__POLICY__REJECT) {
+        return PB__INCOMING__POLICY__MARK;
+    }
+    return setting->incoming->dmarc;
+}
+
+const char *verb_dmarc_name(Pb__Incoming__Policy policy)
+{
+    static const char *const names[] = {"mark", "quarantine", "reject"};
+    return names[policy];
+}
+
+enum err verb_dmarc_get(struct verb *v, const char *domain, Pb__Incoming__Policy *out)
+{
+    Pb__Setting *setting;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_INCOMING, domain, &setting));
+    *out = policy_of(setting);
+    return OK;
+}
+
+static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    const char *old = verb_dmarc_name(policy_of(op->setting));
+    op->setting->incoming = user;
+    verb_audit(v, op->setting->name, old, verb_dmarc_name(policy_of(op->setting)));
+    return OK;
+}
+
+enum err verb_dmarc_set(struct verb *v, const char *domain, Pb__Incoming__Policy policy)
+{
+    Pb__Incoming value = PB__INCOMING__INIT;
+    value.dmarc = policy;
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_INCOMING, domain, policy_edit, &value);
+}
+
+/* --- the default quota --- */
+
+static enum err default_quota_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    Pb__Quota old = PB__QUOTA__INIT;
+    Pb__Quota *now = user;
+    if (op->setting->quota != NULL) {
+        old = *op->setting->quota;
+    }
+    op->setting->quota = now;
+    verb_audit(v, op->setting->name, verb_quota_words(v, old.bytes, old.messages),
+               verb_quota_words(v, now->bytes, now->messages));
+    return OK;
+}
+
+enum err verb_default_quota_set(struct verb *v, const char *domain, struct verb_quota quota)
+{
+    Pb__Quota value = PB__QUOTA__INIT;
+    value.bytes = quota.bytes;
+    value.messages = quota.messages;
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_QUOTA, domain, default_quota_edit, &value);
+}
+
+/* --- all of it --- */
+
+static enum err counted_domain_find(struct verb *v, const char *domain, const Pb__HostedDomain **out)
+{
+    Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
+    const Pb__ReadDomainsResult *r;
+    if (domain[0] == '\0' || mail_address_has_at(slice_str(domain))) {
+        return ERR_NOTFOUND;
+    }
+    req.name = (char *)(uintptr_t)domain;
+    req.counts = true;
+    enum err e = verb_domains_read(v, &req, &r);
+    if (e == ERR_UNSUPPORTED) {
+        return verb_domain_owner(v, domain, out);
+    }
+    TRY(e);
+    if (r->n_domains == 0) {
+        return ERR_NOTFOUND;
+    }
+    *out = r->domains[0];
+    return OK;
+}
+
+static enum err domain_settings_read(struct verb *v, struct verb_domain_state *io)
+{
+    struct verb_targets rest;
+    TRY(verb_alias_get_domain(v, io->name, &rest));
+    if (verb_targets_domain(&rest) != NULL) {
+        snprintf(io->alias_of, sizeof(io->alias_of), "%s", verb_targets_domain(&rest));
+    }
+    TRY(verb_quota_default(v, io->name, &io->quota));
+    TRY(verb_relayed_get(v, io->name, &io->relayed));
+    enum err e = verb_dmarc_get(v, io->name, &io->dmarc);
+    if (e == ERR_UNSUPPORTED) { /* an older node has no settings */
+        return OK;
+    }
+    return e;
+}
+
+enum err verb_domain_state_read(struct verb *v, const char *domain, struct verb_domain_state *out)
+{
+    const Pb__HostedDomain *d;
+    TRY(counted_domain_find(v, domain, &d));
+    *out = (struct verb_domain_state){.hosted = *d};
+    snprintf(out->name, sizeof(out->name), "%s", d->name);
+    snprintf(out->tenant, sizeof(out->tenant), "%s", d->tenant_name);
+    snprintf(out->token, sizeof(out->token), "%s", d->token);
+    out->hosted.name = out->name;
+    out->hosted.token = out->token;
+    out->hosted.tenant_name = out->tenant;
+    if (d->counts != NULL) {
+        out->counts = *d->counts;
+        out->hosted.counts = &out->counts;
+    }
+    return domain_settings_read(v, out);
+}
+
+uint64_t verb_domain_version(const struct verb_domain_state *s)
+{
+    const uint64_t members[] = {s->hosted.generation, s->quota.bytes, (uint64_t)s->dmarc, (uint64_t)s->relayed,
+                                hash_stable(s->alias_of, strlen(s->alias_of))};
+    return hash_stable(members, sizeof(members)) + verb_domain_is_pending(&s->hosted);
+}
+
+enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain, bool *out)
+{
+    Pb__Setting *keys;
+    enum verb_relayed relayed;
+    *out = false;
+    if (domain->counts == NULL || domain->counts->users + domain->counts->aliases > 0) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, domain->name, &keys));
+    TRY(verb_relayed_get(v, domain->name, &relayed));
+    *out = keys == NULL && relayed == VERB_RELAYED_NO;
+    return OK;
+}
+
+const struct verb_cell verb_domain_cells[] = {
+    {"domain", CELL_TEXT, "its name, as it is stored"},
+    {"tenant", CELL_TEXT, "its owner"},
+    {"suspended", CELL_BOOL, "whether its owner is suspended"},
+    {"default_quota_bytes", CELL_BYTES, "the quota of new users; 0: none", .zero = "no limit"},
+    {"dmarc", CELL_TEXT, "the most that is done with mail that fails DMARC: mark, quarantine or reject"},
+    {"alias_of", CELL_TEXT, "the domain whose alias it is"},
+    {"relayed", CELL_TEXT, "which unknown addresses go on to another server: all or listed"},
+    {"users", CELL_NUMBER, "how many it has; no value in a very large domain that has had no owner"},
+    {"aliases", CELL_NUMBER, "the same, without users' forwards"},
+    {"pending", CELL_BOOL, "whether DNS has yet to prove it"},
+    {"record_name", CELL_TEXT, "while it is pending: the name of the TXT record that proves it", .optional = true},
+    {"record_value", CELL_TEXT, "its text", .optional = true},
+    {NULL},
+};
+
+enum err verb_domain_give(struct verb *v, const struct verb_domain_state *s)
+{
+    const bool uncounted = s->hosted.counts == NULL;
+    const bool pending = verb_domain_is_pending(&s->hosted);
+    const unsigned unless_pending = pending ? 0 : FORMS_TEXT;
+    struct zone_record proof = {.name = NULL};
+    if (s->token[0] != '\0') {
+        TRY(zone_claim_record(s->name, s->token, &v->arena, &proof));
+    }
+    verb_version(v, verb_domain_version(s));
+    VERB_FIELDS(v, {"domain", .text = s->name}, {"tenant", .text = s->tenant, .none = s->hosted.tenant == 0},
+                {"suspended", .flag = s->hosted.suspended}, {"default_quota_bytes", .number = s->quota.bytes},
+                {"dmarc", .text = verb_dmarc_name(s->dmarc)},
+                {"alias_of", .text = s->alias_of, .none = s->alias_of[0] == '\0'},
+                {"relayed", .text = verb_relayed_name(s->relayed), .none = s->relayed == VERB_RELAYED_NO},
+                {"users", .number = s->counts.users, .none = uncounted},
+                {"aliases", .number = s->counts.aliases, .none = uncounted},
+                {"pending", .flag = pending, .hidden = unless_pending},
+                {"record_name", .text = proof.name, .hidden = unless_pending},
+                {"record_value", .text = proof.value, .hidden = unless_pending});
+    return OK;
+}

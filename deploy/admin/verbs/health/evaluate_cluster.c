@@ -1,0 +1,282 @@
+/* Nodes, shards, zones and backups. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/health/advice.h"
+#include "deploy/admin/verbs/health/evaluate.h"
+#include "proto/base/minmax.h"
+
+#define LOSSES_S 1800
+#define LOSSES 5
+#define LOSSES_OVER_S 600 /* without a further one, after which it is a note */
+#define VOTERS_REDUNDANT 3
+
+/* --- shards --- */
+
+/* Its peers hear it, so it may go on leading. */
+static bool is_silent(const struct health_node *n)
+{
+    return n->answer == NULL && !n->older && !n->down;
+}
+
+static const char *leaderless_action(const struct health_survey *s, const char *otherwise)
+{
+    size_t up = 0;
+    bool silent = false;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        up += n->answer != NULL || n->older;
+        silent = silent || is_silent(n);
+    }
+    if (up <= s->n_nodes / 2) {
+        return otherwise;
+    }
+    if (silent) {
+        return "A node that does not answer may lead them. Repair the way to it, or stop it so that others take over.";
+    }
+    return "Most nodes run, so an election may be under way. If this lasts, start the nodes that are down: they have "
+           "the voters of these shards.";
+}
+
+static void shards_evaluate(const struct health_survey *s, struct findings *f)
+{
+    if (verb_is_restoring(s->map)) {
+        finding_add(f, CHECK_RESTORING, "A restore has not ended, and the cluster serves nobody until it has.");
+    }
+    if (s->leaderless == 0) {
+        return;
+    }
+    const char *directory = "";
+    uint64_t stopped = s->leaderless;
+    if (s->directory_leaderless) {
+        directory = ", the directory among them";
+        stopped = s->map->shards;
+    }
+    struct finding *x = finding_add(f, CHECK_SHARDS_WITHOUT_LEADER, "There is no leader in %zu of %zu shards%s.",
+                                    s->leaderless, s->map->n_leaders, directory);
+    x->affected = findings_text(f, "Mail stands still for %s. Other mail servers try again later, and nothing is lost.",
+                                advice_share(s, f, stopped));
+    x->action = leaderless_action(s, x->action);
+}
+
+/* Of two replicas only one votes. */
+static void redundancy_evaluate(const struct health_survey *s, struct findings *f)
+{
+    size_t staying = 0;
+    size_t pinned = 0;
+    if (verb_members(s->map) < 2) {
+        return;
+    }
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        staying += strcmp(verb_node_state(s->map, n->row), "draining") != 0;
+    }
+    for (size_t i = 0; i < s->map->n_pins; i++) {
+        pinned += s->map->pins[i]->n_nodes > 0 && s->map->pins[i]->n_nodes < VOTERS_REDUNDANT;
+    }
+    if (staying < VOTERS_REDUNDANT || verb_replicas(s->map) < VOTERS_REDUNDANT) {
+        finding_add(f, CHECK_NO_REDUNDANCY, "Shards have a single voter, so the loss of one node stops users.");
+    } else if (pinned > 0) {
+        finding_add(f, CHECK_NO_REDUNDANCY, "A pin leaves too few voters to survive the loss of a node in %s.",
+                    findings_count(f, pinned, "shard"));
+    }
+}
+
+/* Whom the nodes that are down affect. */
+static const char *loss_affects(const struct health_survey *s, struct findings *f)
+{
+    uint64_t without_spare = 0;
+    bool known = true;
+    if (s->leaderless > 0) {
+        return "The users of the shards that have no leader.";
+    }
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        without_spare += n->said->without_spare;
+        known = known && !n->older;
+    }
+    if (without_spare == 0 || !known) {
+        return "Nobody yet: each shard has a leader.";
+    }
+    return findings_text(f, "Nobody yet, but the loss of one more node can stop %s.",
+                         findings_count(f, without_spare, "shard"));
+}
+
+/* --- nodes --- */
+
+static void absent_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
+{
+    if (n->older) {
+        finding_add(f, CHECK_UNKNOWN, "%s runs an older version, which does not tell its health.", n->title)->action =
+            "Complete the upgrade. Until then the alert rules watch its disk, its damage and its queue.";
+        return;
+    }
+    struct finding *x = finding_add(f, CHECK_NODE_DOWN, "%s %s.", n->title, n->down ? "is down" : "does not answer");
+    x->affected = loss_affects(s, f);
+    if (is_silent(n)) {
+        x->action = findings_text(f,
+                                  "If it runs, look at its disk, and at the way to its RPC address %s. Otherwise start "
+                                  "it. Stop no other node meanwhile.",
+                                  n->row->rpc);
+    }
+    if (s->pods) {
+        x->command = advice_state_command(f, true, n->name);
+    }
+}
+
+static void ailing_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
+{
+    const char *clock = verb_node_clock(f->arena, s->map, n->row);
+    if (clock != NULL) {
+        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its clock is off by %s.", n->title,
+                    clock);
+    } else if (health_value(n->answer->self, FIGURE_FULL) > 0) {
+        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its disk is full.", n->title);
+    } else {
+        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its disk was full, or its clock off.",
+                    n->title);
+    }
+}
+
+static void leader_losses_evaluate(const struct health_node *n, struct findings *f)
+{
+    const Pb__Process *self = n->answer->self;
+    if (health_rises(self, FIGURE_LEADER_LOSSES, LOSSES_S) < LOSSES) {
+        return;
+    }
+    struct finding *x =
+        finding_add(f, CHECK_LEADER_CHANGES, "%s has missed a leader %d times or more in half an hour, last %s ago.",
+                    n->title, LOSSES, findings_duration(f, health_figure(self, FIGURE_LEADER_LOSSES)->rises_s[0]));
+    x->command = advice_log_command(f, self->pod, n->name);
+    if (health_rises(self, FIGURE_LEADER_LOSSES, LOSSES_OVER_S) == 0) {
+        x->severity = HEALTH_NOTE;
+    }
+}
+
+static void node_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
+{
+    const Pb__Process *self = n->answer->self;
+    const uint64_t unreached = health_value(self, FIGURE_NODES_DOWN);
+    if (unreached > 0 && verb_nodes_down(s->map) == 0) {
+        finding_add(f, CHECK_NODE_DOWN, "%s does not reach %" PRIu64 " of its peers.", n->title, unreached)->affected =
+            loss_affects(s, f);
+    }
+    if (health_value(self, FIGURE_STOP_DELAYED) > 0) {
+        finding_add(f, CHECK_NODE_SCALED_AWAY, "%s is being stopped, and serves on because a majority needs it.",
+                    n->title)
+            ->affected = "Nobody, until its pod's grace period ends. Then shards lose their majority.";
+    }
+    if (health_value(self, FIGURE_AILING) > 0) {
+        ailing_evaluate(s, n, f);
+    }
+    leader_losses_evaluate(n, f);
+    if (health_value(self, FIGURE_CONFIG_FALLBACK) > 0) {
+        finding_add(f, CHECK_CONFIG_REFUSED, "%s serves with its former configuration: the given one does not work.",
+                    n->title)
+            ->command = advice_log_command(f, self->pod, n->name);
+    }
+    if (health_figure(self, FIGURE_KUBERNETES_UP) != NULL && health_value(self, FIGURE_KUBERNETES_UP) == 0) {
+        finding_add(f, CHECK_KUBERNETES_SILENT, "%s cannot ask Kubernetes for its StatefulSet's scale.", n->title)
+            ->command = advice_log_command(f, true, n->name);
+    }
+}
+
+static void scale_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const uint64_t away = health_max(s, FIGURE_SCALED_AWAY);
+    if (away > 0 && verb_nodes_down(s->map) > 0) {
+        finding_add(f, CHECK_NODE_SCALED_AWAY, "Storage pods were scaled away, and are not drained: %" PRIu64 ".", away)
+            ->affected = loss_affects(s, f);
+    }
+}
+
+/* --- placement --- */
+
+/* The directory's leader has these figures, for the zones or hosts with most shards. */
+static void risk_evaluate(const struct health_survey *s, const Pb__Process *node, enum figure_id id, const char *kind,
+                          struct findings *f)
+{
+    for (size_t i = 0; i < node->n_figures; i++) {
+        const Pb__Figure *x = node->figures[i];
+        if (x->id == (uint32_t)id && x->value > 0 && x->label[0] != '\0') {
+            finding_add(f, CHECK_SHARDS_AT_RISK, "The loss of %s %s would stop %s.", kind, x->label,
+                        findings_count(f, (uint64_t)x->value, "shard"))
+                ->affected = findings_text(f, "Nobody yet. Mail would then stand still for %s.",
+                                           advice_share(s, f, (uint64_t)x->value));
+        }
+    }
+}
+
+static void risks_evaluate(const struct health_survey *s, const Pb__Process *node, struct findings *f)
+{
+    if (health_value(node, FIGURE_ZONES_REDUNDANT) > 0) {
+        risk_evaluate(s, node, FIGURE_ZONE_SHARDS_AT_RISK, "zone", f);
+    }
+    if (health_value(node, FIGURE_HOSTS_REDUNDANT) > 0) {
+        risk_evaluate(s, node, FIGURE_HOST_SHARDS_AT_RISK, "host", f);
+    }
+}
+
+static void placement_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const uint64_t sharing = health_sum(s, FIGURE_SHARING_HOST);
+    const uint64_t used = health_max(s, FIGURE_CLUSTER_USED_BYTES);
+    const uint64_t capacity = health_max(s, FIGURE_CLUSTER_CAPACITY_BYTES);
+    if (sharing > 0) {
+        finding_add(f, CHECK_REPLICAS_ON_ONE_HOST, "Two replicas lie on one host in %s.",
+                    findings_count(f, sharing, "shard"));
+    }
+    if (health_max(s, FIGURE_BALANCE_BLOCKED) > 0) {
+        finding_add(f, CHECK_CLUSTER_UNEVEN, "The cluster cannot be evened out.");
+    }
+    if (capacity > 0 && (double)used / (double)capacity > 0.8) {
+        finding_add(f, CHECK_CLUSTER_FILLING, "The stores of all nodes together are %.0f%% full.",
+                    100 * (double)used / (double)capacity);
+    }
+}
+
+/* --- backups --- */
+
+/* A node that has just started has no such figure yet. */
+static bool backup_is_known(const struct health_survey *s)
+{
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        if (health_figure(n->said->self, FIGURE_BACKUP_S) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void backup_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const uint64_t taken_s = health_max(s, FIGURE_BACKUP_S);
+    const uint64_t age_max_s = health_max(s, FIGURE_BACKUP_AGE_MAX_S);
+    const uint64_t age_s = u64_minus(s->map->wall_ms / 1000, taken_s);
+    if (!backup_is_known(s)) {
+        return;
+    }
+    if (taken_s == 0 && age_max_s == 0) {
+        finding_add(f, CHECK_NO_BACKUP, "No scheduled backup has ever been made.");
+    } else if (taken_s == 0) {
+        finding_add(f, CHECK_BACKUP_MISSING, "Backups are expected, and none has ever succeeded.");
+    } else if (age_max_s > 0 && age_s > age_max_s) {
+        finding_add(f, CHECK_BACKUP_OLD, "The last backup is %s old, and storage.backup_age_max is %s.",
+                    findings_duration(f, age_s), findings_duration(f, age_max_s));
+    }
+}
+
+void evaluate_cluster(const struct health_survey *s, struct findings *f)
+{
+    shards_evaluate(s, f);
+    redundancy_evaluate(s, f);
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        if (n->answer == NULL) {
+            absent_evaluate(s, n, f);
+        } else {
+            node_evaluate(s, n, f);
+            risks_evaluate(s, n->answer->self, f);
+        }
+    }
+    scale_evaluate(s, f);
+    placement_evaluate(s, f);
+    backup_evaluate(s, f);
+}

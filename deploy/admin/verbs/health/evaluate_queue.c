@@ -1,0 +1,75 @@
+/* Mail that waits: in the queue, between shards, and of held accounts. */
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/health/advice.h"
+#include "deploy/admin/verbs/health/evaluate.h"
+
+#define QUEUE_MESSAGES_MAX 1000
+#define HANDOFF_S_MAX 300
+#define HELD_NAMES_MAX 3
+
+static void held_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const char *names = "";
+    uint64_t held = 0;
+    uint64_t named = 0;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        for (size_t i = 0; i < n->said->n_held && named < HELD_NAMES_MAX; i++) {
+            names = findings_text(f, "%s%s%s", names, named++ > 0 ? ", " : "", n->said->held[i]);
+        }
+        held += n->said->held_accounts;
+    }
+    if (held > named) {
+        names = findings_text(f, "%s and %" PRIu64 " more", names, held - named);
+    }
+    if (held > 0) {
+        finding_add(f, CHECK_ACCOUNT_HELD, "The outgoing mail of %s is held, by a sending limit or by an operator.",
+                    findings_count(f, held, "account"))
+            ->affected = findings_text(f, "No mail of %s leaves for other servers.", names);
+    }
+}
+
+static void node_evaluate(const struct health_node *n, struct findings *f)
+{
+    const Pb__Process *self = n->answer->self;
+    const uint64_t messages = health_value(self, FIGURE_QUEUE_MESSAGES);
+    const uint64_t handoff_s = health_value(self, FIGURE_HANDOFF_AGE_S);
+    if (health_value(self, FIGURE_QUEUE_RELAYS) == 0 && messages > 0 && health_value(self, FIGURE_QUEUE_UNSERVED) > 0) {
+        finding_add(f, CHECK_QUEUE_WITHOUT_RELAY, "No relay takes the queued mail of %s.", n->title)->affected =
+            findings_text(f, "The recipients of %s. Nothing is lost while it waits.",
+                          findings_count(f, messages, "message"));
+    }
+    if (handoff_s > HANDOFF_S_MAX) {
+        finding_add(f, CHECK_HANDOFFS_STUCK, "Mail that %s has accepted has waited for its recipient's shard for %s.",
+                    n->title, findings_duration(f, handoff_s));
+    }
+    if (health_rises(self, FIGURE_HANDOFFS_REFUSED, EVALUATE_HOUR_S) > 0) {
+        finding_add(f, CHECK_MAIL_GIVEN_UP, "%s has given up mail that it had accepted, within the last hour.",
+                    n->title);
+    }
+}
+
+void evaluate_queue(const struct health_survey *s, struct findings *f)
+{
+    const uint64_t messages = health_sum(s, FIGURE_QUEUE_MESSAGES);
+    const uint64_t stopped = health_sum(s, FIGURE_QUEUE_STOPPED);
+    const uint64_t undeliverable = health_sum(s, FIGURE_QUEUE_UNDELIVERABLE);
+    if (messages > QUEUE_MESSAGES_MAX) {
+        finding_add(f, CHECK_QUEUE_LONG, "%" PRIu64 " messages wait in the queue.", messages);
+    }
+    if (stopped > 0) {
+        finding_add(f, CHECK_QUEUE_STOPPED, "The queue of %s is stopped.", findings_count(f, stopped, "shard"))
+            ->affected = findings_text(f, "The outgoing mail of %s waits: %s so far.", advice_share(s, f, stopped),
+                                       findings_count(f, messages, "message"));
+    }
+    if (undeliverable > 0) {
+        finding_add(f, CHECK_MAIL_UNDELIVERABLE, "Mail has failed with nobody to tell, and is held: %s.",
+                    findings_count(f, undeliverable, "parcel"));
+    }
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        if (n->answer != NULL) {
+            node_evaluate(n, f);
+        }
+    }
+    held_evaluate(s, f);
+}

@@ -1,0 +1,42 @@
+/* What the `limit` verbs share. The functions report their failures. */
+#pragma once
+
+#include "deploy/admin/verbs/directory/setting.h"
+#include "frontend/mail/limit_values.h"
+
+struct verb_limit_name {
+    const char *field; /* of parameters and cells */
+    const char *key;   /* of the configuration, which has the default */
+};
+
+extern const struct verb_limit_name verb_limit_names[LIMIT_KINDS];
+
+// clang-format off
+#define VERB_LIMIT_SUBJECT_PARAMS \
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "a user, a domain, or * for all", .label = "USER | DOMAIN", .excludes = "all", .member = "address"}, \
+    {"all", PARAM_FLAG, PARAM_OPTION, "all users", .role = ROLE_PROVIDER}
+#define VERB_LIMIT_TOTAL_PARAM {"total", PARAM_FLAG, PARAM_OPTION, "of these users together, not of each"}
+// clang-format on
+
+/* A user, a domain or the cluster. */
+struct verb_limit_subject {
+    const char *name;               /* of its setting */
+    const char *domain;             /* NULL for the cluster */
+    const Pb__ResolvedTarget *user; /* NULL for the other two */
+};
+
+/* Looks up what VERB_LIMIT_SUBJECT_PARAMS name. */
+MUST_CHECK enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out);
+
+/* The cells that are named after the limits. */
+void verb_limit_cells_fill(Pb__LimitValues *values, struct verb_value out[LIMIT_KINDS]);
+
+struct verb_limit_edit {
+    bool named[LIMIT_KINDS];
+    Pb__LimitValue *values[LIMIT_KINDS]; /* NULL removes a limit that is named */
+    bool removes;                        /* it is an error if none of those is set */
+};
+
+/* Changes the limits of the subject: those of each user, or with VERB_LIMIT_TOTAL_PARAM their total. Nothing is
+ * written if they are so already. *out: those limits as they are now. */
+MUST_CHECK enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, Pb__LimitValues *out);

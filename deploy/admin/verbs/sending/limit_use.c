@@ -1,0 +1,203 @@
+#include "deploy/admin/verbs/sending/limit_use.h"
+
+#include <stdio.h>
+
+#include "deploy/admin/verbs/access.h"
+#include "deploy/config/config.h"
+#include "proto/base/clock.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/schema/queue_admin.pb-c.h"
+
+#define LAYERS_MAX 3
+
+const struct verb_cell verb_limit_cells[] = {
+    {"scope", CELL_TEXT, "each: for one user; total: for all users of the domain or cluster together"},
+    {"limit", CELL_TEXT, "what is counted"},
+    {"used", CELL_NUMBER, "how much of it is used"},
+    {"max", CELL_NUMBER, "0: no limit; no value: as the frontends are configured"},
+    {"set_by", CELL_TEXT, "the user, the domain, * or the configuration's key"},
+    {NULL},
+};
+
+/* The cluster, the domain or the user. */
+struct layer {
+    const char *name;
+    Pb__SendLimits limits;
+    const Pb__ReadSendCountsResult *counts;
+};
+
+struct layers {
+    struct layer list[LAYERS_MAX]; /* from the cluster down to the subject */
+    size_t n;
+};
+
+/* user: NULL for a domain and the cluster. */
+static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedTarget *user, struct layer *layer)
+{
+    Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    ProtobufCMessage *reply = NULL;
+    Pb__Setting *setting;
+    struct shard_id shard = {0};
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_LIMITS, name, &setting));
+    layer->name = name;
+    if (setting != NULL) {
+        layer->limits = *setting->limits;
+    }
+    if (user != NULL) {
+        shard.v = user->shard;
+        req.account = user->account;
+    } else {
+        req.domain = (char *)(uintptr_t)name;
+    }
+    req.now_ms = clock_wall_ms(clock_system());
+    TRY(verb_call(v, shard, (struct account_id){req.account}, METHOD_SEND_COUNTS, &req.base, &reply));
+    layer->counts = (const Pb__ReadSendCountsResult *)(const void *)reply;
+    return OK;
+}
+
+static enum err layers_load(struct verb *v, const struct verb_limit_subject *subject, struct layers *all)
+{
+    TRY(layer_load(v, LIMIT_CLUSTER, NULL, &all->list[all->n++]));
+    if (subject->domain != NULL) {
+        TRY(layer_load(v, subject->domain, NULL, &all->list[all->n++]));
+    }
+    if (subject->user != NULL) {
+        TRY(layer_load(v, subject->name, subject->user, &all->list[all->n++]));
+    }
+    return OK;
+}
+
+static const uint32_t *value_of(Pb__LimitValues *values, enum limit_kind kind)
+{
+    if (values == NULL || *limit_value(values, kind) == NULL) {
+        return NULL;
+    }
+    return &(*limit_value(values, kind))->value;
+}
+
+/* The lowest layer that has a limit counts. */
+static struct verb_limit_row each_row(const struct layers *all, enum limit_kind kind)
+{
+    struct verb_limit_row row = {.scope = "each", .kind = kind, .set_by = verb_limit_names[kind].key};
+    for (size_t i = 0; i < all->n; i++) {
+        const uint32_t *max = value_of(all->list[i].limits.each, kind);
+        if (max != NULL) {
+            row.max = max;
+            row.set_by = all->list[i].name;
+        }
+    }
+    if (all->n == LAYERS_MAX) {
+        row.used = limit_number(all->list[LAYERS_MAX - 1].counts->used, kind);
+    }
+    return row;
+}
+
+static void total_rows_add(const struct layer *layer, struct verb_limit_use *use)
+{
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const uint32_t *max = value_of(layer->limits.total, kind);
+        if (max != NULL && *max != 0) {
+            use->rows[use->n_rows++] =
+                (struct verb_limit_row){"total", kind, limit_number(layer->counts->used, kind), max, layer->name};
+        }
+    }
+}
+
+enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject, struct verb_limit_use *out)
+{
+    struct layers all = {.n = 0};
+    TRY(layers_load(v, subject, &all));
+    *out = (struct verb_limit_use){.held = ""};
+    if (subject->user != NULL) {
+        out->held = all.list[all.n - 1].counts->held;
+    }
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        out->rows[out->n_rows++] = each_row(&all, kind);
+    }
+    for (size_t i = all.n; i > 0; i--) {
+        bool own; /* a total tells what others send */
+        TRY(verb_in_scope(v, all.list[i - 1].name, &own));
+        if (own) {
+            total_rows_add(&all.list[i - 1], out);
+        }
+    }
+    return OK;
+}
+
+/* The caller's configuration stands for that of the frontends. */
+static enum err own_limit_is_lower(struct verb *v, const struct layer *own, const char *domain, bool *out)
+{
+    struct layers above = {.n = 0};
+    SCOPED(config_fini) struct config config = {0};
+    TRY(verb_config(v, &config));
+    TRY(layers_load(v, &(struct verb_limit_subject){domain, domain, NULL}, &above));
+    const uint64_t configured[LIMIT_KINDS] = {[LIMIT_MESSAGES_HOUR] = config.limits_messages_hour,
+                                              [LIMIT_MESSAGES_DAY] = config.limits_messages_day,
+                                              [LIMIT_RECIPIENTS_HOUR] = config.limits_recipients_hour,
+                                              [LIMIT_RECIPIENTS_DAY] = config.limits_recipients_day,
+                                              [LIMIT_FAILED_PERCENT] = config.limits_failed_percent};
+    *out = false;
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const uint32_t *max = value_of(own->limits.each, kind);
+        const uint32_t *inherited = each_row(&above, kind).max;
+        uint64_t usual = configured[kind];
+        if (inherited != NULL) {
+            usual = *inherited;
+        }
+        *out = *out || (max != NULL && *max != 0 && (usual == 0 || *max < usual));
+    }
+    return OK;
+}
+
+enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out)
+{
+    struct layer own = {.name = NULL};
+    TRY(layer_load(v, user->name, user, &own));
+    *out = own.counts->held[0] != '\0';
+    if (*out || own.limits.each == NULL) {
+        return OK;
+    }
+    return own_limit_is_lower(v, &own, mail_address_domain(user->name), out);
+}
+
+const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16])
+{
+    if (row->used == NULL) {
+        return "-";
+    }
+    snprintf(out, 16, "%u", *row->used);
+    return out;
+}
+
+const char *verb_limit_max_text(const struct verb_limit_row *row, char out[16])
+{
+    if (row->max == NULL) {
+        return "default";
+    }
+    if (*row->max == 0) {
+        return "none";
+    }
+    snprintf(out, 16, "%u", *row->max);
+    return out;
+}
+
+static struct verb_value number_or_none(const char *cell, const uint32_t *number, const char *shown)
+{
+    if (number == NULL) {
+        return (struct verb_value){cell, .none = true, .shown = shown};
+    }
+    return (struct verb_value){cell, .number = *number, .shown = shown};
+}
+
+void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use)
+{
+    VERB_FIELDS(v, {"held", .text = use->held, .hidden = use->held[0] == '\0' ? FORM_TABLE : 0});
+    verb_list(v, "limits");
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
+        char max[16];
+        VERB_ROW(v, {"scope", .text = r->scope}, {"limit", .text = verb_limit_names[r->kind].field},
+                 number_or_none("used", r->used, NULL), number_or_none("max", r->max, verb_limit_max_text(r, max)),
+                 {"set_by", .text = r->set_by});
+    }
+}

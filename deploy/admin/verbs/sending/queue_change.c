@@ -1,0 +1,342 @@
+/* The verbs that change queued mail: each page of the selection becomes one OpQueueChange. */
+#include "deploy/admin/verbs/sending/queue_change.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/audit.h"
+#include "proto/rpc/queue.h"
+
+#define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
+#define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))
+
+const struct verb_param verb_queue_change_params[] = {
+    VERB_QUEUE_CHANGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell released_cells[] = {
+    {"user", CELL_TEXT, "whose account was held"},
+    {"recipients", CELL_NUMBER, "of its queued mail"},
+    {NULL},
+};
+
+const struct verb_cell verb_queue_change_fields[] = {
+    {"released", CELL_LIST, "the accounts that were released", released_cells, .only = FORM_DATA},
+    {"recipients", CELL_NUMBER, "how many were changed"},
+    {"accounts", CELL_NUMBER, "how many were released or held"},
+    {"pending", CELL_NUMBER, "parcels that are being sent, and are changed if that attempt fails"},
+    {"busy", CELL_NUMBER, "parcels that are being sent or moved, and were not changed"},
+    {NULL},
+};
+
+static const struct action {
+    const char *done;
+    unsigned states;         /* of the parcels that it can change */
+    unsigned handoff_states; /* likewise */
+} actions[] = {
+    [PB__OP_QUEUE_CHANGE__HOW__HOLD] = {"held", STATES_OF_MAIL, STATE(SCHEDULED)},
+    [PB__OP_QUEUE_CHANGE__HOW__RELEASE] = {"released", STATE(HELD) | STATE(SENDING), STATE(HELD)},
+    [PB__OP_QUEUE_CHANGE__HOW__RETRY] = {"due now", STATE(WAITING) | STATE(NOTICE), 0},
+    [PB__OP_QUEUE_CHANGE__HOW__DROP] = {"dropped", STATES_OF_MAIL | STATE(NOTICE), STATE(SCHEDULED) | STATE(HELD)},
+    [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {"bounced", STATES_OF_MAIL, 0},
+};
+
+/* A customer can cause this hold itself, so it may also drop such mail. */
+static bool is_held_as_stolen(const Pb__QueueItem *item)
+{
+    return !item->account_held && strcmp(item->held, VERB_QUEUE_STOLEN_REASON) == 0;
+}
+
+static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
+{
+    if (item->account_held && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
+        return false;
+    }
+    if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD && !is_held_as_stolen(item)) {
+        return false;
+    }
+    return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].states & (1u << item->state)) != 0;
+}
+
+/* One line for each operation, of up to a page of parcels. `ctl trace` has each message's own record. */
+static void change_audit(struct verb *v, struct queue_change *ch)
+{
+    const char *after = actions[ch->how].done;
+    if (ch->reason != NULL) {
+        after = arena_printf(&v->arena, "%s reason=%s", after, ch->reason);
+    }
+    verb_audit(v, ch->selection, arena_printf(&v->arena, "recipients=%" PRIu64, ch->chosen), after);
+    ch->chosen = 0;
+}
+
+enum err verb_queue_change_commit(struct verb *v, struct shard_id shard, struct queue_change *ch, Pb__OpQueueChange *op)
+{
+    ProtobufCMessage *reply = NULL;
+    if (op->n_refs + op->n_handoffs == 0) {
+        return OK;
+    }
+    op->how = ch->how;
+    op->reason = (char *)(uintptr_t)ch->reason;
+    change_audit(v, ch);
+    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_CHANGE, &op->base, &reply));
+    const Pb__OpQueueChangeResult *result = (const Pb__OpQueueChangeResult *)(const void *)reply;
+    ch->recipients += result->recipients;
+    ch->pending += result->pending;
+    ch->busy += result->busy;
+    op->n_refs = op->n_handoffs = 0;
+    return OK;
+}
+
+enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const void *page, void *change)
+{
+    const Pb__ReadQueueListResult *r = page;
+    struct queue_change *ch = change;
+    Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+    op.refs = arena_calloc(&v->arena, r->n_items + 1, sizeof(Pb__QueueRef *));
+    TRY_ALLOC(op.refs);
+    for (size_t i = 0; i < r->n_items; i++) {
+        const Pb__QueueItem *item = r->items[i];
+        char *recipient = item->parcel->rcpts[0]->address;
+        ch->found = true;
+        ch->met_held_account = ch->met_held_account || item->account_held;
+        /* The filter knows both spellings of a domain, and an operation only the one that it names. */
+        if (ch->filter.to[0] != '\0' && !slice_ieq_str(slice_str(op.recipient), recipient)) {
+            TRY(verb_queue_change_commit(v, shard, ch, &op));
+            op.recipient = recipient;
+        }
+        if (change_takes(ch, item)) {
+            op.refs[op.n_refs++] = item->ref;
+            ch->chosen += item->parcel->n_rcpts;
+        }
+    }
+    return verb_queue_change_commit(v, shard, ch, &op);
+}
+
+/* A customer's page also has others' messages that its aliases forward. Those do not name their user. */
+static bool change_takes_handoff(const struct queue_change *ch, const Pb__QueueItem *item)
+{
+    const bool held = item->state == PB__QUEUE_ITEM__STATE__HELD;
+    if (ch->script_owner != NULL) {
+        return !held;
+    }
+    if (ch->by_customer && (item->message->originator[0] == '\0' || (held && !is_held_as_stolen(item)))) {
+        return false;
+    }
+    return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].handoff_states & (1u << item->state)) != 0;
+}
+
+enum err verb_queue_change_handoffs(struct verb *v, struct shard_id shard, const void *page, void *change)
+{
+    const Pb__ReadQueueListResult *r = page;
+    struct queue_change *ch = change;
+    uint64_t entries[QUEUE_CHANGE_HANDOFFS_MAX];
+    Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+    op.handoffs = entries;
+    op.script_owner = (char *)(uintptr_t)ch->script_owner;
+    for (size_t i = 0; i < r->n_items; i++) {
+        const Pb__QueueItem *item = r->items[i];
+        if (!change_takes_handoff(ch, item)) {
+            continue;
+        }
+        if (op.n_handoffs == 0 || entries[op.n_handoffs - 1] != item->entry) {
+            if (op.n_handoffs == QUEUE_CHANGE_HANDOFFS_MAX) {
+                TRY(verb_queue_change_commit(v, shard, ch, &op));
+            }
+            entries[op.n_handoffs++] = item->entry;
+        }
+        ch->found = true;
+        ch->chosen += item->parcel->n_rcpts;
+    }
+    return verb_queue_change_commit(v, shard, ch, &op);
+}
+
+/* The handoffs of a message are changed together. */
+static bool selects_whole_messages(const Pb__QueueFilter *f)
+{
+    return f->to[0] == '\0' && f->domain[0] == '\0' && f->site == 0;
+}
+
+static bool changes_handoffs(const struct queue_change *ch, Pb__QueueItem__State state)
+{
+    return (actions[ch->how].handoff_states & (1u << state)) != 0 && selects_whole_messages(&ch->filter);
+}
+
+static enum err recipients_count(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadQueueListResult *r = page;
+    (void)v;
+    (void)shard;
+    for (size_t i = 0; i < r->n_items; i++) {
+        *(uint64_t *)user += r->items[i]->parcel->n_rcpts;
+    }
+    return OK;
+}
+
+static enum err handoffs_visit(struct verb *v, struct shard_id shard, const struct queue_change *ch,
+                               Pb__QueueItem__State state, verb_page_visit visit, void *user)
+{
+    Pb__QueueFilter filter = ch->filter;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    filter.state = state;
+    req.filter = &filter;
+    const enum err e = changes_handoffs(ch, state) ? verb_queue_handoffs(v, shard, &req, visit, user) : OK;
+    const bool asked_for = ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED;
+    return e == ERR_UNSUPPORTED && !asked_for ? OK : e; /* an older cluster lists none */
+}
+
+/* Scheduled copies have to be asked for by their state or their id. Once they are held, they count as other held mail
+ * does. */
+static enum err change_shard(struct verb *v, struct shard_id shard, void *user)
+{
+    struct queue_change *ch = user;
+    if (ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
+        Pb__QueueFilter others = ch->filter;
+        others.state = PB__QUEUE_ITEM__STATE__WAITING;
+        TRY(handoffs_visit(v, shard, ch, ch->filter.state, verb_queue_change_handoffs, ch));
+        return verb_queue_parcels(v, shard, &others, recipients_count, &ch->left);
+    }
+    TRY(verb_queue_parcels(v, shard, &ch->filter, verb_queue_change_parcels, ch));
+    if (ch->filter.state != PB__QUEUE_ITEM__STATE__ANY) {
+        return handoffs_visit(v, shard, ch, ch->filter.state, verb_queue_change_handoffs, ch);
+    }
+    TRY(handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__HELD, verb_queue_change_handoffs, ch));
+    if (ch->filter.id[0] != '\0') {
+        return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, verb_queue_change_handoffs, ch);
+    }
+    return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, recipients_count, &ch->left);
+}
+
+/* Releasing an account lets all its mail leave, so only a command that selects all of that does it. */
+static bool releases_accounts(const struct queue_change *ch)
+{
+    Pb__QueueFilter rest = ch->filter;
+    rest.from = NULL;
+    if (ch->filter.from[0] != '\0' && rest.state == PB__QUEUE_ITEM__STATE__HELD) {
+        rest.state = PB__QUEUE_ITEM__STATE__ANY;
+    }
+    return ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE && verb_queue_filter_is_empty(&rest);
+}
+
+static void change_give(struct verb *v, const struct queue_change *ch)
+{
+    VERB_FIELDS(v, {"recipients", .number = ch->recipients}, {"accounts", .number = ch->accounts},
+                {"pending", .number = ch->pending}, {"busy", .number = ch->busy});
+    verb_end(v);
+    if (ch->recipients > 0 || ch->accounts == 0) {
+        verb_say(v, "recipients %s: %" PRIu64, actions[ch->how].done, ch->recipients);
+    }
+    if (ch->pending > 0) {
+        verb_say(v, "parcels that are being sent, and are %s if that attempt fails: %" PRIu64, actions[ch->how].done,
+                 ch->pending);
+    }
+}
+
+/* `queue list` may show the message all the same. */
+static enum err change_fail_unfound(struct verb *v, const struct queue_change *ch)
+{
+    Pb__QueueFilter filter = ch->filter;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    uint64_t handoffs = 0;
+    uint32_t shards;
+    req.filter = &filter;
+    TRY(verb_shards(v, &shards));
+    for (struct shard_id shard = {1}; shard.v <= shards && handoffs == 0; shard.v++) {
+        if (verb_queue_handoffs(v, shard, &req, recipients_count, &handoffs) != OK) {
+            break; /* an older cluster lists none */
+        }
+    }
+    if (handoffs > 0) {
+        return verb_fail_on(v, ERR_LOCKED, "id", filter.id,
+                            "it waits for one of our own mailboxes, and cannot be changed so");
+    }
+    return verb_missing(v, ERR_NOTFOUND, filter.id,
+                        verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
+}
+
+/* Says what is left to do. */
+static enum err change_advise(struct verb *v, const struct queue_change *ch)
+{
+    const bool wants_sending =
+        ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
+    if (verb_given(v, "id") && !ch->found) {
+        return change_fail_unfound(v, ch);
+    }
+    if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
+        verb_warn(v, "%" PRIu64 " recipients were not changed: mail for other servers has the state waiting", ch->left);
+    } else if (ch->left > 0) {
+        verb_warn(v, "%" PRIu64 " local recipients were not changed: name the state scheduled, or an id", ch->left);
+    }
+    if (ch->met_held_account && verb_form(v) == FORM_DATA) {
+        verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");
+    } else if (ch->met_held_account) {
+        verb_warn(v, "a held account stays held, and sends nothing until `pillarbox ctl queue release --from USER` "
+                     "(`pillarbox ctl queue status` names it)");
+    }
+    if (ch->busy > 0) {
+        return verb_fail(v, ERR_LOCKED, NULL,
+                         "%" PRIu64 " parcels are being sent or moved, and were not changed: repeat the command",
+                         ch->busy);
+    }
+    if (ch->met_held_account && wants_sending) {
+        return verb_end_unhealthy(v, ERR_LOCKED);
+    }
+    return OK;
+}
+
+/* The audit log has the selection as ctl takes it: "--to a@example.org --older 1h". */
+static enum err selection_describe(const void *of, struct buf *out)
+{
+    const struct verb *v = of;
+    char option[64];
+    for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
+        if (strcmp(arg->name, "reason") == 0) {
+            continue;
+        }
+        if (strcmp(arg->name, "id") != 0) {
+            TRY(buf_printf(out, " %s", verb_option_name(arg->name, option)));
+        }
+        if (arg->text != NULL) {
+            TRY(buf_printf(out, " %s", arg->text));
+        }
+    }
+    return OK;
+}
+
+static enum err state_check(struct verb *v, const struct queue_change *ch)
+{
+    if (ch->filter.state < PB__QUEUE_ITEM__STATE__HANDOFF) {
+        return OK;
+    }
+    if ((actions[ch->how].handoff_states & (1u << ch->filter.state)) == 0) {
+        return verb_refuse(v, "state", "mail in this state is delivered by itself, and cannot be changed so");
+    }
+    if (!selects_whole_messages(&ch->filter)) {
+        return verb_refuse(v, "state", "a scheduled message is changed for all our own users: name no recipient");
+    }
+    return OK;
+}
+
+enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
+{
+    struct queue_change ch = {.how = how, .reason = verb_text(v, "reason")};
+    enum err released = OK;
+    ch.by_customer = verb_is_scoped(v);
+    if (ch.by_customer && ch.reason == NULL) {
+        ch.reason = "an administrator of the domain has asked for it";
+    }
+    ch.selection = verb_text_of(&v->arena, selection_describe, v);
+    TRY(verb_queue_filter(v, &ch.filter));
+    if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
+        return verb_refuse(v, "all", "say which mail: by an id or filters, or else by --all");
+    }
+    TRY(state_check(v, &ch));
+    if (releases_accounts(&ch)) {
+        released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);
+    }
+    const enum err changed = verb_queue_shards(v, change_shard, &ch);
+    change_give(v, &ch);
+    TRY(changed);
+    TRY(verb_fail_quietly(v, released));
+    return change_advise(v, &ch);
+}

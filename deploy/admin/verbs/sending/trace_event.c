@@ -1,0 +1,109 @@
+#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/sending/trace.h"
+#include "proto/base/scope.h"
+#include "storage/queue/queue_scope.h"
+
+#define DETAILS_BYTES_MAX (1024 * 1024)
+
+const struct verb_cell verb_trace_cells[] = {
+    {"time", CELL_TIME_MS, "when it happened"},
+    {"id", CELL_TEXT, "the message's id"},
+    {"event", CELL_TEXT, "accepted, delivered, junk, forwarded, deferred, failed, refused and so on"},
+    {"details", CELL_TEXT, "the other cells, as a sentence", .only = FORM_TABLE},
+    {"shard", CELL_NUMBER, "whose history has it; 0 for a customer", .only = FORM_JSON},
+    {"from", CELL_TEXT, "the sender", .only = FORM_JSON},
+    {"user", CELL_TEXT, "the login that has sent it, or the alias that forwards it; may be empty", .only = FORM_JSON},
+    {"to", CELL_TEXTS, "the recipients that it concerns", .only = FORM_JSON},
+    {"host", CELL_TEXT, "of an attempt", .only = FORM_JSON},
+    {"status", CELL_TEXT, "its enhanced status code", .only = FORM_JSON},
+    {"reply", CELL_TEXT, "its reply", .only = FORM_JSON},
+    {"tls", CELL_TEXT, "how it was encrypted", .only = FORM_JSON},
+    {"reason", CELL_TEXT, "of a hold or of an operator's change", .only = FORM_JSON},
+    {"due", CELL_TIME_MS, "the next attempt", .only = FORM_JSON},
+    {"message_id", CELL_TEXT, "its Message-ID, without the angle brackets", .only = FORM_JSON},
+    {"account", CELL_TEXT, "the user to whom the recipient has led, if that has another name", .only = FORM_JSON},
+    {"folder", CELL_TEXT, "where it was stored", .only = FORM_JSON},
+    {"sentence", CELL_TEXT, "the event in plain words", .only = FORM_JSON},
+    {NULL},
+};
+
+static const char *kind_name(Pb__TraceEvent__Kind kind)
+{
+    static const char *const names[] = {"accepted",  "delivered",    "deferred",         "failed",  "expired",
+                                        "held",      "released",     "retried",          "dropped", "bounced",
+                                        "dsn",       "account-held", "account-released", "junk",    "forwarded",
+                                        "discarded", "refused",      "skipped"};
+    return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
+}
+
+static enum err text_append(struct buf *out, const char *before, const char *text)
+{
+    if (text[0] == '\0') {
+        return OK;
+    }
+    return buf_printf(out, "%s%s", before, text);
+}
+
+/* Who sent it to whom, and what came of it, as a sentence. */
+static enum err event_describe(const void *of, struct buf *out)
+{
+    const Pb__TraceEvent *event = of;
+    char reply[VERB_QUEUE_REPLY_BYTES];
+    char due[32] = "";
+    TRY(buf_append_str(out, verb_queue_sender(event->sender)));
+    TRY(text_append(out, " by ", event->originator));
+    for (size_t i = 0; i < event->n_recipients; i++) {
+        TRY(text_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
+    }
+    if (event->reply == NULL || strcmp(event->folder, "INBOX") != 0) {
+        TRY(text_append(out, "; account ", event->account));
+        TRY(text_append(out, "; folder ", event->folder));
+    }
+    if (event->due_ms != 0) {
+        verb_queue_time(event->due_ms, due);
+    }
+    TRY(text_append(out, "; ", verb_queue_reply(event->reply, reply)));
+    TRY(text_append(out, "; ", event->reason));
+    TRY(text_append(out, "; tls: ", event->tls));
+    return text_append(out, "; next attempt ", due);
+}
+
+/* The sender of mail from another server is no user of ours. */
+static const char *event_user(const struct verb *v, const Pb__TraceEvent *event)
+{
+    const bool incoming = event->folder[0] != '\0' || event->kind >= PB__TRACE_EVENT__KIND__JUNK ||
+                          (verb_is_scoped(v) && event->id[0] != '\0');
+    if (incoming && event->role == PB__TRACE_EVENT__ROLE__NONE) {
+        return event->originator;
+    }
+    return queue_scope_responsible(event);
+}
+
+enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct shard_id shard)
+{
+    SCOPED_ARENA(arena, DETAILS_BYTES_MAX);
+    char time[32];
+    const Pb__QueueReply *reply = verb_queue_reply_or_empty(event->reply);
+    const char *user = event_user(v, event);
+    const char *details = verb_text_of(&arena, event_describe, event);
+    const char *sentence = verb_text_of(&arena, verb_trace_sentence, event);
+    if (details == NULL || sentence == NULL) {
+        return ERR_NOMEM;
+    }
+    if (verb_given(v, "plain")) {
+        details = sentence;
+    }
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(event->ms, time), verb_safe(&arena, event->id),
+                 kind_name(event->kind), verb_safe(&arena, details));
+    }
+    VERB_ROW(v, {"time", .number = event->ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
+             {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
+             {"from", .text = event->sender}, {"user", .text = user},
+             {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
+             {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
+             {"reason", .text = event->reason}, {"due", .number = event->due_ms},
+             {"message_id", .text = event->message_id}, {"account", .text = event->account},
+             {"folder", .text = event->folder}, {"sentence", .text = sentence});
+    return OK;
+}

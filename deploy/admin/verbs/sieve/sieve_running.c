@@ -1,0 +1,298 @@
+#include "deploy/admin/verbs/sieve/sieve_running.h"
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/users/mailboxes.h"
+#include "frontend/backend/metadata.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/metadata.h"
+#include "proto/schema/metadata.pb-c.h"
+
+#define NODES_MAX (SCRIPT_STORE_SCRIPTS_MAX + 100)
+#define ADDRESS_BYTES_MAX 320
+
+const struct verb_cell verb_running_script_cells[] = {
+    {"name", CELL_TEXT, "the script's name"},
+    {"active", CELL_BOOL, "whether it runs at each delivery", .before = "\tactive="},
+    {"folders", CELL_TEXTS, "whose IMAPSIEVE entry runs it; the empty name is the entry for all folders",
+     .before = "\tfolders=", .between = ","},
+    {"redirects", CELL_TEXTS, "where it can redirect mail or send notifications; variables are shown as written",
+     .before = "\tredirects=", .between = ","},
+    {"unlisted", CELL_BOOL, "whether it can also send to other addresses, as by variables", .before = "\tunlisted="},
+    {"replies", CELL_BOOL, "whether it sends vacation replies", .before = "\treplies="},
+    {NULL},
+};
+
+/* One of the user's scripts, or a global one that those include. */
+struct node {
+    struct verb_running_script script; /* `sends` has only its own commands */
+    bool global;
+    bool loaded;
+    bool includes[NODES_MAX];
+};
+
+struct graph {
+    struct verb_sieve *sieve;
+    struct arena *arena;
+    struct node *nodes; /* the user's come first */
+    size_t n;
+    size_t n_own;
+    struct node *loading;
+};
+
+bool verb_script_sends_mail(const struct verb_running_script *script)
+{
+    return script->sends.n > 0 || script->sends.unlisted || script->sends.replies;
+}
+
+void verb_running_script_row(struct verb *v, const struct verb_running_script *script)
+{
+    const struct verb_script_sends *sends = &script->sends;
+    VERB_ROW(v, {"name", .text = script->name}, {"active", .flag = script->active},
+             {"folders", .texts = script->folders.list, .n = script->folders.n,
+              .shown = script->folders.n > 0 && script->folders.list[0][0] == '\0' ? "(all)" : NULL},
+             {"redirects", .texts = sends->redirects, .n = sends->n}, {"unlisted", .flag = sends->unlisted},
+             {"replies", .flag = sends->replies});
+}
+
+/* --- what scripts send --- */
+
+/* NULL: there is none. */
+static struct node *node_find(const struct graph *g, bool global, struct slice name)
+{
+    for (struct node *node = g->nodes; node < g->nodes + g->n; node++) {
+        if (node->global == global && slice_eq_str(name, node->script.name)) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+static enum err redirect_add(struct arena *arena, struct slice address, struct verb_script_sends *io)
+{
+    for (size_t i = 0; i < io->n; i++) {
+        if (slice_eq_str(address, io->redirects[i])) {
+            return OK;
+        }
+    }
+    if (io->n == VERB_REDIRECTS_MAX || address.n > ADDRESS_BYTES_MAX) {
+        io->unlisted = true;
+        return OK;
+    }
+    io->redirects[io->n] = arena_slice_str(arena, address);
+    TRY_ALLOC(io->redirects[io->n]);
+    io->n++;
+    return OK;
+}
+
+static enum err include_add(struct graph *g, bool global, struct slice name)
+{
+    struct node *included = node_find(g, global, name);
+    if (included == NULL && global && g->n == NODES_MAX) {
+        g->loading->script.sends.unlisted = true;
+    } else if (included == NULL && global) {
+        included = &g->nodes[g->n++];
+        included->global = true;
+        included->script.name = arena_slice_str(g->arena, name);
+        TRY_ALLOC(included->script.name);
+    }
+    if (included != NULL) {
+        g->loading->includes[included - g->nodes] = true;
+    }
+    return OK;
+}
+
+/* A global script may name other customers' addresses. */
+static enum err send_take(void *user, const struct sieve_send *send)
+{
+    struct graph *g = user;
+    struct verb_script_sends *sends = &g->loading->script.sends;
+    const bool concealed = g->loading->global && verb_is_scoped(g->sieve->verb);
+    if (send->kind == SIEVE_SEND_REPLY) {
+        sends->replies = true;
+        return OK;
+    }
+    if (send->kind != SIEVE_SEND_TO) {
+        return include_add(g, send->kind == SIEVE_SEND_GLOBAL, send->text);
+    }
+    sends->unlisted = sends->unlisted || send->computed || concealed;
+    if (concealed) {
+        return OK;
+    }
+    return redirect_add(g->arena, send->text, sends);
+}
+
+static enum err node_load(struct graph *g, struct node *node)
+{
+    struct verb_sieve *s = g->sieve;
+    struct sieve_script script;
+    SCOPED_ARENA(arena, g->arena->limit_bytes);
+    if (node->global) {
+        TRY(script_store_load_global(s->backend, &s->account, node->script.name, &arena, &script));
+    } else {
+        TRY(script_store_load(s->backend, &s->account, node->script.name, &arena, &script));
+    }
+    g->loading = node;
+    return sieve_program_sends(script.program, send_take, g);
+}
+
+/* Adds what the node sends, and what those send that it includes. The depth is bounded by NODES_MAX. */
+static enum err sends_gather(struct graph *g, size_t at, bool seen[NODES_MAX], struct verb_script_sends *io)
+{
+    struct node *node = &g->nodes[at];
+    seen[at] = true;
+    if (!node->loaded) {
+        const enum err e = node_load(g, node);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+        node->loaded = true;
+    }
+    io->unlisted = io->unlisted || node->script.sends.unlisted;
+    io->replies = io->replies || node->script.sends.replies;
+    for (size_t i = 0; i < node->script.sends.n; i++) {
+        TRY(redirect_add(g->arena, slice_str(node->script.sends.redirects[i]), io));
+    }
+    for (size_t i = 0; i < g->n; i++) {
+        if (node->includes[i] && !seen[i]) {
+            TRY(sends_gather(g, i, seen, io));
+        }
+    }
+    return OK;
+}
+
+/* --- IMAPSIEVE --- */
+
+struct attachments {
+    const struct graph *graph;
+    struct verb_running_script *scripts; /* one for each of the user's nodes */
+};
+
+/* The list doubles whenever its length is a power of two. */
+static enum err folder_add(struct arena *arena, const char *folder, struct verb_texts *io)
+{
+    if ((io->n & (io->n - 1)) == 0) {
+        char **list = arena_calloc(arena, 2 * io->n + 1, sizeof(*list));
+        TRY_ALLOC(list);
+        for (size_t i = 0; i < io->n; i++) {
+            list[i] = io->list[i];
+        }
+        io->list = list;
+    }
+    io->list[io->n] = arena_strdup(arena, folder);
+    if (io->list[io->n++] == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err entry_take(const struct attachments *a, const char *folder)
+{
+    const struct graph *g = a->graph;
+    struct slice name;
+    SCOPED_ARENA(arena, g->arena->limit_bytes);
+    const enum err e = metadata_get(g->sieve->backend, &g->sieve->account, slice_str(folder),
+                                    slice_str(METADATA_SCRIPT_ENTRY), &arena, &name);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    const struct node *node = node_find(g, false, name);
+    if (node == NULL) {
+        return OK;
+    }
+    return folder_add(g->arena, folder, &a->scripts[node - g->nodes].folders);
+}
+
+static enum err folder_visit(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
+{
+    (void)v;
+    return entry_take(user, mailbox->name);
+}
+
+/* --- the visit --- */
+
+static enum err graph_open(struct graph *g)
+{
+    struct script_info *list;
+    TRY(script_store_list(g->sieve->backend, &g->sieve->account, g->arena, &list, &g->n_own));
+    if (g->n_own > NODES_MAX) {
+        return ERR_CORRUPT;
+    }
+    g->nodes = arena_calloc(g->arena, NODES_MAX, sizeof(*g->nodes));
+    TRY_ALLOC(g->nodes);
+    for (g->n = 0; g->n < g->n_own; g->n++) {
+        g->nodes[g->n].script.name = list[g->n].name;
+        g->nodes[g->n].script.active = list[g->n].active;
+    }
+    return OK;
+}
+
+/* Each folder costs a call, so they are read only if some script can send mail. */
+static enum err scripts_describe(struct graph *g, struct verb_running_script *scripts)
+{
+    struct attachments attachments = {g, scripts};
+    const struct account_ref *account = &g->sieve->account;
+    bool any_sends = false;
+    for (size_t i = 0; i < g->n_own; i++) {
+        bool seen[NODES_MAX] = {false};
+        scripts[i].name = g->nodes[i].script.name;
+        scripts[i].active = g->nodes[i].script.active;
+        TRY(sends_gather(g, i, seen, &scripts[i].sends));
+        any_sends = any_sends || verb_script_sends_mail(&scripts[i]);
+    }
+    if (!any_sends) {
+        return OK;
+    }
+    TRY(entry_take(&attachments, ""));
+    return verb_mailbox_entries(g->sieve->verb, account->shard, account->id, folder_visit, &attachments);
+}
+
+enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit visit, void *user)
+{
+    SCOPED_ARENA(arena, s->verb->arena.limit_bytes);
+    struct graph g = {.sieve = s, .arena = &arena};
+    TRY(graph_open(&g));
+    struct verb_running_script *scripts = arena_calloc(&arena, g.n_own + 1, sizeof(*scripts));
+    TRY_ALLOC(scripts);
+    TRY(scripts_describe(&g, scripts));
+    for (struct verb_running_script *script = scripts; script < scripts + g.n_own; script++) {
+        if (!verb_script_sends_mail(script)) {
+            script->folders.n = 0;
+        }
+        if (script->active || script->folders.n > 0) {
+            TRY(visit(s, script, user));
+        }
+    }
+    return OK;
+}
+
+static enum err entry_remove(struct verb_sieve *s, const char *script, char *folder)
+{
+    char entry[] = METADATA_SCRIPT_ENTRY;
+    Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
+    Pb__MetadataChange *changes[] = {&change};
+    Pb__OpMetadataSet op = PB__OP_METADATA_SET__INIT;
+    change.name = entry;
+    change.remove = true;
+    op.account = s->account.id.v;
+    op.mailbox = folder;
+    op.changes = changes;
+    op.n_changes = 1;
+    verb_audit(s->verb, s->owner, arena_printf(&s->verb->arena, "imapsieve=%s mailbox=%s", script, folder), "");
+    return verb_call(s->verb, s->account.shard, s->account.id, METHOD_METADATA_SET, &op.base, NULL);
+}
+
+enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_running_script *script)
+{
+    struct script_info info = {.name = script->name, .active = true};
+    if (script->active) {
+        TRY(verb_scripts_activate(s, &(struct verb_scripts){&info, 1}, "", false));
+    }
+    for (size_t i = 0; i < script->folders.n; i++) {
+        const enum err e = entry_remove(s, script->name, script->folders.list[i]);
+        if (e != ERR_NOTFOUND) { /* the folder was deleted or renamed meanwhile */
+            TRY(e);
+        }
+    }
+    return OK;
+}

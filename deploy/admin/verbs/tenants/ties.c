@@ -1,0 +1,177 @@
+#include "deploy/admin/verbs/tenants/ties.h"
+
+#include <stdio.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/scope.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "storage/directory/referrer_search.h"
+
+struct parting {
+    const char *domain; /* NULL: all of the keeper's */
+    uint64_t keeper;
+};
+
+static enum err parting_has(struct verb *v, const struct parting *p, const char *address, bool *out)
+{
+    const char *theirs = arena_printf(&v->arena, "@%s", mail_address_domain(address));
+    const char *own = arena_printf(&v->arena, "@%s", p->domain);
+    if (theirs == NULL || own == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = mail_address_same(&v->arena, slice_str(theirs), slice_str(own));
+    return OK;
+}
+
+/* ERR_NOTFOUND: the address is not in a domain of ours. */
+static enum err keeper_owns(struct verb *v, const struct parting *p, const char *address, bool *out)
+{
+    const Pb__HostedDomain *d;
+    TRY(verb_domain_owner(v, address, &d));
+    *out = d->tenant == p->keeper;
+    return OK;
+}
+
+/* --- alias domains --- */
+
+static enum err alias_domain_refuse(struct verb *v, const char *alias)
+{
+    bool known;
+    TRY(verb_in_scope(v, alias, &known));
+    verb_code(v, "alias_domain");
+    if (!known) {
+        return verb_fail(v, ERR_EXISTS, "domain", "an alias domain leads to it; your provider can end that");
+    }
+    return verb_fail(v, ERR_EXISTS, "domain", "the alias domain %s leads to it (see `domain alias --off`)", alias + 1);
+}
+
+static enum err alias_domain_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    const struct parting *p = user;
+    bool leads = false;
+    bool stays = false;
+    if (verb_targets_domain(&(struct verb_targets){item->targets, item->n_targets}) == NULL) {
+        return OK;
+    }
+    if (p->domain != NULL) {
+        TRY(parting_has(v, p, item->targets[0], &leads));
+    } else {
+        TRY(store_optional(keeper_owns(v, p, item->targets[0], &leads)));
+    }
+    if (leads) {
+        TRY(store_optional(keeper_owns(v, p, item->name, &stays)));
+    }
+    if (leads && !stays) {
+        return alias_domain_refuse(v, item->name);
+    }
+    return OK;
+}
+
+enum err verb_ties_check(struct verb *v, const char *domain, uint64_t keeper)
+{
+    struct parting p = {domain, keeper};
+    char text[DIR_ADDRESS_BYTES_MAX + 1];
+    char *target = text;
+    snprintf(text, sizeof(text), "@%s", domain);
+    return verb_all_referrers_visit(v, (struct verb_texts){&target, 1}, alias_domain_visit, &p);
+}
+
+static enum err page_ties_check(struct verb *v, const Pb__ReadDomainsResult *page, void *parting)
+{
+    char *list[DIR_REFERRER_SEARCH_MAX];
+    SCOPED_ARENA(texts, SIZE_MAX / 2);
+    for (size_t i = 0; i < page->n_domains;) {
+        struct verb_texts targets = {list, 0};
+        for (; i < page->n_domains && targets.n < DIR_REFERRER_SEARCH_MAX; i++) {
+            list[targets.n] = arena_printf(&texts, "@%s", page->domains[i]->name);
+            if (list[targets.n++] == NULL) {
+                return ERR_NOMEM;
+            }
+        }
+        TRY(verb_all_referrers_visit(v, targets, alias_domain_visit, parting));
+    }
+    return OK;
+}
+
+enum err verb_ties_check_tenant(struct verb *v, uint64_t tenant)
+{
+    struct parting p = {NULL, tenant};
+    Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
+    req.tenant = tenant;
+    return verb_domains_pages(v, req, page_ties_check, &p);
+}
+
+/* --- identities --- */
+
+static enum err grant_stays(struct verb *v, const struct parting *p, const char *user, const char *grant, bool *out)
+{
+    bool user_inside;
+    bool grant_inside;
+    TRY(parting_has(v, p, user, &user_inside));
+    TRY(parting_has(v, p, grant, &grant_inside));
+    *out = true;
+    if (user_inside == grant_inside) {
+        return OK;
+    }
+    if (user_inside) {
+        return store_optional(keeper_owns(v, p, grant, out));
+    }
+    return store_optional(keeper_owns(v, p, user, out));
+}
+
+/* Takes the others out of the list. ERR_NOTFOUND: all stay. */
+static enum err grants_filter(struct verb *v, const struct parting *p, const Pb__Setting *s)
+{
+    size_t n = 0;
+    if (s->identities == NULL) {
+        return ERR_NOTFOUND;
+    }
+    for (size_t i = 0; i < s->identities->n_grants; i++) {
+        bool stays;
+        TRY(grant_stays(v, p, s->name, s->identities->grants[i], &stays));
+        if (stays) {
+            s->identities->grants[n++] = s->identities->grants[i];
+        }
+    }
+    if (n == s->identities->n_grants) {
+        return ERR_NOTFOUND;
+    }
+    s->identities->n_grants = n;
+    return OK;
+}
+
+static const char *grants_words(struct verb *v, const Pb__Identities *identities)
+{
+    if (identities == NULL) {
+        return "";
+    }
+    return verb_targets_text(v, &(struct verb_targets){identities->grants, identities->n_grants});
+}
+
+static enum err grants_cut_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    const char *before = grants_words(v, op->setting->identities);
+    TRY(grants_filter(v, user, op->setting));
+    op->remove = op->setting->identities->n_grants == 0;
+    return verb_audit_follower(v, op->setting, before, grants_words(v, op->setting->identities));
+}
+
+static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    enum err e = grants_filter(v, user, setting);
+    if (e == OK) {
+        e = verb_setting_change(v, setting->kind, setting->name, grants_cut_edit, user);
+    }
+    if (e == OK && !verb_is_scoped(v)) {
+        verb_warn_on(v, setting->name, "it has lost identities, since they were for another owner's domain");
+    }
+    return store_optional(e);
+}
+
+enum err verb_ties_cut(struct verb *v, const char *domain, uint64_t keeper)
+{
+    struct parting p = {domain, keeper};
+    return verb_setting_list_grants(v, domain, grants_visit, &p);
+}

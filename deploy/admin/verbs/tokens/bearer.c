@@ -1,0 +1,88 @@
+#include "deploy/admin/verbs/tokens/bearer.h"
+
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tokens/token.h"
+#include "frontend/limits/networks.h"
+#include "proto/base/scope.h"
+
+#define WHY_BYTES_MAX 1024
+
+const Pb__Token *verb_bearer_token(const struct verb *v)
+{
+    const struct verb_bearer *b = verb_principal(v)->token;
+    if (b == NULL) {
+        return NULL;
+    }
+    return b->token;
+}
+
+bool verb_may_move(const struct verb *v)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    return own == NULL || !own->no_domain_moves;
+}
+
+/* A caller that ends, or is bound to networks, would escape that by the password of an administrator of its own role
+ * who is not. Weaker users are its job: a billing system sets their passwords. */
+static bool bearer_outlasts(const struct verb *v, const Pb__Token *grant)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    struct networks mine;
+    struct networks theirs;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (own == NULL || own->role < grant->role) {
+        return true;
+    }
+    if (own->until_s != 0 && (grant->until_s == 0 || grant->until_s > own->until_s)) {
+        return false;
+    }
+    return own->networks[0] == '\0' ||
+           (networks_parse(own->networks, &mine, &why) == OK && networks_parse(grant->networks, &theirs, &why) == OK &&
+            theirs.n > 0 && networks_within(&theirs, &mine));
+}
+
+/* Only the roles without a scope can move a domain. */
+static bool bearer_moves_as(const struct verb *v, const Pb__Token *grant)
+{
+    return verb_may_move(v) || grant->no_domain_moves || grant->role > PB__TOKEN_ROLE__TOKEN_PROVIDER;
+}
+
+enum err verb_administrator_guard(struct verb *v, const char *param, const char *address)
+{
+    const Pb__ResolvedTarget *user;
+    const Pb__TokenState *grant;
+    if (verb_has_role(v, ROLE_OPERATOR) && verb_bearer_token(v) == NULL) {
+        return OK;
+    }
+    enum err e = verb_account_find(v, address, &user);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        return OK;
+    }
+    TRY(e);
+    TRY(verb_grant_find(v, user->name, &grant));
+    if (grant == NULL ||
+        (verb_token_covered(v, grant) && bearer_outlasts(v, grant->token) && bearer_moves_as(v, grant->token))) {
+        return OK;
+    }
+    verb_code(v, "stronger_administrator");
+    return verb_fail(v, ERR_PERM, param, "this user is an administrator with more rights than you have");
+}
+
+enum err verb_password_confirm(struct verb *v, const char *param, const char *address)
+{
+    const struct verb_bearer *b = verb_principal(v)->token;
+    struct slice password;
+    if (b == NULL) {
+        return verb_refuse(v, param, "only the API checks a password");
+    }
+    TRY(verb_secret(v, param, &password));
+    enum err e = b->password_check(v, address, password);
+    if (e == ERR_AUTH) {
+        verb_code(v, "wrong_password");
+        return verb_fail(v, ERR_PERM, param, "the password is wrong");
+    }
+    if (e == ERR_THROTTLED) {
+        return verb_fail(v, e, param, "too many wrong passwords; try again in a minute");
+    }
+    return verb_report(v, e, address);
+}

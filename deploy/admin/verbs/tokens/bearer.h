@@ -1,0 +1,31 @@
+/* What a caller of the API has shown, and the checks that follow from it. */
+#pragma once
+
+#include <netinet/in.h>
+
+#include "deploy/admin/verbs/context.h"
+#include "proto/schema/token.pb-c.h"
+
+/* The `token` of a struct verb_principal. */
+struct verb_bearer {
+    const Pb__Token *token; /* NULL: a stranger */
+    char client[INET6_ADDRSTRLEN];
+    const char *console_url; /* of the process that serves it; may be NULL */
+    /* Checks a user's own password as a login does, within the same limits. ERR_AUTH, ERR_THROTTLED. */
+    enum err (*password_check)(struct verb *v, const char *address, struct slice password);
+};
+
+/* NULL for ctl. */
+const Pb__Token *verb_bearer_token(const struct verb *v);
+/* False for a token with `domain_moves: false`. The directory's entry must then compare the owners too, since another
+ * request may come between a check and the write. */
+bool verb_may_move(const struct verb *v);
+
+/* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
+ * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no
+ * such user. It costs two calls, but none for ctl. param may be NULL. */
+MUST_CHECK enum err verb_administrator_guard(struct verb *v, const char *param, const char *address);
+
+/* Requires that the PARAM_SECRET of this name is the user's password. Reports its failure: ERR_PERM with the code
+ * wrong_password, or ERR_THROTTLED. Only the API can check it. */
+MUST_CHECK enum err verb_password_confirm(struct verb *v, const char *param, const char *address);

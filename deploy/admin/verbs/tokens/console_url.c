@@ -1,0 +1,48 @@
+#include "deploy/admin/verbs/tokens/console_url.h"
+
+#include "frontend/limits/networks.h"
+#include "proto/base/piece.h"
+
+int console_url_bytes(const char *url)
+{
+    size_t n = strlen(url);
+    while (n > 0 && url[n - 1] == '/') {
+        n--;
+    }
+    return (int)n;
+}
+
+bool console_host_is_loopback(struct slice address)
+{
+    struct network_address ip;
+    const struct slice host = slice_sub(address, 0, slice_find(address, ':'));
+    return slice_istarts_with(address, "[::1]") || slice_ieq_str(host, "localhost") ||
+           (slice_istarts_with(host, "127.") && network_address_parse(host, &ip) == OK);
+}
+
+enum err console_url(const struct config *c, struct arena *a, const char **out)
+{
+    struct slice list = slice_str(c->api_listen);
+    const struct slice first = piece_take(&list, ',');
+    const uint8_t *colon = memrchr(first.p, ':', first.n);
+    const bool loopback = console_host_is_loopback(first);
+    const char *scheme = "https";
+    const char *url;
+    if (strcmp(c->api_plain, "true") == 0 || (loopback && strcmp(c->api_plain, "auto") == 0)) {
+        scheme = "http";
+    }
+    if (c->api_url[0] != '\0') {
+        url = arena_printf(a, "%.*s", console_url_bytes(c->api_url), c->api_url);
+    } else if (colon == NULL) {
+        *out = NULL;
+        return OK;
+    } else if (loopback) {
+        url = arena_printf(a, "%s://%.*s", scheme, (int)first.n, (const char *)first.p);
+    } else {
+        url =
+            arena_printf(a, "%s://%s%.*s", scheme, c->hostname, (int)(first.p + first.n - colon), (const char *)colon);
+    }
+    TRY_ALLOC(url);
+    *out = url;
+    return OK;
+}

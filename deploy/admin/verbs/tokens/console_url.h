@@ -1,0 +1,12 @@
+/* Where browsers reach the console. */
+#pragma once
+
+#include "deploy/config/config.h"
+#include "proto/base/arena.h"
+
+/* The key api.url, or else what follows from the first address of api.listen. In the arena; NULL if both are empty. */
+MUST_CHECK enum err console_url(const struct config *c, struct arena *a, const char **out);
+/* The length of such an address without slashes at its end. */
+int console_url_bytes(const char *url);
+/* Whether "HOST:PORT", or a host alone, names the machine itself. */
+bool console_host_is_loopback(struct slice address);

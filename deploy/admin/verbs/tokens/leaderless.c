@@ -1,0 +1,81 @@
+#include "deploy/admin/verbs/tokens/leaderless.h"
+
+#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "proto/schema/replica.pb-c.h"
+
+struct cluster_view {
+    struct verb *verb;
+    struct backend *backend;
+    const Pb__ReadMapResult *map;
+};
+
+static bool lacks_leader(const struct cluster_view *c, uint32_t shard)
+{
+    return shard < c->map->n_leaders && c->map->leaders[shard] == 0;
+}
+
+/* The answer of the replica that has applied most. NULL: no node that answers has a replica. */
+static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_view *c, uint32_t shard,
+                                                        Pb__ReadReplica *req)
+{
+    const Pb__ReadReplicaResult *latest = NULL;
+    uint64_t applied = 0;
+    for (size_t i = 0; i < c->map->n_nodes; i++) {
+        const Pb__NodeRow *row = c->map->nodes[i];
+        ProtobufCMessage *reply;
+        req->node = row->node;
+        if (!verb_node_is_member(row) || verb_node_is_down(c->map, row) ||
+            backend_query(c->backend, (struct shard_id){shard}, METHOD_REPLICA, &req->base, &c->verb->arena, &reply) !=
+                OK) {
+            continue;
+        }
+        const Pb__ReadReplicaResult *answer = (const Pb__ReadReplicaResult *)(const void *)reply;
+        if (answer->applied > applied) {
+            applied = answer->applied;
+            latest = answer;
+        }
+    }
+    return latest;
+}
+
+/* A new password and a disabled user end a session, and only the mailbox's shard knows of these. */
+static bool mailbox_ends_token(const struct cluster_view *c, const Pb__TokenState *state)
+{
+    Pb__ReadReplica req = PB__READ_REPLICA__INIT;
+    if (state->mailbox->suspended) {
+        return true;
+    }
+    req.account = state->mailbox->account;
+    const Pb__ReadReplicaResult *r = latest_replica_read(c, state->mailbox->shard, &req);
+    if (r == NULL) {
+        return !lacks_leader(c, state->mailbox->shard);
+    }
+    return r->account == NULL || !verb_token_user_counts(r->account, state->token->mailbox_version);
+}
+
+static bool leaders_can_verify(const struct cluster_view *c, const Pb__TokenState *state)
+{
+    return !lacks_leader(c, 0) && (state->mailbox == NULL || !lacks_leader(c, state->mailbox->shard));
+}
+
+enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
+                                      const Pb__TokenState **out)
+{
+    struct cluster_view c = {.verb = v};
+    Pb__ReadReplica req = PB__READ_REPLICA__INIT;
+    req.token = token_secret_id(secret);
+    if (req.token == 0 || verb_map(v, &c.map) != OK || verb_backend(v, &c.backend) != OK) {
+        return ERR_UNAVAILABLE;
+    }
+    const Pb__ReadReplicaResult *r = latest_replica_read(&c, 0, &req);
+    if (r == NULL || r->token == NULL) {
+        return ERR_UNAVAILABLE;
+    }
+    const Pb__TokenState *state = r->token;
+    if (!verb_token_matches(state->token, kind, secret, client) || verb_token_role(state->token) != ROLE_OPERATOR ||
+        leaders_can_verify(&c, state) || (state->mailbox != NULL && mailbox_ends_token(&c, state))) {
+        return ERR_UNAVAILABLE;
+    }
+    *out = state;
+    return OK;
+}

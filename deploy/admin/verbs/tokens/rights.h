@@ -1,0 +1,40 @@
+/* The rights that a caller gives to a new token, link or administrator: their parameters, their cells, and the rule
+ * that nobody gives more than they have. */
+#pragma once
+
+#include "deploy/admin/verbs/tokens/token.h"
+
+#define VERB_SCOPE_PARAMS                                                                                              \
+    {"scope", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,                                              \
+     "the tenant, the domain or the user, for those roles"},                                                           \
+        {"domain_moves", PARAM_BOOL, PARAM_OPTION,                                                                     \
+         "whether it may give domains and accounts to another owner; otherwise as its maker"},                         \
+    {                                                                                                                  \
+        "read_only", PARAM_FLAG, PARAM_OPTION, "it can change nothing"                                                 \
+    }
+
+#define VERB_DOMAIN_MOVES_HELP "false: it gives no domain and no account to another owner, whatever its role"
+#define VERB_RIGHTS_CELLS                                                                                              \
+    {"role", CELL_TEXT, "what it may do"}, {"scope", CELL_TEXT, "where, if the role has a scope"},                     \
+        {"read_only", CELL_BOOL, "it can change nothing", .before = "\tread_only="},                                   \
+        {"networks", CELL_TEXTS, "from where it counts; none: anywhere", .before = "\tnetworks=", .between = ","},     \
+        {"created", CELL_TIME, "when it was made", .before = "\tcreated="},                                            \
+        {"expires", CELL_TIME, "when it ends, if ever", .before = "\texpires="},                                       \
+    {                                                                                                                  \
+        "domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP, .only = FORM_LINES | FORM_JSON | FORM_DATA,                 \
+                                                           .before = "\tdomain_moves="                                 \
+    }
+#define VERB_RIGHTS_VALUES 7
+
+/* Fills role, scope, read_only and domain_moves from the parameters of these names, and `name` with the caller's login.
+ * It gets the caller's networks and lifetime. Reports its failure: ERR_PERM if it would be stronger than the caller. */
+MUST_CHECK enum err verb_rights_take(struct verb *v, Pb__Token *io);
+/* Narrows them by the parameters `networks` and `expires`. The same. */
+MUST_CHECK enum err verb_rights_narrow(struct verb *v, Pb__Token *io);
+/* Writes it, unless the caller has lost its own rights meanwhile. */
+MUST_CHECK enum err verb_rights_give(struct verb *v, Pb__Token *t, struct token_secret *out);
+
+/* The values of VERB_RIGHTS_CELLS. */
+MUST_CHECK enum err verb_rights_values(struct verb *v, const Pb__Token *t, struct verb_value out[VERB_RIGHTS_VALUES]);
+/* The value of a cell that may have none. */
+struct verb_value verb_text_value(const char *name, const char *text);

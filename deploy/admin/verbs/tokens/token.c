@@ -1,0 +1,337 @@
+#include "deploy/admin/verbs/tokens/token.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "frontend/limits/networks.h"
+#include "proto/base/hex.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/directory/token_state.h"
+#include "storage/mailbox/pb.h"
+
+#define WHY_BYTES_MAX 1024
+
+_Static_assert((int)ROLE_OPERATOR == PB__TOKEN_ROLE__TOKEN_OPERATOR && (int)ROLE_USER == PB__TOKEN_ROLE__TOKEN_USER,
+               "both count the roles alike");
+
+enum verb_role verb_token_role(const Pb__Token *t)
+{
+    return (enum verb_role)t->role;
+}
+
+const char *verb_token_login(struct arena *a, const Pb__Token *t)
+{
+    if (t->kind == PB__TOKEN_KIND__TOKEN_BEARER) {
+        return arena_printf(a, "token:%s", t->name);
+    }
+    if (t->by_link) {
+        return arena_printf(a, "link:%s", t->name);
+    }
+    return t->mailbox;
+}
+
+bool verb_token_covered(const struct verb *v, const Pb__TokenState *state)
+{
+    const struct verb_principal *who = verb_principal(v);
+    Pb__Token own = PB__TOKEN__INIT;
+    Pb__TokenState own_state = PB__TOKEN_STATE__INIT;
+    own.role = (Pb__TokenRole)who->role;
+    if (who->scope != NULL) {
+        own.scope = (char *)(uintptr_t)who->scope;
+    }
+    own_state.token = &own;
+    own_state.tenant_id = who->tenant_id;
+    return dir_token_covers(&own_state, state);
+}
+
+/* --- reads --- */
+
+static enum err tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out)
+{
+    static const Pb__ReadTokensResult none = PB__READ_TOKENS_RESULT__INIT;
+    ProtobufCMessage *reply = NULL;
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TOKENS, &req->base, &reply);
+    if (e == ERR_UNSUPPORTED) {
+        *out = &none;
+        return OK;
+    }
+    TRY(e);
+    *out = (const Pb__ReadTokensResult *)(const void *)reply;
+    return OK;
+}
+
+/* ERR_NOTFOUND. */
+static enum err token_get(struct verb *v, Pb__TokenKind kind, uint64_t id, const Pb__TokenState **out)
+{
+    Pb__ReadTokens req = PB__READ_TOKENS__INIT;
+    const Pb__ReadTokensResult *r;
+    if (id == 0) {
+        return ERR_NOTFOUND;
+    }
+    req.id = id;
+    TRY(tokens_read(v, &req, &r));
+    if (r->n_tokens == 0 || r->tokens[0]->token->kind != kind) {
+        return ERR_NOTFOUND;
+    }
+    *out = r->tokens[0];
+    return OK;
+}
+
+bool verb_token_allows_client(const Pb__Token *t, const char *client)
+{
+    struct networks allowed;
+    struct network_address address;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    return t->networks[0] == '\0' ||
+           (networks_parse(t->networks, &allowed, &why) == OK &&
+            network_address_parse(slice_str(client), &address) == OK && networks_have(&allowed, &address));
+}
+
+bool verb_token_matches(const Pb__Token *t, Pb__TokenKind kind, struct slice secret, const char *client)
+{
+    return t->kind == kind && token_secret_matches(secret, pb_slice(t->digest)) && verb_token_allows_client(t, client);
+}
+
+bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version)
+{
+    const Pb__Credentials *c = user->credentials;
+    return !user->disabled && c != NULL && (version == 0 || version >= u64_max(c->since, c->password_since));
+}
+
+static enum err token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version)
+{
+    const Pb__ReadAccountResult *row;
+    enum err e = verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &row);
+    if (e == ERR_NOTFOUND) {
+        return ERR_AUTH;
+    }
+    TRY(e);
+    if (!verb_token_user_counts(row, version)) {
+        return ERR_AUTH;
+    }
+    return OK;
+}
+
+enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
+{
+    if (state->mailbox != NULL && state->mailbox->suspended) {
+        return ERR_AUTH;
+    }
+    if (state->mailbox != NULL) {
+        TRY(token_user_check(v, state->mailbox, state->token->mailbox_version));
+    }
+    if (state->user != NULL && (state->mailbox == NULL || state->mailbox->account != state->user->account)) {
+        return token_user_check(v, state->user, state->token->scope_version);
+    }
+    return OK;
+}
+
+enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
+                           const Pb__TokenState **out)
+{
+    const Pb__TokenState *state;
+    enum err e = token_get(v, kind, token_secret_id(secret), &state);
+    if (e == ERR_NOTFOUND) {
+        return ERR_AUTH;
+    }
+    TRY(e);
+    if (!verb_token_matches(state->token, kind, secret, client)) {
+        return ERR_AUTH;
+    }
+    TRY(verb_token_users_check(v, state));
+    *out = state;
+    return OK;
+}
+
+enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address, const Pb__TokenState **out)
+{
+    Pb__ReadTokens req = PB__READ_TOKENS__INIT;
+    const Pb__ReadTokensResult *r;
+    req.kind = kind;
+    req.role = PB__TOKEN_ROLE__TOKEN_USER;
+    req.scope = (char *)(uintptr_t)address;
+    TRY(tokens_read(v, &req, &r));
+    *out = NULL;
+    if (r->n_tokens > 0) {
+        *out = r->tokens[0];
+    }
+    return OK;
+}
+
+enum err verb_grant_find(struct verb *v, const char *address, const Pb__TokenState **out)
+{
+    return verb_token_find_of_user(v, PB__TOKEN_KIND__TOKEN_GRANT, address, out);
+}
+
+/* --- lists --- */
+
+struct token_walk {
+    Pb__ReadTokens req;
+    uint8_t after[(VERB_CURSOR_BYTES - 1) / 2];
+    char scope[VERB_CURSOR_BYTES];
+    size_t left;
+};
+
+static enum err token_walk_begin(struct verb *v, const char *user, struct token_walk *w)
+{
+    const struct verb_principal *who = verb_principal(v);
+    const struct slice cursor = slice_str(verb_text_or(v, "after", ""));
+    if (cursor.n > 2 * sizeof(w->after) || !hex_decode(cursor, w->after)) {
+        return verb_refuse(v, "after", "that is no cursor of this list");
+    }
+    w->req.after = pb_bytes(slice_make(w->after, cursor.n / 2));
+    w->req.role = (Pb__TokenRole)who->role;
+    w->req.scope = w->scope;
+    if (user != NULL) {
+        w->req.role = PB__TOKEN_ROLE__TOKEN_USER;
+        snprintf(w->scope, sizeof(w->scope), "%s", user);
+    } else if (who->scope != NULL) {
+        snprintf(w->scope, sizeof(w->scope), "%s", who->scope);
+    }
+    return OK;
+}
+
+static enum err token_walk_step(struct verb *v, struct token_walk *w, verb_token_visit visit)
+{
+    const Pb__ReadTokensResult *r;
+    w->req.limit = (uint32_t)size_min(w->left, VERB_PAGE_ROWS_MAX);
+    TRY(tokens_read(v, &w->req, &r));
+    for (size_t i = 0; i < r->n_tokens && w->left > 0; i++, w->left--) {
+        if (verb_token_covered(v, r->tokens[i])) {
+            TRY(visit(v, r->tokens[i]));
+        }
+    }
+    if (r->next.len > sizeof(w->after)) {
+        return ERR_CORRUPT;
+    }
+    w->req.after.len = r->next.len;
+    if (r->next.len > 0) {
+        memcpy(w->after, r->next.data, r->next.len);
+    }
+    arena_reset(&v->arena);
+    return OK;
+}
+
+enum err verb_tokens_page(struct verb *v, Pb__TokenKind kind, const char *user, verb_token_visit visit)
+{
+    char next[VERB_CURSOR_BYTES] = "";
+    struct token_walk w = {.req = PB__READ_TOKENS__INIT, .left = verb_page_limit(v)};
+    w.req.kind = kind;
+    TRY(token_walk_begin(v, user, &w));
+    do {
+        TRY(token_walk_step(v, &w, visit));
+    } while (w.req.after.len > 0 && w.left > 0);
+    if (w.req.after.len == 0) {
+        return OK;
+    }
+    hex_encode(pb_slice(w.req.after), next);
+    return verb_next(v, next);
+}
+
+enum err verb_tokens_visit(struct verb *v, struct verb_tokens_query query,
+                           enum err (*visit)(struct verb *v, const Pb__TokenState *state, void *user), void *user)
+{
+    Pb__ReadTokens req = PB__READ_TOKENS__INIT;
+    SCOPED_BUF(cursor, VERB_CURSOR_BYTES);
+    req.kind = query.kind;
+    req.role = (Pb__TokenRole)query.role;
+    req.scope = (char *)(uintptr_t)query.scope;
+    do {
+        const Pb__ReadTokensResult *r;
+        req.after = pb_bytes(buf_slice(&cursor));
+        TRY(tokens_read(v, &req, &r));
+        for (size_t i = 0; i < r->n_tokens; i++) {
+            if (verb_token_covered(v, r->tokens[i])) {
+                TRY(visit(v, r->tokens[i], user));
+            }
+        }
+        buf_reset(&cursor);
+        TRY(buf_append_slice(&cursor, pb_slice(r->next)));
+        arena_reset(&v->arena);
+    } while (cursor.len > 0);
+    return OK;
+}
+
+/* --- writes --- */
+
+static enum err token_set(struct verb *v, const Pb__OpTokenSet *op)
+{
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TOKEN_SET, &op->base, NULL);
+}
+
+enum err verb_token_add(struct verb *v, const Pb__OpTokenSet *op, struct token_secret *out)
+{
+    token_secret_make(rng_system(), out);
+    op->add->id = out->id;
+    if (op->add->kind != PB__TOKEN_KIND__TOKEN_GRANT) {
+        op->add->digest = pb_bytes(slice_make(out->digest, sizeof(out->digest)));
+    }
+    return token_set(v, op);
+}
+
+enum err verb_token_remove(struct verb *v, uint64_t id)
+{
+    Pb__OpTokenSet op = PB__OP_TOKEN_SET__INIT;
+    op.remove = id;
+    return token_set(v, &op);
+}
+
+enum err verb_token_revoke(struct verb *v, Pb__TokenKind kind)
+{
+    const Pb__TokenState *state;
+    TRY(token_get(v, kind, token_id_parse(slice_str(verb_text(v, "id"))), &state));
+    if (!verb_token_covered(v, state)) {
+        return ERR_NOTFOUND;
+    }
+    verb_token_audit(v, verb_token_login(&v->arena, state->token), state->token, NULL);
+    return verb_token_remove(v, state->token->id);
+}
+
+/* --- the audit log --- */
+
+static const char *word_append(struct arena *a, const char *words, const char *name, const char *value)
+{
+    if (words == NULL || value[0] == '\0') {
+        return words;
+    }
+    return arena_printf(a, "%s %s=%s", words, name, value);
+}
+
+static const char *token_words(struct arena *a, const Pb__Token *t)
+{
+    if (t == NULL) {
+        return "";
+    }
+    const char *words = arena_printf(a, "role=%s", verb_role_name(verb_token_role(t)));
+    words = word_append(a, words, "scope", t->scope);
+    if (t->read_only) {
+        words = word_append(a, words, "read_only", "yes");
+    }
+    if (t->no_domain_moves) {
+        words = word_append(a, words, "domain_moves", "no");
+    }
+    words = word_append(a, words, "networks", t->networks);
+    if (words != NULL && t->until_s != 0) {
+        return arena_printf(a, "%s expires=%" PRId64, words, t->until_s);
+    }
+    return words;
+}
+
+void verb_token_audit(struct verb *v, const char *subject, const Pb__Token *before, const Pb__Token *after)
+{
+    const Pb__Token *t = after;
+    if (t == NULL) {
+        t = before;
+    }
+    verb_audit(v, subject, token_words(&v->arena, before), token_words(&v->arena, after));
+    if (t->role == PB__TOKEN_ROLE__TOKEN_TENANT) {
+        verb_audit_scope(v, t->scope, NULL);
+    } else if (t->role > PB__TOKEN_ROLE__TOKEN_TENANT) {
+        verb_audit_scope(v, NULL, t->scope);
+    } else {
+        verb_audit_scope(v, NULL, NULL);
+    }
+}

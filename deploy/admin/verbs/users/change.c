@@ -1,0 +1,74 @@
+#include "deploy/admin/verbs/users/change.h"
+
+#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "frontend/auth/auth.h"
+#include "proto/base/hash.h"
+
+enum err verb_user_row_find(struct verb *v, const char *address, struct verb_user_row *out)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_account_find(v, address, &user));
+    struct verb_user_row u = {user->name, {user->shard}, {user->account}, NULL};
+    TRY(verb_account_read(v, u.shard, u.account, &u.row));
+    *out = u;
+    return OK;
+}
+
+uint64_t verb_user_version(const Pb__ReadAccountResult *row)
+{
+    uint64_t members[] = {row->quota_bytes, row->quota_messages, row->disabled != 0, 0};
+    if (row->credentials != NULL) {
+        members[3] = row->credentials->password_since;
+    }
+    return hash_stable(members, sizeof(members));
+}
+
+enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u, Pb__Credentials *made)
+{
+    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
+    const char *change = "new";
+    if (made->password_off) {
+        change = "off";
+    }
+    op.account = u->account.v;
+    op.credentials = made;
+    verb_audit(v, u->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(u->row->credentials).name),
+               arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(made).name, change));
+    return verb_call(v, u->shard, u->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+}
+
+/* Whoever has taken over the account may have set it. */
+static void forward_warn(struct verb *v, const char *user, const struct verb_targets *targets)
+{
+    for (size_t i = 0; i < targets->n; i++) {
+        if (!verb_name_same(v, targets->list[i], user)) {
+            verb_warn_on(v, user, "its mail is still forwarded to %s", verb_safe(&v->arena, targets->list[i]));
+        }
+    }
+}
+
+enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled)
+{
+    static const char *const words[] = {"disabled=no", "disabled=yes"};
+    Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
+    struct verb_targets forward = {.n = 0};
+    if (disabled) {
+        TRY(verb_alias_get(v, u->name, &forward));
+    }
+    op.account = u->account.v;
+    op.disabled = disabled;
+    verb_audit(v, u->name, words[u->row->disabled != 0], words[disabled]);
+    TRY(verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+    forward_warn(v, u->name, &forward);
+    return OK;
+}
+
+enum err verb_user_quota_set(struct verb *v, const struct verb_user_row *u, struct verb_quota quota)
+{
+    const struct verb_quota before = {u->row->quota_bytes, u->row->quota_messages};
+    return verb_quota_store(v, &(struct verb_quota_change){u->name, u->shard, u->account, before, quota});
+}

@@ -1,0 +1,54 @@
+/* A user's expunged messages that can be brought back (ReadKept), in the order of their deletion. */
+#pragma once
+
+#include "deploy/admin/verbs/verb.h"
+
+#define VERB_KEPT_ID_BYTES 48
+
+/* The verbs that call verb_kept_open have these. */
+// clang-format off
+#define VERB_KEPT_PARAMS \
+    {"mailbox", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those that were in this one", .label = "NAME", \
+     .otherwise = ""}, \
+    {"since", PARAM_TIME, PARAM_OPTION, "only those that were expunged then or later", .label = "TIME"}, \
+    {"until", PARAM_TIME, PARAM_OPTION, "only those that were expunged until then", .label = "TIME"}
+// clang-format on
+
+struct verb_kept_key {
+    uint64_t ms; /* of its deletion */
+    uint32_t mailbox;
+    uint32_t uid;
+};
+
+/* Its texts last until the arena is reset. */
+struct verb_kept {
+    struct verb_kept_key key;
+    int64_t internal_s;
+    uint32_t size;
+    struct slice mailbox;
+    struct slice from; /* these two are not decoded, and empty with request.no_headers */
+    struct slice subject;
+};
+
+struct verb_kept_walk {
+    struct shard_id shard;
+    struct account_id account;
+    Pb__ReadKept request; /* of the next page */
+    bool more;
+    uint64_t retention_ms; /* after the first page */
+};
+
+typedef enum err (*verb_kept_visit)(struct verb *v, const struct verb_kept *kept, void *user);
+
+/* For the user of the parameter "address". Reports its failure. */
+MUST_CHECK enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out);
+/* Visits one page, which may be empty, and resets the arena. */
+MUST_CHECK enum err verb_kept_page(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user);
+/* The same for all pages. */
+MUST_CHECK enum err verb_kept_all(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user);
+/* From or Subject, decoded; NULL without memory. */
+const char *verb_kept_header(struct verb *v, struct slice raw);
+
+/* A key as callers see it. The second fails with ERR_INVAL. */
+void verb_kept_id_write(struct verb_kept_key key, char out[VERB_KEPT_ID_BYTES]);
+MUST_CHECK enum err verb_kept_id_parse(const char *id, struct verb_kept_key *out);

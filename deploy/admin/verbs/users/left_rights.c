@@ -1,0 +1,76 @@
+#include "deploy/admin/verbs/users/left_rights.h"
+
+#include <stdlib.h>
+
+#include "deploy/admin/verbs/directory/list.h"
+#include "deploy/admin/verbs/users/batch.h"
+
+struct search {
+    const uint64_t *ids;
+    size_t n_ids;
+    size_t n_owners;
+    struct verb_batch_item owners[VERB_BATCH_MAX];
+};
+
+static int by_id(const void *a, const void *b)
+{
+    const uint64_t x = *(const uint64_t *)a;
+    const uint64_t y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static bool is_wanted(const struct search *s, uint64_t id)
+{
+    return bsearch(&id, s->ids, s->n_ids, sizeof(id), by_id) != NULL;
+}
+
+static enum err owner_check(struct verb *v, size_t i, void *user)
+{
+    const struct search *s = user;
+    Pb__ReadRights req = PB__READ_RIGHTS__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = s->owners[i].account.v;
+    req.scope = PB__READ_RIGHTS__SCOPE__GRANTEES;
+    const enum err e = verb_call(v, s->owners[i].shard, s->owners[i].account, METHOD_RIGHTS, &req.base, &reply);
+    if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; another name without an account */
+        return OK;
+    }
+    TRY(e);
+    const Pb__ReadRightsResult *r = (const Pb__ReadRightsResult *)(const void *)reply;
+    for (size_t k = 0; k < r->n_grantees; k++) {
+        if (is_wanted(s, r->grantees[k]->account)) {
+            return ERR_EXISTS;
+        }
+    }
+    return OK;
+}
+
+static enum err owners_check(struct verb *v, struct search *s)
+{
+    TRY(verb_parallel(v, VERB_CALLERS, s->n_owners, owner_check, s));
+    s->n_owners = 0;
+    return OK;
+}
+
+static enum err owner_gather(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct search *s = user;
+    if (!is_wanted(s, item->account)) {
+        s->owners[s->n_owners++] = (struct verb_batch_item){{item->shard}, {item->account}, 0};
+    }
+    return s->n_owners == VERB_BATCH_MAX ? owners_check(v, s) : OK;
+}
+
+/* The list resets the arena, so it gets one of its own. */
+enum err verb_left_rights_check(struct verb *v, const char *domain, uint64_t *ids, size_t n)
+{
+    struct search s = {.ids = ids, .n_ids = n};
+    struct arena callers = v->arena;
+    qsort(ids, n, sizeof(*ids), by_id);
+    arena_init(&v->arena, callers.limit_bytes);
+    const enum err e = verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, owner_gather, &s);
+    arena_fini(&v->arena);
+    v->arena = callers;
+    TRY(e);
+    return owners_check(v, &s);
+}

@@ -1,0 +1,20 @@
+/* The removal of a user. A run that ends early is finished by the next one. */
+#pragma once
+
+#include "deploy/admin/verbs/verb.h"
+
+struct verb_removal {
+    bool erase; /* keep no account that has had the address. The other members are results */
+    bool kept;
+    uint64_t dropped; /* queued recipients */
+    size_t erased;    /* accounts that were removed earlier */
+};
+
+/* Before a removal or a rename frees a user's address. It refuses a stronger administrator. To a customer it also
+ * refuses a user whose sending is restricted, since a new user with that address would not be. */
+MUST_CHECK enum err verb_address_free_guard(struct verb *v, const char *param, const char *address);
+/* The same for all users of a domain, if the caller is a customer. Resets the arena. */
+MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain);
+
+/* ERR_NOTFOUND. */
+MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);

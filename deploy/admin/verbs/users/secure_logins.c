@@ -1,0 +1,151 @@
+/* The steps of `user secure` that end the ways into an account. */
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/logins/app_passwords.h"
+#include "deploy/admin/verbs/tokens/rights.h"
+#include "deploy/admin/verbs/tokens/totp.h"
+#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/secure.h"
+#include "proto/rpc/login.h"
+#include "storage/mailbox/key.h"
+#include "storage/mailbox/pb.h"
+
+/* --- tokens --- */
+
+const struct verb_cell verb_secure_token_cells[] = {
+    {"kind", CELL_TEXT, "session, of the console; link; or token"},
+    {"name", CELL_TEXT, "of a token"},
+    {"role", CELL_TEXT, "what it may do"},
+    {"scope", CELL_TEXT, "where, if the role has a scope"},
+    {"client", CELL_TEXT, "the IP address from which a session began with the password"},
+    {"created", CELL_TIME, "when it was made", .before = "\tcreated="},
+    {NULL},
+};
+
+/* Who has made a link, and from where it was used, is left out: that may be the provider's staff. */
+static enum err token_show(struct verb *v, const Pb__TokenState *state)
+{
+    static const char *const kinds[] = {[PB__TOKEN_KIND__TOKEN_BEARER] = "token",
+                                        [PB__TOKEN_KIND__TOKEN_SESSION] = "session",
+                                        [PB__TOKEN_KIND__TOKEN_LINK] = "link"};
+    const Pb__Token *t = state->token;
+    const bool bearer = t->kind == PB__TOKEN_KIND__TOKEN_BEARER;
+    const enum err e = bearer ? OK : verb_token_users_check(v, state);
+    if (e == ERR_AUTH) { /* it has ended before */
+        return OK;
+    }
+    TRY(e);
+    VERB_ROW(v, {"kind", .text = kinds[t->kind]}, verb_text_value("name", bearer ? t->name : NULL),
+             {"role", .text = verb_role_name(verb_token_role(t))}, verb_text_value("scope", t->scope),
+             verb_text_value("client", t->by_link ? NULL : t->client), {"created", .seconds = t->created_s});
+    return OK;
+}
+
+static enum err token_end(struct verb *v, const Pb__TokenState *state, void *user)
+{
+    struct verb_secure *s = user;
+    if (s->first_pass) {
+        TRY(token_show(v, state));
+    }
+    if (s->dry_run) {
+        return OK;
+    }
+    verb_token_audit(v, verb_token_login(&v->arena, state->token), state->token, NULL);
+    return store_optional(verb_token_remove(v, state->token->id));
+}
+
+/* A session can be new only if there was a way in, which counts by itself. */
+static enum err bearer_end(struct verb *v, const Pb__TokenState *state, void *user)
+{
+    struct verb_secure *s = user;
+    const uint64_t account = s->user.id.v;
+    if (state->token->maker_account != account && (state->user == NULL || state->user->account != account)) {
+        return OK;
+    }
+    s->found++;
+    return token_end(v, state, s);
+}
+
+/* Sessions come first: once they are removed, storage takes no further token or link from them. The tokens that an
+ * administrator has made may lie anywhere in the caller's scope. */
+enum err verb_secure_tokens(struct verb *v, struct verb_secure *s)
+{
+    const struct verb_principal *who = verb_principal(v);
+    const char *user = s->user.name;
+    if (s->first_pass) {
+        verb_list(v, "tokens");
+    }
+    TRY(verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_SESSION, ROLE_USER, user}, token_end, s));
+    TRY(verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_LINK, ROLE_USER, user}, token_end, s));
+    return verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_BEARER, who->role, who->scope},
+                             bearer_end, s);
+}
+
+/* --- passwords --- */
+
+static bool same_hash(const Pb__Credentials *a, const Pb__Credentials *b)
+{
+    return slice_eq(pb_slice(a->argon2id), pb_slice(b->argon2id)) && slice_eq(pb_slice(a->crypt), pb_slice(b->crypt));
+}
+
+static enum err app_password_end(struct verb *v, const struct verb_user_row *user, Pb__AppPassword *password)
+{
+    const Pb__ResolvedTarget target = {
+        .name = (char *)(uintptr_t)user->name, .shard = user->shard.v, .account = user->account.v};
+    Pb__OpAppPasswordSet op = PB__OP_APP_PASSWORD_SET__INIT;
+    op.password = password;
+    op.remove = true;
+    return store_optional(verb_app_password_set(v, &target, &op));
+}
+
+static enum err passwords_end(struct verb *v, struct verb_secure *s, const struct verb_user_row *user)
+{
+    const Pb__Credentials *has = user->row->credentials;
+    if (s->credentials != NULL && !same_hash(has, s->credentials)) {
+        s->found++;
+        TRY(verb_user_credentials_set(v, user, s->credentials));
+    }
+    if (s->external && !user->row->disabled) {
+        s->found++;
+        TRY(verb_user_disabled_set(v, user, true));
+    }
+    for (size_t i = 0; i < has->n_app_passwords; i++) {
+        s->found++;
+        TRY(app_password_end(v, user, has->app_passwords[i]));
+    }
+    return OK;
+}
+
+enum err verb_secure_passwords(struct verb *v, struct verb_secure *s)
+{
+    struct verb_user_row user = {s->user.name, s->user.shard, s->user.id, NULL};
+    char *names[APP_PASSWORDS_MAX];
+    size_t n = 0;
+    TRY(verb_account_read(v, user.shard, user.account, &user.row));
+    for (; n < user.row->credentials->n_app_passwords && n < APP_PASSWORDS_MAX; n++) {
+        names[n] = user.row->credentials->app_passwords[n]->name;
+    }
+    if (s->first_pass) {
+        VERB_FIELDS(v, {"application_passwords", .texts = names, .n = n});
+    }
+    if (s->dry_run) {
+        return OK;
+    }
+    return passwords_end(v, s, &user);
+}
+
+/* A secret that no code has confirmed goes too. */
+enum err verb_secure_totp(struct verb *v, struct verb_secure *s)
+{
+    bool on;
+    TRY(verb_totp_is_on(v, s->user.name, &on));
+    s->found += on;
+    if (s->first_pass) {
+        VERB_FIELDS(v, {"totp", .flag = on});
+    }
+    if (s->dry_run) {
+        return OK;
+    }
+    return store_optional(verb_totp_remove(v, s->user.name));
+}

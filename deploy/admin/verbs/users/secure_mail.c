@@ -1,0 +1,74 @@
+/* The steps of `user secure` that end what sends mail without a login. */
+#include "deploy/admin/verbs/directory/forward.h"
+#include "deploy/admin/verbs/directory/vacation.h"
+#include "deploy/admin/verbs/sieve/sieve_running.h"
+#include "deploy/admin/verbs/users/secure.h"
+#include "proto/base/scope.h"
+
+enum err verb_secure_forward(struct verb *v, struct verb_secure *s)
+{
+    struct verb_targets alias;
+    struct verb_forward forward;
+    TRY(verb_alias_get(v, s->user.name, &alias));
+    TRY(verb_forward_of(v, s->user.name, &alias, &forward));
+    s->found += forward.targets.n;
+    if (s->first_pass) {
+        VERB_FIELDS(v, {"forward", .texts = forward.targets.list, .n = forward.targets.n});
+    }
+    if (s->dry_run || forward.targets.n == 0) {
+        return OK;
+    }
+    return verb_forward_end(v, s->user.name, s->user.id);
+}
+
+static enum err vacation_end_edit(struct verb *v, const Pb__Vacation *old, void *user, const Pb__Vacation **out)
+{
+    Pb__Vacation *made = user;
+    (void)v;
+    *out = NULL;
+    if (old != NULL) {
+        *made = *old;
+        made->enabled = false;
+        *out = made;
+    }
+    return OK;
+}
+
+enum err verb_secure_vacation(struct verb *v, struct verb_secure *s)
+{
+    const Pb__Vacation *vacation;
+    Pb__Vacation made = PB__VACATION__INIT;
+    TRY(verb_vacation_get(v, s->user.name, &vacation));
+    const bool enabled = vacation != NULL && vacation->enabled;
+    s->found += enabled;
+    if (s->first_pass) {
+        VERB_FIELDS(v, {"vacation", .text = enabled ? vacation->text : NULL});
+    }
+    if (s->dry_run || !enabled) {
+        return OK;
+    }
+    return verb_vacation_change(v, s->user.name, vacation_end_edit, &made);
+}
+
+static enum err script_end(struct verb_sieve *sieve, const struct verb_running_script *script, void *user)
+{
+    struct verb_secure *s = user;
+    if (s->first_pass) {
+        verb_running_script_row(sieve->verb, script);
+    }
+    if (s->dry_run || !verb_script_sends_mail(script)) {
+        return OK;
+    }
+    s->found++;
+    return verb_running_script_stop(sieve, script);
+}
+
+enum err verb_secure_scripts(struct verb *v, struct verb_secure *s)
+{
+    SCOPED(verb_sieve_close) struct verb_sieve sieve = {.backend = NULL};
+    TRY(verb_sieve_open(v, s->user.name, &sieve));
+    if (s->first_pass) {
+        verb_list(v, "scripts");
+    }
+    return verb_running_scripts_visit(&sieve, script_end, s);
+}

@@ -1,0 +1,87 @@
+#include "deploy/admin/verbs/users/session.h"
+
+#include "deploy/admin/verbs/audit.h"
+#include "proto/base/clock.h"
+
+#define WAIT_MS 10000
+#define POLL_MS 250
+
+const struct verb_cell verb_session_cells[] = {
+    {"user", CELL_TEXT, "who is logged in"},
+    {"protocol", CELL_TEXT, "by which protocol"},
+    {"address", CELL_TEXT, "the client's IP address"},
+    {"tls", CELL_TEXT, "the version of TLS; empty without it", .before = "\ttls="},
+    {"since", CELL_TIME, "the login", .before = "\tsince="},
+    {"frontend", CELL_TEXT, "the one that serves it", .before = "\tfrontend="},
+    {"master", CELL_TEXT, "who has logged in as the user", .optional = true, .before = "\tmaster="},
+    {NULL},
+};
+
+static void session_row(struct verb *v, const Pb__SessionRow *row)
+{
+    const uint64_t since_ms = clock_wall_ms(clock_system()) - row->age_ms;
+    VERB_ROW(v, {"user", .text = row->user}, {"protocol", .text = row->protocol}, {"address", .text = row->address},
+             {"tls", .text = row->tls}, {"since", .seconds = (int64_t)(since_ms / 1000)},
+             {"frontend", .text = row->frontend}, {"master", .text = row->master});
+}
+
+enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account_id account, bool *io_partial)
+{
+    Pb__ReadSessionList req = PB__READ_SESSION_LIST__INIT;
+    req.account = account.v;
+    for (bool more = true; more;) {
+        ProtobufCMessage *reply = NULL;
+        TRY(verb_call(v, shard, account, METHOD_SESSION_LIST, &req.base, &reply));
+        const Pb__ReadSessionListResult *r = (const Pb__ReadSessionListResult *)(const void *)reply;
+        for (size_t i = 0; i < r->n_sessions; i++) {
+            session_row(v, r->sessions[i]);
+        }
+        more = r->more;
+        req.frontend = r->frontend;
+        req.page = r->page;
+        *io_partial = *io_partial || r->partial;
+        arena_reset(&v->arena);
+    }
+    return OK;
+}
+
+enum err verb_sessions_end(struct verb *v, bool partial)
+{
+    verb_end(v);
+    if (partial) {
+        return verb_fail(v, ERR_LIMIT, NULL,
+                         "there are more sessions than a node keeps in mind, which is 64 MiB of them");
+    }
+    return OK;
+}
+
+/* Ends the sessions that began before begun_ms. *out: how many of them still run. */
+static enum err session_kick_once(struct verb *v, struct shard_id shard, struct account_id account, uint64_t begun_ms,
+                                  uint32_t *out)
+{
+    Pb__ReadSessionKick req = PB__READ_SESSION_KICK__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    req.ago_ms = clock_mono_ms(clock_system()) - begun_ms;
+    TRY(verb_call(v, shard, account, METHOD_SESSION_KICK, &req.base, &reply));
+    *out = ((const Pb__ReadSessionKickResult *)(const void *)reply)->sessions;
+    return OK;
+}
+
+enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct account_id account, const char *user)
+{
+    const uint64_t begun_ms = clock_mono_ms(clock_system());
+    uint64_t spent_ms;
+    uint32_t left;
+    verb_audit(v, user, "", "sessions=ended");
+    do {
+        TRY(session_kick_once(v, shard, account, begun_ms, &left));
+        backend_pause(POLL_MS);
+        spent_ms = clock_mono_ms(clock_system()) - begun_ms;
+    } while ((left > 0 || spent_ms < VERB_SESSIONS_UPDATE_MS) && spent_ms < WAIT_MS);
+    if (left > 0) {
+        return verb_fail(v, ERR_TIMEOUT, NULL, "%s: %u sessions still run; does their frontend answer?",
+                         verb_subject(v), left);
+    }
+    return OK;
+}

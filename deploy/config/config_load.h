@@ -1,0 +1,34 @@
+/* Shared by the readers of a configuration: config.c reads values, config_file.c the file, and config_load.c
+ * the environment and --set. */
+#pragma once
+
+#include "deploy/config/config.h"
+#include "deploy/config/config_keys.h"
+
+#define CONFIG_BYTES_MAX (1024 * 1024)
+
+struct config_loader {
+    struct config *c;
+    struct buf *why;
+    struct buf *warnings; /* reported when nothing is refused */
+    unsigned problems;
+    unsigned settings; /* values in the file */
+    size_t *lines;     /* where the file has each key; 0: nowhere yet */
+};
+
+/* NULL: there is none. */
+const struct config_key *config_key_find(const char *name);
+/* PILLARBOX_ and the key in capitals. */
+void config_env_name(const char *key, char *out, size_t n);
+void config_defaults_set(struct config *c);
+/* `where` as file:line or environment NAME. */
+void config_assign(struct config_loader *l, const char *where, const char *key, const char *value);
+void config_problem(struct config_loader *l, const char *where, const char *text);
+void config_warn(struct config_loader *l, const char *where, const char *text);
+/* Warns of each value that is not honoured (config_effect.c). */
+void config_effect_check(struct config_loader *l, const struct config *defaults);
+
+/* Appends a YAML double-quoted scalar (YAML 1.1, 5.7). */
+MUST_CHECK enum err config_text_print(const char *text, struct buf *out);
+
+MUST_CHECK enum err config_file_load(struct config_loader *l, const char *file);

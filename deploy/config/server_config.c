@@ -1,0 +1,86 @@
+#include "deploy/config/server_config.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/base/log.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+#define NOTE_NAME "running.yaml"
+#define NOTE_BYTES_MAX (1024 * 1024)
+
+void server_config_level_set(const struct config *c)
+{
+    enum log_level level;
+    if (log_level_parse(slice_str(c->log_level), &level) == OK) {
+        log_set_level(level);
+    }
+}
+
+void server_config_warn(struct slice warnings)
+{
+    while (warnings.n > 0) {
+        struct slice line = piece_cut(&warnings, '\n');
+        log_warn("config.warning", "the configuration may not be what was meant", LOG_SLICE("what", line));
+    }
+}
+
+uint64_t server_config_within_files(const char *key, uint64_t wanted, uint64_t room)
+{
+    char text[160];
+    if (wanted <= room) {
+        return wanted;
+    }
+    snprintf(text, sizeof(text), "%s: the limit of open files allows only %llu (LimitNOFILE=, ulimit -Hn)", key,
+             (unsigned long long)room);
+    server_config_warn(slice_str(text));
+    return room;
+}
+
+static enum err note_write(const struct config *c, const char *path)
+{
+    SCOPED_BUF(text, NOTE_BYTES_MAX);
+    TRY(buf_append_str(&text, "# Written by the server, for `pillarbox ctl`. The server does not read this file.\n\n"));
+    TRY(config_print(c, &text));
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return ERR_IO;
+    }
+    ssize_t written = write(fd, buf_slice(&text).p, text.len);
+    if (close(fd) != 0 || written != (ssize_t)text.len) {
+        unlink(path);
+        return ERR_IO;
+    }
+    return OK;
+}
+
+void server_config_note(const struct config *c)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" NOTE_NAME, c->data_dir);
+    unlink(path);
+    enum err e = note_write(c, path);
+    if (e != OK) {
+        log_warn("config.not_noted", "`ctl domain dns` and `ctl dkim` will need --config", LOG_STR("path", path),
+                 LOG_ERR(e));
+    }
+}
+
+enum err server_config_load(const struct config_options *o, const char *data_dir, struct config *out, struct buf *why)
+{
+    char path[PATH_MAX];
+    const char *file = o->file;
+    if (file == NULL && data_dir != NULL) {
+        snprintf(path, sizeof(path), "%s/" NOTE_NAME, data_dir);
+        if (access(path, F_OK) == 0) {
+            file = path;
+        }
+    }
+    if (file == NULL) {
+        file = o->installed;
+    }
+    return config_load(out, file, o->sets, o->n_sets, why);
+}

@@ -1,9 +1,0 @@
-/* Asks all storage nodes for their health at once, through the verb's node. It needs no leader. */
-#pragma once
-
-#include "deploy/program/verbs/context.h"
-#include "deploy/program/verbs/health/survey.h"
-
-/* The survey is complete, and lies in the verb's arena. It has no map if the verb's node does not answer within a few
- * seconds. Other errors are those of that node: ERR_PERM, ERR_TLS. */
-MUST_CHECK enum err health_ask(struct verb *v, struct health_survey *out);

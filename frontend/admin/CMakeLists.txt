@@ -1,1 +1,0 @@
-pb_library(pb_admin DIRS frontend/admin LINK pb_http)

@@ -1,0 +1,1 @@
+pb_library(pb_health DIRS frontend/health LINK pb_http)

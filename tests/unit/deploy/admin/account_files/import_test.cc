@@ -1,0 +1,490 @@
+extern "C" {
+#include "deploy/admin/account_files/import.h"
+}
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+extern "C" {
+#include "deploy/admin/account_files/export.h"
+#include "deploy/admin/account_files/typo.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+}
+
+using namespace std::string_literals;
+
+namespace
+{
+const std::string hash = "{SSHA}yXjoY7kew4Ay7Z+lgIvOKvWbqxI87BaL";
+
+struct File {
+    struct import_set set;
+    enum err result;
+    explicit File(const std::string &text, struct import_options options = {}, uint64_t fail_nth = 0)
+    {
+        SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
+        EXPECT_EQ(buf_append(&file, text.data(), text.size()), OK);
+        import_set_init(&set, &options);
+        mem_fail_nth(fail_nth);
+        result = import_read(&set, &file);
+        import_messages_sort(&set);
+    }
+    ~File()
+    {
+        import_set_fini(&set);
+    }
+    /* A line for each good entry. */
+    std::string entries() const
+    {
+        std::string out;
+        for (size_t i = 0; i < set.n_entries; i++) {
+            const struct import_entry *e = import_entry_at(&set, i);
+            std::string line = e->address;
+            line += e->password == nullptr ? "" : e->password == hash ? " HASH" : " "s + e->password;
+            line += e->quota_bytes.given ? " bytes=" + std::to_string(e->quota_bytes.value) : "";
+            line += e->quota_messages.given ? " messages=" + std::to_string(e->quota_messages.value) : "";
+            line += e->disabled.value ? " disabled" : "";
+            for (size_t k = 0; k < e->n_targets; k++) {
+                line += " >"s + e->targets[k];
+            }
+            for (size_t k = 0; k < e->login_names.n; k++) {
+                line += " login="s + e->login_names.items[k];
+            }
+            out += e->bad ? "" : line + "\n";
+        }
+        return out;
+    }
+    std::string messages(bool bad) const
+    {
+        std::string out;
+        for (size_t i = 0; i < set.n_messages; i++) {
+            const struct import_message *m = import_message_at(&set, i);
+            out += m->bad == bad ? std::to_string(m->line) + ": " + m->text + "\n" : "";
+        }
+        return out;
+    }
+};
+
+std::string entries_of(const std::string &text, struct import_options options = {})
+{
+    File f(text, options);
+    EXPECT_EQ(f.result, OK);
+    EXPECT_EQ(f.messages(true), "") << text;
+    return f.entries();
+}
+
+/* The file has one problem, whose message begins with the line and holds the cause. */
+void expect_refused(const std::string &text, unsigned line, const std::string &cause,
+                    struct import_options options = {})
+{
+    File f(text, options);
+    std::string said = f.messages(true);
+    EXPECT_EQ(f.set.n_bad, 1u) << text << "\n" << said;
+    EXPECT_EQ(said.rfind(std::to_string(line) + ": ", 0), 0u) << text << "\n" << said;
+    EXPECT_NE(said.find(cause), std::string::npos) << text << "\n" << said;
+    EXPECT_EQ(said.find("secret"), std::string::npos) << said;
+}
+
+std::string replaced(std::string text, const std::string &from, const std::string &to)
+{
+    for (size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
+        text.replace(at, from.size(), to);
+    }
+    return text;
+}
+
+std::string utf16(const std::string &latin1, bool little)
+{
+    std::string out;
+    for (char c : latin1) {
+        out += little ? std::string{c, '\0'} : std::string{'\0', c};
+    }
+    return out;
+}
+
+struct import_options with_scheme(const char *scheme)
+{
+    struct import_options o = {};
+    o.scheme = scheme;
+    return o;
+}
+
+struct import_options with_domain()
+{
+    struct import_options o = {};
+    o.domain = "a.test";
+    return o;
+}
+
+const std::string clean = "address,password,quota\nal@a.test," + hash + ",1 GB\nbo@a.test,{PLAIN}pä,\n";
+const std::string clean_entries = "al@a.test HASH bytes=1073741824\nbo@a.test {PLAIN}pä\n";
+} // namespace
+
+TEST(ImportTable, EverySavedFormGivesTheCleanFilesResult)
+{
+    const std::string latin1 = replaced(clean, "ä", "\xe4");
+    for (const std::string &text : {
+             clean,
+             "\xef\xbb\xbf" + clean,
+             latin1,
+             "\xff\xfe" + utf16(latin1, true),
+             "\xfe\xff" + utf16(latin1, false),
+             utf16(latin1, true),
+             replaced(clean, "\n", "\r\n") + "\x1a",
+             replaced(clean, "\n", "\r"),
+             replaced(clean, "\n", "\n,,\n\n"),
+             replaced(clean, "\n", ",,\n"),
+             clean.substr(0, clean.size() - 2),
+             replaced(clean, ",", ";"),
+             replaced(clean, ",", "\t"),
+             replaced(clean, ",", " , "),
+             replaced(clean, ",", "\xc2\xa0,"),
+             "sep=~\n" + replaced(clean, ",", "~"),
+             "\"" + replaced(replaced(clean, ",", "\",\""), "\n", "\"\n\"") + "\"",
+             "Our users,,\nMade by admin@a.test, on Monday\n\n" + clean,
+             "# address, password\n" + clean + "#cy@a.test,{PLAIN}x\n",
+             clean + "\xef\xbb\xbf" + clean,
+             replaced(clean, "address,password,quota", "E-Mail Address,PASSWORD,Mailbox_Quota"),
+             replaced(clean, "al@a.test", "Al@A.Test"),
+             "Quota (MB),Note,Pass,Login,Domain\n1024,\"a,\n\"\"b\"\"\"," + hash +
+                 ",al,a.test\nNULL,,{PLAIN}pä,bo,a.test\n",
+         }) {
+        EXPECT_EQ(entries_of(text), clean_entries) << text;
+    }
+}
+
+TEST(ImportTable, WhatIsPassedOverIsNamed)
+{
+    EXPECT_EQ(File("address,Phone,,password\nal@a.test,1,2," + hash + "\n#bo@a.test\n").messages(false),
+              "0: rows that begin with # are left out: 1\n1: the column 'Phone' is ignored\n"
+              "2: column 3 has no name, and is ignored\n");
+    EXPECT_NE(File(replaced(clean, "ä", "\xe4")).messages(false).find("3: the file is not UTF-8"), std::string::npos);
+}
+
+TEST(ImportTable, AFileThatCannotBeReadSaysWhy)
+{
+    expect_refused("", 0, "empty");
+    expect_refused(" \n", 0, "empty");
+    expect_refused("PK\x03\x04zip", 0, "save the sheet as CSV");
+    expect_refused(clean + "cy@a.test,{PLAIN}\xe4\n", 4, "not UTF-8");
+    expect_refused(clean + "cy\0@a.test\n"s, 4, "NUL");
+    expect_refused("al@a.test,secret\n", 0, "--columns");
+    expect_refused("al@a.test\tsecret\n", 0, "the format is not clear");
+    expect_refused("email,mail,password\n", 1, "'email' and 'mail' mean the same");
+    expect_refused("[\n{}\n]\n", 0, "jq -c");
+    struct import_options columns = {};
+    columns.columns = "address,-,password";
+    EXPECT_EQ(entries_of("al@a.test|x|" + hash + "\n", columns), "al@a.test HASH\n");
+}
+
+TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
+{
+    const std::pair<std::string, std::string> rows[] = {
+        {"cy@a.test,{PLAIN}secret,1 GB,x", "more cells than columns"},
+        {"cy@a.test,\"{PLAIN}secret", "a quote is not closed"},
+        {",{PLAIN}secret", "there is no address"},
+        {"cy,{PLAIN}secret", "'cy' is no address: it has no domain"},
+        {"{PLAIN}secret,cy@a.test", "not shown"},
+        {"c y@a.test,*", "a space"},
+        {"c\xe2\x80\x8by@a.test,*", "cannot be seen"},
+        {"cy@a..test,*", "no domain"},
+        {"<cy@a.test>,*", "bracket"},
+        {"@a.test,*", "catch-all"},
+        {"cy@a.test,secret", "--scheme PLAIN"},
+        {"cy@a.test,{SSHA}secret", "{SSHA}... is cut or garbled"},
+        {"cy@a.test,{CRAM-MD5}secret", "{CRAM-MD5}... is of a scheme that is not taken"},
+        {"cy@a.test,{secret}x", "not taken"},
+        {"cy@a.test,{PLAIN}secret ", "with a space"},
+        {"cy@a.test,*,1.234 GB", "'1.234 GB' may have a fraction"},
+        {"cy@a.test,*,1024", "'1024' has no unit"},
+        {"cy@a.test,*,5.37E+09", "rounded by a spreadsheet"},
+        {"cy@a.test,*,-1", "'-1' is no number"},
+        {"cy@a.test,*,1.5 B", "no whole number"},
+        {"cy@a.test,*,99999999 TB", "too large"},
+    };
+    for (const auto &[row, cause] : rows) {
+        std::string text = replaced(clean, "bo@", row + "\nbo@");
+        expect_refused(text, 3, cause);
+        EXPECT_EQ(File(text).entries(), clean_entries) << row;
+    }
+    expect_refused("al@a.test,*\naddress,password\n", 1, "above the header");
+    expect_refused("user,email,password\nal@a.test,al@b.test,*\n", 2, "two addresses");
+    expect_refused("address,password,active\nal@a.test,*,maybe\n", 2, "'maybe' is neither");
+}
+
+TEST(ImportValues, QuotasAreReadAsPeopleWriteThem)
+{
+    const std::pair<std::string, uint64_t> quotas[] = {{"0", 0},
+                                                       {"Unlimited", 0},
+                                                       {"5G", 5ULL << 30},
+                                                       {"1,5 gb", 3ULL << 29},
+                                                       {"0.125 GiB", 1 << 27},
+                                                       {"1 024 MB", 1 << 30},
+                                                       {"1,048,576 K", 1 << 30},
+                                                       {"1.024,0 MB", 1 << 30},
+                                                       {"2\xc2\xa0TB", 2ULL << 40},
+                                                       {"100 bytes", 100}};
+    for (const auto &[text, bytes] : quotas) {
+        EXPECT_EQ(entries_of("address;quota\nal@a.test;" + text), "al@a.test bytes=" + std::to_string(bytes) + "\n");
+    }
+    struct import_options unit = {};
+    unit.quota_unit = 1024;
+    EXPECT_EQ(entries_of("address,quota,max messages\nal@a.test,2,2", unit), "al@a.test bytes=2048 messages=2\n");
+    expect_refused("address,quota_messages\nal@a.test,2 GB", 2, "no number of messages");
+}
+
+TEST(ImportValues, AClearPasswordIsTakenAsItIsOrRefused)
+{
+    auto plain = with_scheme("PLAIN");
+    EXPECT_EQ(entries_of("address,password\nal@a.test,\" a,\"\"b \"\nbo@a.test,'=x\ncy@a.test,{PLAIN}1.23E+11", plain),
+              "al@a.test {PLAIN} a,\"b \nbo@a.test {PLAIN}'=x\ncy@a.test {PLAIN}1.23E+11\n");
+    EXPECT_EQ(entries_of("address,plain password\nal@a.test,!x"), "al@a.test {PLAIN}!x\n");
+    for (const char *damaged : {"1.23E+11", "1,23457E+15", "#NAME?", "=\"007\""}) {
+        expect_refused("address;password\nal@a.test;"s + damaged, 2, "spreadsheet", plain);
+    }
+    expect_refused("address,password\nal@a.test,{SSHA}secret", 2, "write {PLAIN} before it", plain);
+    expect_refused("address,hash\nal@a.test,secret", 2, "not taken for a clear password", plain);
+}
+
+TEST(ImportRows, RowsOfOneAddressAreMergedUnlessTheyDisagree)
+{
+    const std::string head = "address,password,aliases,goto,active\n";
+    EXPECT_EQ(entries_of(head +
+                         "al@a.test,*,\"x@a.test, y@a.test\",,0\nbo@köln.test,*,x@a.test\nal@a.test,,,al@b.test,1\n"
+                         "al@a.test,,,AL@b.test;al#a.test@autoreply.test\nold@a.test,,,al@a.test,0\n"),
+              "al@a.test * disabled >al@b.test\nx@a.test >al@a.test >bo@xn--kln-sna.test\ny@a.test >al@a.test\n"
+              "bo@xn--kln-sna.test *\nold@a.test\n");
+    EXPECT_EQ(entries_of("alias,targets\nx@a.test,al@a.test"), "x@a.test >al@a.test\n");
+    expect_refused(head + "al@a.test,*\nAL@a.test," + hash, 3, "another password in line 2");
+    std::string many = head;
+    for (int i = 0; i <= 100; i++) {
+        many += "all@a.test,,,u" + std::to_string(i) + "@a.test\n";
+    }
+    expect_refused(many, 102, "more than 100 targets");
+}
+
+TEST(ImportJson, KeysAreColumnsAndTypesAreChecked)
+{
+    EXPECT_EQ(entries_of(
+                  "{\"Email\":\"al@a.test\",\"password\":\"{PLAIN} x\",\"quota_gb\":1.5,\"active\":false,\"id\":[]}\n\n"
+                  "{\"alias\":\"x@a.test\",\"targets\":[\"al@a.test\",\"a,b@b.test\"],\"quota\":null}\n"),
+              "al@a.test {PLAIN} x bytes=1610612736 disabled\nx@a.test >al@a.test >a,b@b.test\n");
+    expect_refused("{\"address\":\"al@a.test\",\"password\":secret}", 1, "column");
+    expect_refused("{\"address\":\"al@a.test\",\"password\":7}", 1, "'password' has the wrong type");
+    expect_refused("{\"mail\":\"al@a.test\",\"mail\":\"bo@a.test\"}", 1, "twice");
+}
+
+TEST(ImportValues, ABraceIsNoHashAndALockedHashIsNoClearPassword)
+{
+    EXPECT_EQ(entries_of("address,plain password\nal@a.test,!{x9\nbo@a.test,\" {x9\""),
+              "al@a.test {PLAIN}!{x9\nbo@a.test {PLAIN} {x9\n");
+    EXPECT_EQ(entries_of("address,password\nal@a.test,!" + hash, with_scheme("PLAIN")), "al@a.test HASH disabled\n");
+}
+
+TEST(ImportValues, StrayQuotesGiveNobodyThePasswordOfALaterRow)
+{
+    expect_refused("address,name,password\nal@a.test,\"Al,*\nbo@a.test,Bo\"," + hash, 2, "closed only in a later row");
+    EXPECT_EQ(entries_of("address,name,password\nal@a.test,\"Al, or\nal@b.test\",*"), "al@a.test *\n");
+}
+
+TEST(ImportValues, AContactAddressIsNotTakenForTheAccount)
+{
+    expect_refused("user,domain,email,password\nal,a.test,al@b.test,*", 2, "is not in the domain 'a.test'");
+    EXPECT_EQ(entries_of("user,domain,email,password\nal,A.test,al@a.test,*"), "al@a.test *\n");
+}
+
+TEST(ImportPasswd, QuotaRulesAndLocksAreRead)
+{
+    File f("# user, password\nal@a.test:" + hash + ":1:1:Al, Sales:/home::userdb_quota_rule=*:storage=10:messages=5 " +
+               "userdb_quota_rule2=Trash:storage=+1G\nbo:" + hash + "::::::nologin=y userdb_quota_storage_size=1M\n" +
+               "cy:!" + hash + "\ndi:*:1:1\n",
+           with_domain());
+    EXPECT_EQ(f.entries(), "al@a.test HASH bytes=10240 messages=5\nbo@a.test HASH bytes=1048576 disabled\n"
+                           "cy@a.test HASH disabled\ndi@a.test *\n");
+    EXPECT_EQ(f.messages(false), "2: the extra field 'userdb_quota_rule2' is ignored\n");
+    expect_refused("al@a.test:x:1:1::/home", 1, "shadow");
+    expect_refused("al@a.test:::::::nopassword", 1, "any password");
+    expect_refused("al@a.test:*:::userdb_quota_rule=*:storage=1G", 1, "seventh colon");
+    expect_refused("al@a.test:*\nsecret", 2, "not user:password");
+}
+
+TEST(ImportPasswd, ALockedHashNeverBecomesAPassword)
+{
+    const std::string bare = "$1$saltsalt$qjXMvbEw8oaL.CzflDtaK/";
+    for (const char *scheme : {static_cast<const char *>(nullptr), "PLAIN", "CRYPT"}) {
+        for (std::string lock : {"!", "!!", "*", "*LOCKED*", "*LK*", "!*", "{CRYPT}!", "!{CRYPT}", "{CRYPT}*LOCKED*"}) {
+            for (std::string line : {"al@a.test:" + lock + bare + ":19000:0:99999:7:::", "al@a.test:" + lock + bare,
+                                     "address,password\nal@a.test," + lock + bare}) {
+                File f(line, with_scheme(scheme));
+                EXPECT_EQ(f.entries() + f.messages(false), "al@a.test {MD5-CRYPT}" + bare + " disabled\n") << line;
+            }
+        }
+        EXPECT_EQ(entries_of("al@a.test:*LK*\nbo@a.test:!!\n", with_scheme(scheme)),
+                  "al@a.test * disabled\nbo@a.test *\n");
+    }
+    EXPECT_EQ(entries_of("al@a.test:!abJnggxhB/yWI", with_scheme("CRYPT")),
+              "al@a.test {DES-CRYPT}abJnggxhB/yWI disabled\n");
+    expect_refused("al@a.test:!abJnggxhB/yWI:19000:0:99999:7:::", 1, "not taken for a clear one", with_scheme("PLAIN"));
+    expect_refused("al@a.test:!!$md5$secret$secret", 1, "password", with_scheme("PLAIN"));
+    expect_refused("al@a.test:x:1:1::/home:/bin/sh", 1, "shadow", with_scheme("PLAIN"));
+    EXPECT_EQ(entries_of("al@a.test:!!wow\nbo@a.test:{PLAIN}!", with_scheme("PLAIN")),
+              "al@a.test {PLAIN}!!wow\nbo@a.test {PLAIN}!\n");
+}
+
+TEST(ImportPasswd, AnAccountThatWasRestrictedOrHasExpiredIsDisabled)
+{
+    for (std::string line :
+         {"al@a.test:" + hash + "::::::allow_nets=10.0.0.0/8,::1", "al@a.test:" + hash + "::::::allow_real_nets=",
+          "address,password,active,allow_nets\nal@a.test," + hash + ",1,10.0.0.0/8",
+          "{\"address\":\"al@a.test\",\"password\":\"" + hash + "\",\"allow_nets\":\"::1\"}"}) {
+        File f(line);
+        EXPECT_EQ(f.entries(), "al@a.test HASH disabled\n") << line;
+        EXPECT_NE(f.messages(false).find("allow_nets"), std::string::npos) << line;
+    }
+    expect_refused("al@a.test:*:::allow_nets=10.0.0.0/8", 1, "seventh colon");
+    EXPECT_EQ(entries_of("al@a.test:" + hash + ":19000:0:99999:7::1:\nbo@a.test:" + hash + ":19000:0:99999:7::99999:"),
+              "al@a.test HASH disabled\nbo@a.test HASH\n");
+}
+
+TEST(ImportMaps, ContinuationsCatchAllsAndBareNamesAreRead)
+{
+    EXPECT_EQ(entries_of("b.test yes\nx@b.test al@a.test,\n# between\n\tbo  cy@c.test\n@b.test\tal\nj.doe al\n",
+                         with_domain()),
+              "x@b.test >al@a.test >bo@a.test >cy@c.test\n@b.test >al@a.test\nj.doe@a.test >al@a.test\n");
+    EXPECT_EQ(entries_of("root: \\al, \"bo\",\n  cy@c.test\npostmaster:root\n", with_domain()),
+              "root@a.test >al@a.test >bo@a.test >cy@c.test\npostmaster@a.test >root@a.test\n");
+}
+
+TEST(ImportMaps, WhatIsNoAddressIsRefusedByName)
+{
+    const std::pair<std::string, std::string> lines[] = {{"x: \"|/usr/bin/prog a, b\"", "a pipe"},
+                                                         {"x: /dev/null", "'/dev/null' is a file"},
+                                                         {"x: :include:/etc/list", "an :include:"},
+                                                         {"x:", "not followed by"},
+                                                         {"x: al # why", "comment"},
+                                                         {"root: bo", "other targets in line 1"}};
+    for (const auto &[line, cause] : lines) {
+        expect_refused("root: al\n" + line, 2, cause, with_domain());
+    }
+    EXPECT_EQ(entries_of("@b.test @a.test"), "@b.test >@a.test\n");
+    expect_refused("al@b.test @a.test", 1, "a whole domain");
+    expect_refused("@b.test @a.test, al@a.test", 1, "a whole domain");
+    expect_refused("/^x.*@a.test$/ al@a.test", 1, "pattern");
+    expect_refused("root: al", 1, "--domain");
+}
+
+/* The items, then the lines that are bad. */
+std::string list_of(import_item_kind kind, const std::string &text, struct import_options options = {})
+{
+    SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
+    SCOPED(import_set_fini) struct import_set set;
+    struct import_list list = {};
+    std::string out;
+    import_set_init(&set, &options);
+    EXPECT_EQ(buf_append(&file, text.data(), text.size()), OK);
+    EXPECT_EQ(import_list_read(&set, kind, &file, &list), OK);
+    for (size_t i = 0; i < list.n; i++) {
+        out += list.items[i] + " "s;
+    }
+    for (size_t i = 0; i < set.n_messages; i++) {
+        out += import_message_at(&set, i)->bad ? std::to_string(import_message_at(&set, i)->line) + "! " : "";
+    }
+    return out;
+}
+
+TEST(Import, ListsAreReadAsPeopleSaveThem)
+{
+    const std::pair<const char *, const char *> senders[] = {
+        {"Al@B.test\r\n\r\n@c.test\r\nd.test # not x@y.test\r\n", "al@b.test @c.test @d.test "},
+        {"*@a.test\n*.b.test\n.c.test\nStraße@köln.test", "@a.test @b.test @c.test straße@xn--kln-sna.test "},
+        {"\"Doe, Al\" <al@a.test>; Bo <mailto:bo@a.test>, 'cy@a.test'", "al@a.test bo@a.test cy@a.test "},
+        {"Name,E-Mail\nAl Doe,al@a.test,2020\n", "al@a.test "},
+        {"al@a.test\tREJECT write to abuse@b.test\nb.test REJECT\n", "al@a.test @b.test "},
+        {"a.test\nspam\nads*@a.test\nal@\nal@*.a.test\n", "@a.test 2! 3! 4! 5! "},
+        {" \n", "0! "}};
+    for (const auto &[text, items] : senders) {
+        EXPECT_EQ(list_of(import_item_sender, text), items) << text;
+    }
+    EXPECT_EQ(list_of(import_item_relayed, "Al\nBo OK\nb.test!x\n", with_domain()), "al@a.test bo@a.test 3! ");
+    EXPECT_EQ(list_of(import_item_relayed, "ProxyAddresses\nSMTP:Al@a.test;smtp:bo@b.test\n", with_domain()),
+              "al@a.test bo@b.test ");
+}
+
+TEST(Import, WithoutMemoryNothingIsHalfRead)
+{
+    for (const std::string &text : {replaced(clean, "ä", "\xe4"), "x@a.test al@a.test\n"s, "al@a.test:" + hash,
+                                    "{\"alias\":\"x@a.test\",\"targets\":[\"al@a.test\"]}"s}) {
+        const std::string whole = entries_of(text);
+        bool fired = true;
+        for (uint64_t nth = 1; fired && nth < 1000; nth++) {
+            File f(text, {}, nth);
+            fired = mem_fail_fired() != 0;
+            mem_fail_nth(0);
+            EXPECT_TRUE(f.result == ERR_NOMEM || f.entries() == whole) << text << nth;
+        }
+    }
+}
+
+TEST(Import, ALoginNameBelongsToOneUser)
+{
+    File f("address,password,login names\na@a.test,*,\"Web1, a%a.test\"\na@a.test,,web1;third\nb@a.test,*,WEB1\n"
+           "c@a.test,*,c*d\nd@a.test,{NONE},1 2 3 4 5 6 7 8 9 10 11\ne@a.test,{NONE},\n");
+    EXPECT_EQ(f.entries(), "a@a.test * login=Web1 login=a%a.test login=third\ne@a.test {NONE}\n");
+    EXPECT_EQ(f.messages(true),
+              "4: 'WEB1' is the login name of a@a.test in line 2\n"
+              "5: 'c*d' is no login name: one has up to 128 ASCII characters, and none of * , ; and space\n"
+              "6: d@a.test has more than 10 login names\n");
+}
+
+TEST(Import, TextsWithoutASaltAreKnown)
+{
+    const std::pair<std::string, bool> texts[] = {{"{PLAIN}x", true},
+                                                  {"{PLAIN-MD5}9dd4e461268c8034f5c8564e155c67a6", true},
+                                                  {"{CRYPT}abJnggxhB/yWI", true},
+                                                  {hash, false},
+                                                  {"$5$saltsalt$9Wp9Qw4Ze8Jxq5F1Z3UnS47KFhc8AqhCRyxFDa8e660", false},
+                                                  {"*", false}};
+    for (const auto &[text, unsalted] : texts) {
+        File f("address,password\na@a.test," + text + "\n");
+        ASSERT_EQ(f.messages(true), "");
+        EXPECT_EQ(import_entry_at(&f.set, 0)->unsalted, unsalted) << text;
+    }
+}
+
+TEST(Export, NoCellIsAFormulaAndAllComeBack)
+{
+    const std::string scram =
+        "{SCRAM-SHA-1}4096,jtArWjU4j8fhMe2J6QUuRA==,bjtMiuha7iCJgzAy0dpUHtdDUqA=,SjXsYAjG9hd3AzHlfGi5l/to5dM=";
+    File f("{\"address\":\"=1+1@a.test\",\"password\":\"" + scram +
+           "\",\"quota_bytes\":5000000001,\"quota_messages\":7," +
+           "\"disabled\":true}\n{\"address\":\"@a.test\",\"targets\":[\"-x@a.test\",\"'y@a.test\"]}\n");
+    for (enum import_format format : {IMPORT_CSV, IMPORT_TSV, IMPORT_JSON}) {
+        SCOPED_BUF(out, 4096);
+        ASSERT_EQ(export_head({format, false}, &out), OK);
+        ASSERT_EQ(export_user({format, false}, import_entry_at(&f.set, 0), &out), OK);
+        ASSERT_EQ(export_alias({format, false}, import_entry_at(&f.set, 1), &out), OK);
+        std::string text(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
+        EXPECT_EQ(entries_of(text), f.entries());
+        if (format == IMPORT_CSV) {
+            EXPECT_EQ(text, "address,password,quota,quota_messages,disabled,targets\n'=1+1@a.test,\"" + scram +
+                                "\",5000000001B,7,yes,\n'@a.test,,,,,'-x@a.test 'y@a.test\n");
+        }
+    }
+    SCOPED_BUF(out, 4096);
+    File odd("{\"address\":\"a;=b@a.test\",\"password\":\"*\"}");
+    EXPECT_EQ(export_user({IMPORT_CSV, false}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
+    EXPECT_EQ(out.len, 0u);
+}
+
+TEST(ImportTypo, OneSlipIsATypoAndANumberIsNot)
+{
+    for (const char *slip : {"exmaple.test", "exampl.test", "example.tests", "exemple.test", "example.tes"}) {
+        EXPECT_TRUE(import_is_typo(slip, "example.test")) << slip;
+    }
+    for (const char *other : {"example.test", "example2.test", "example.org", "sample.test"}) {
+        EXPECT_FALSE(import_is_typo(other, "example.test")) << other;
+    }
+    EXPECT_FALSE(import_is_typo("a.test", "b.test"));
+}

@@ -1,0 +1,1 @@
+set(LINK pb_config_parts pb_boringssl)

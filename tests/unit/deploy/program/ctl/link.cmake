@@ -1,1 +1,0 @@
-set(LINK pb_ctl_words pb_verbs)

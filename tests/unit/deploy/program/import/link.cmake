@@ -1,1 +1,0 @@
-set(LINK pb_import)
