@@ -14,7 +14,7 @@ struct read {
     struct buf attach;
 };
 
-/* columns: of fetch (proto/rpc/flags.h) */
+/* columns: of fetch (proto/mail/flags.h) */
 struct read *read_open(uint32_t columns);
 /* Storage's first page of the FETCH, into meta and attach. */
 void read_fetch(void *state);

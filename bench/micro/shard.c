@@ -9,7 +9,7 @@
 #include "bench/micro/micro.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/log/kv_checked.h"
 #include "replication/volume.h"
 #include "storage/apply/fsm.h"

@@ -4,7 +4,7 @@
 #include "bench/micro/micro.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/net/tls.h"
-#include "proto/rpc/tls.h"
+#include "proto/rpc/tls/tls.h"
 
 /* What was warned of last. Begins as zeros. */
 struct expiry_warnings {

@@ -9,7 +9,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define POLL_MS 500
 

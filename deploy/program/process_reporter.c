@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 #include "storage/mailbox/pb.h"
 #include "proto/base/outage.h"
 

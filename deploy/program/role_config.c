@@ -15,7 +15,7 @@
 #include "frontend/imap/imap_capability.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/socket.h"
+#include "proto/rpc/transport/socket.h"
 #include "storage/directory/nodes.h"
 
 #define TEXT_BYTES_MAX (1024 * 1024)

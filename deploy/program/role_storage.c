@@ -19,7 +19,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/version.h"
-#include "proto/rpc/socket.h"
+#include "proto/rpc/transport/socket.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/node.h"

@@ -1,4 +1,4 @@
-/* This frontend's copy of the cluster's client records (proto/rpc/abuse.h): allowlisted addresses and greylisted
+/* This frontend's copy of the cluster's client records (proto/mail/abuse.h): allowlisted addresses and greylisted
  * attempts. It also queues new records for storage. client_records_sync.h synchronises both; nothing here waits.
  *
  * Each kind has a fixed table of 16 MiB, twice what storage keeps, of which only the used pages take memory. Times are
@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 #include "proto/base/err.h"
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 
 #define CLIENT_RECORDS_UNSENT_MAX 1024 /* of one kind */
 

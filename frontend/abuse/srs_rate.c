@@ -3,8 +3,8 @@
 #include "frontend/limits/counters_share.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/mail/abuse.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/abuse.h"
 
 #define SENDER_HOUR_MAX 50
 #define NETWORK_HOUR_MAX 1000

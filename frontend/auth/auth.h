@@ -8,7 +8,7 @@
 
 #include "frontend/backend/backend.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 
 struct auth;
 struct conn;

@@ -2,7 +2,7 @@
 
 #include "frontend/auth/auth_known.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 
 #define PAIR_BYTES_MAX (256 + 8)
 #define COUNTS_MAX 3 /* of one attempt */

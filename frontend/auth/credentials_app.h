@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/base/rng.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 
 #define APP_PASSWORD_BYTES 30
 

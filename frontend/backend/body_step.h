@@ -2,8 +2,8 @@
  * twice. */
 #pragma once
 
+#include "proto/mail/flags.h"
 #include "proto/pack/blob.h"
-#include "proto/rpc/flags.h"
 
 /* The octets to ask for at `offset` when `left` are wanted. bytes_max: of a call, at least PACK_FRAME_RAW_MAX. */
 static inline uint32_t body_step(uint32_t offset, uint32_t left, uint32_t bytes_max)

@@ -11,7 +11,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/actor.h"
+#include "proto/mail/actor.h"
 
 #define RETRY_FIRST_MS UINT64_C(10)
 #define RETRY_MAX_MS 200

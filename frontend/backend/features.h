@@ -5,10 +5,10 @@
  * do without the feature asks backend_has. */
 #pragma once
 
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/rpc/method.h"
 
-/* proto/rpc/level.h says what each one is. */
+/* proto/cluster/level.h says what each one is. */
 enum feature {
     FEATURE_NONE = 0,
     FEATURE_CLUSTER = LEVEL_CLUSTER,

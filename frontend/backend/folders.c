@@ -1,8 +1,8 @@
 #include "frontend/backend/folders.h"
 
 #include "proto/base/scope.h"
+#include "proto/mail/special_use.h"
 #include "proto/message/message.h"
-#include "proto/rpc/special_use.h"
 
 #define PAGE_BYTES_MAX (4 * 1024 * 1024)
 #define MAPPED_BYTES_MAX (64 * 1024)

@@ -15,7 +15,7 @@ MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_r
 /* For a subaddress: the one that the account's clients call exactly so, else the only one that differs only in case. */
 MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
                                          struct arena *arena, struct folder *out);
-/* The best one that is marked for the use (proto/rpc/special_use.h). */
+/* The best one that is marked for the use (proto/mail/special_use.h). */
 MUST_CHECK enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
                                      struct folder *out);
 /* Its name, or without one the usual name, which the use must have. It goes to storage as Recipient.mailbox. */

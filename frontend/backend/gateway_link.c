@@ -10,7 +10,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/socket.h"
+#include "proto/rpc/transport/socket.h"
 
 #define INFLIGHT_MAX 256
 #define PROBE_MS 2000

@@ -1,7 +1,7 @@
 #include "frontend/backend/metadata.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/metadata.h"
+#include "proto/mail/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 
 /* No mailbox has a longer name, and a request must fit a frame. */

@@ -49,7 +49,7 @@ void nodes_close(struct nodes *m);
 bool nodes_ready(const struct nodes *m);
 /* The seeds are another cluster by now, as after a restore. Only a new process can follow it. */
 bool nodes_replaced(const struct nodes *m);
-/* The cluster's (proto/rpc/level.h), as the last answer said; 0: not known yet. It never falls. */
+/* The cluster's (proto/cluster/level.h), as the last answer said; 0: not known yet. It never falls. */
 uint8_t nodes_level(const struct nodes *m);
 /* As DirectoryFacts.suspensions, the highest that a node has said. */
 uint64_t nodes_suspensions(const struct nodes *m);

@@ -6,7 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define REDIAL_MS 5000
 

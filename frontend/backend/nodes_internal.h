@@ -8,8 +8,8 @@
 #include "frontend/backend/nodes.h"
 #include "proto/base/arena.h"
 #include "proto/base/job.h"
-#include "proto/rpc/address.h"
-#include "proto/rpc/tables.h"
+#include "proto/cluster/tables.h"
+#include "proto/rpc/transport/address.h"
 #include "proto/schema/read.pb-c.h"
 
 #define NODES_REPLICAS_MAX 16

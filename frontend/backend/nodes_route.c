@@ -2,7 +2,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define HOPS_MAX 3        /* hints followed without a pause */
 #define SUSPECT_MS 1000   /* between the questions to a node whose answers are late */

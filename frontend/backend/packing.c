@@ -4,7 +4,7 @@
 
 #include "frontend/backend/backend_internal.h"
 #include "frontend/net/fiber.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define WAIT_STEP_MS 20
 #define WAIT_STEPS_MAX 150

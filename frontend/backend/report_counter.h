@@ -5,7 +5,7 @@
 
 #include "frontend/backend/backend.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 
 #define REPORT_COUNTER_COUNT_BYTES_MAX (REPORT_COUNT_BYTES_MAX - 16) /* packed; the rest is for its number */
 

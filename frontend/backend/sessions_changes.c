@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/session.pb-c.h"
 
 #define CHANGES_BYTES (128 * 1024) /* of a call, before the last shard's ended sessions */

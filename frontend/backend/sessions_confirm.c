@@ -1,7 +1,7 @@
 /* Whether a session's login is still good, without waiting for the registry's next round. */
 #include "frontend/backend/backend.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 
 #define ANSWER_ARENA_BYTES (64 * 1024)
 

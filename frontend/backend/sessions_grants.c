@@ -3,7 +3,7 @@
 #include "frontend/backend/sessions_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 #include "proto/schema/setting.pb-c.h"
 
 #define SETTING_ARENA_BYTES (64 * 1024)

@@ -5,8 +5,8 @@
 #include "frontend/backend/sessions_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
+#include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/login.h"
 #include "proto/schema/tenant.pb-c.h"
 
 #define ASK_SESSIONS 500

@@ -1,5 +1,5 @@
 /* How a user whose separator is "." writes the name of a share. Each dot of the address and of the owner's folders
- * would reach the client as "/" (proto/rpc/namespace.h), and programs that keep folders as directories skip such names.
+ * would reach the client as "/" (proto/mail/namespace.h), and programs that keep folders as directories skip such names.
  * So from the level with the "@" on, a dot is written as "^":
  *
  *   plain name                          escaped name                        on the wire

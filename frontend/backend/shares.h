@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "proto/schema/rights.pb-c.h"
 
 /* --- owners. Their references have the guest as the actor, which must outlive them. --- */
@@ -49,7 +49,7 @@ struct share_change {
  *   ERR_NOPARENT             the owner's domain has no such user; the same for each address of another domain
  *   ERR_EXISTS               the identifier is the owner, who always has all rights
  *   ERR_LOCKED               the operator has forbidden `anyone`
- *   ERR_LIMIT                a bound of proto/rpc/rights.h, or the domain's limit on `anyone`
+ *   ERR_LIMIT                a bound of proto/mail/rights.h, or the domain's limit on `anyone`
  * Taking rights from a user who does not exist succeeds. A domain's first share with anyone takes two seconds, until
  * all frontends can know of it. */
 MUST_CHECK enum err shares_set(struct backend *b, struct account_ref *owner, const struct share_change *change,

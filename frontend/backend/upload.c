@@ -7,9 +7,9 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
-#include "proto/rpc/flags.h"
 
 #define ARENA_BYTES 4096
 #define RESERVE_SLACK (128u * 1024) /* room for trace headers, and for a SIZE= that was a guess */

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 struct imap_session;
 struct imap_view;

@@ -9,7 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define CHUNK_BYTES ((uint32_t)128 * 1024)
 /* Picked header fields are kept in memory up to this size. If there are more, the header block is read a second

@@ -2,7 +2,7 @@
 
 #include "frontend/imap/imap_search.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 /* Whether storage has refused the step. After other errors an attempt may have been carried out, or be on its way. */
 static bool is_refusal(enum err e)

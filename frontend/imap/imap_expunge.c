@@ -2,7 +2,7 @@
 
 #include "frontend/imap/imap_search.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 /* A set of up to this many runs is sent with the search. For a larger set the whole mailbox is searched. */
 #define FEW_RUNS 1000

@@ -4,7 +4,7 @@
 #include "frontend/imap/imap_store.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 /* A call costs several thread switches, so a page is as large as an RPC frame. */
 #define PAGE_BYTES ((uint32_t)240 * 1024)

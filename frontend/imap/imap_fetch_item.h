@@ -1,12 +1,12 @@
 /* FETCH items: one file each in fetch/, found by the build (imap_fetch_table). An item says which columns of storage it
- * wants (proto/rpc/fetch_columns.h) and writes its name and value from a row; those with message content read it by
+ * wants (proto/mail/fetch_columns.h) and writes its name and value from a row; those with message content read it by
  * ranges and stream it (they may block). */
 #pragma once
 
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_parse.h"
 #include "frontend/imap/imap_view.h"
-#include "proto/rpc/fetch_columns.h"
+#include "proto/mail/fetch_columns.h"
 
 struct imap_section;
 struct imap_session;

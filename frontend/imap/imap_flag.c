@@ -1,7 +1,7 @@
 #include "frontend/imap/imap_flag.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define SYSTEM_ROOM 64
 

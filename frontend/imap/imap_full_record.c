@@ -5,7 +5,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define CHUNK_BYTES ((uint32_t)128 * 1024)
 #define PIECE_BYTES (IMAP_OUT_BYTES / 2)

@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 /* The session remembers the special use of its last target. A new name may bring another. */
 static enum err target_find(struct imap_session *s, const struct imap_location *to, struct mailbox_id mailbox)

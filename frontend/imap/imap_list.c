@@ -10,9 +10,9 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/flags.h"
 
 /* Steps that one LIST may take: so many, and some more for each byte of the names, which is enough to match each name
  * with a few patterns. Patterns that are made to be slow reach the limit within a second or two. */

@@ -3,7 +3,7 @@
 #include "frontend/backend/share_spelling.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/folder_range.h"
+#include "proto/mail/folder_range.h"
 
 #define INBOX_LEVEL "INBOX/"
 #define ANY_DEPTH SIZE_MAX

@@ -4,8 +4,8 @@
 #include "frontend/sieve_host/script_slot.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/line_end.h"
 #include "proto/message/message.h"
-#include "proto/rpc/line_end.h"
 
 #define FIRST_READ_BYTES (16 * 1024) /* nearly every header fits */
 #define READ_BYTES (128 * 1024)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/imap/imap_session.h"
-#include "proto/rpc/metadata.h"
+#include "proto/mail/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 
 /* This entry is not stored: it is a mailbox's special use (RFC 6154, 4). */

@@ -5,7 +5,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 /* The mailboxes of one account that were searched. */
 struct searched {

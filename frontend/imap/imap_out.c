@@ -6,7 +6,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 #define QUOTED_BYTES_MAX 1000
 #define ENCODED_NAME_BYTES_MAX ((size_t)32 * 1024)

@@ -4,8 +4,8 @@
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_utf7.h"
 #include "proto/base/scope.h"
+#include "proto/mail/namespace.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/namespace.h"
 
 #define MAILBOX_BYTES_MAX 4096
 

@@ -97,7 +97,7 @@ bool imap_parse_set(struct imap_cursor *c, struct imap_set *out);
 #define IMAP_KEYWORDS_MAX 1024 /* of a mailbox, and in one command */
 
 struct imap_flags {
-    uint64_t system; /* bits of proto/rpc/flags.h */
+    uint64_t system; /* bits of proto/mail/flags.h */
     char **keywords;
     size_t n_keywords;
 };

@@ -1,7 +1,7 @@
 /* Sequence sets and flag lists: the part of the grammar's primitives that makes arrays in the arena. */
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define KEYWORDS_FIRST 8
 

@@ -4,7 +4,7 @@
 #include "frontend/imap/imap_search.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define STORAGE_UNIT_BYTES 1024
 

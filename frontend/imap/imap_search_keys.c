@@ -4,8 +4,8 @@
 #include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
 #include "proto/message/message.h"
-#include "proto/rpc/flags.h"
 
 #define TEXT_BYTES_MAX ((size_t)256 * 1024)
 

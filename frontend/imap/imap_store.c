@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 void imap_stored_fini(struct imap_stored *st)
 {

@@ -9,8 +9,8 @@
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/id.h"
 #include "proto/base/uidset.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/rights.h"
 
 #define IMAP_UID_RUNS_MAX ((size_t)1 << 22) /* of a mailbox that can be selected */
 #define IMAP_OWN_MAX 1024                   /* changes of its own that a session remembers */

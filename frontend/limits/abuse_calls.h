@@ -1,8 +1,8 @@
-/* Calls to the shards that keep what the cluster knows of clients (proto/rpc/abuse.h), from a thread that may block. */
+/* Calls to the shards that keep what the cluster knows of clients (proto/mail/abuse.h), from a thread that may block. */
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 #include "proto/schema/abuse.pb-c.h"
 
 /* For abuse_shard_of. 0: no node has answered yet, or some node runs an older program. */

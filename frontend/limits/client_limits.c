@@ -4,7 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 
 #define MEASURE(abuse_topic, window, word)                                                                             \
     {                                                                                                                  \

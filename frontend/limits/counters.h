@@ -1,4 +1,4 @@
-/* Counts by key (proto/rpc/abuse.h): this frontend's own, and what it has heard of the others' (counters_share.h).
+/* Counts by key (proto/mail/abuse.h): this frontend's own, and what it has heard of the others' (counters_share.h).
  * Nothing here waits for storage.
  *
  * A count is shared once it has reached a 32nd of its limit. So ordinary clients, and storms that use each address only

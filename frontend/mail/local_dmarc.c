@@ -8,9 +8,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/authres.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 #define LOOKUP_BYTES_MAX (1024 * 1024)
 #define CHECKS_BYTES_MAX (4 * 1024 * 1024)

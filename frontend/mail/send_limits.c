@@ -5,8 +5,8 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define ARENA_BYTES (64 * 1024)

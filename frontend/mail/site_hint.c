@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/base/hash.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 #define HINTS 16384
 

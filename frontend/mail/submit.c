@@ -9,9 +9,9 @@
 #include "frontend/sign/srs.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 #define HOLD_BYTES_MAX 400
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */

@@ -8,11 +8,11 @@
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/author.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 void submit_content_init(struct submit_content *c, const struct submit_config *cfg)
 {

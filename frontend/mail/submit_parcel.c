@@ -1,7 +1,7 @@
 #include "frontend/mail/submit_parcel.h"
 
 #include "frontend/mail/site_hint.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 #define RCPT_EXTRA_BYTES 12 /* as QUEUE_PARCEL_BYTES_MAX counts */
 

@@ -1,4 +1,4 @@
-/* Packs recipients into parcels: by domain, within the bounds of proto/rpc/queue.h. */
+/* Packs recipients into parcels: by domain, within the bounds of proto/mail/queue.h. */
 #pragma once
 
 #include "frontend/mail/submit_rcpt.h"

@@ -3,8 +3,8 @@
 #include "frontend/mail/downgrade.h"
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 #define DOWNGRADED_BYTES_MAX (16 * 1024 * 1024) /* above the longest DSN in any encoding */
 

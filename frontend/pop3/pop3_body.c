@@ -4,7 +4,7 @@
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define READ_BYTES STAGE_CHUNK_BYTES /* so that storage decodes no frame twice */
 #define READ_BYTES_TOP (16 * 1024)

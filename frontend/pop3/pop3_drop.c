@@ -8,8 +8,8 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/uidset.h"
-#include "proto/rpc/fetch_columns.h"
-#include "proto/rpc/migration.h"
+#include "proto/mail/fetch_columns.h"
+#include "proto/mail/migration.h"
 
 #define CALL_BYTES_MAX (2 * 1024 * 1024)
 #define PAGE_BYTES_MAX (96 * 1024)

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/base/uidset.h"
-#include "proto/rpc/fetch_columns.h"
+#include "proto/mail/fetch_columns.h"
 
 #define PAGE_BYTES_MAX FETCH_CONTENT_MAX
 #define PAGE_MESSAGES_MAX 256

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 #include "proto/schema/proxy.pb-c.h"
 
 #define RENEW_MS 1000

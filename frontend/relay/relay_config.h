@@ -6,7 +6,7 @@
 #include "frontend/net/loop.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 
 #define RELAY_WARNING_BYTES_MAX (16 * 1024) /* of the text of a warning */
 

@@ -1,10 +1,10 @@
 #include "frontend/relay/relay_dsn.h"
 
 #include "proto/base/hex.h"
+#include "proto/mail/queue.h"
 #include "proto/message/field.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 #define FOLD_AT_BYTES 64
 /* Of one value. With its field's name it fits a line, also when it has no space to fold at. */

@@ -10,7 +10,7 @@
 #include "frontend/relay/relay_scheduler.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define DELIVERY_ARENA_BYTES (1024 * 1024)
 #define RETURN_PATH_BYTES_MAX 2048

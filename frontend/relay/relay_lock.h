@@ -11,8 +11,8 @@
 #pragma once
 
 #include "proto/base/buf.h"
-#include "proto/rpc/queue.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue.h"
+#include "proto/mail/queue_lease.h"
 
 #define RELAY_BOOT_ID_BYTES 40
 #define RELAY_DEAD_KEPT_MS (UINT64_C(24) * 3600 * 1000) /* and until its deliveries are committed */

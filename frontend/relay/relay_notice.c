@@ -10,8 +10,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
 #define ARENA_BYTES_MAX (1024 * 1024)

@@ -3,7 +3,7 @@
 
 #include "frontend/relay/client/relay_delivery.h"
 #include "frontend/relay/relay_site.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 
 struct relay_parcel {
     struct relay *relay;

@@ -13,7 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/queue_orphans.h"
+#include "proto/mail/queue_orphans.h"
 
 #define RELAY_TICK_MS_MAX 250
 #define RELAY_TICKS_PER_LEASE 20

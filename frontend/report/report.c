@@ -7,9 +7,9 @@
 #include "proto/base/bytes.h"
 #include "proto/base/calendar.h"
 #include "proto/base/hash.h"
+#include "proto/mail/report.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/report.h"
 
 enum err report_author_make(const char *sender, const char *organization, struct arena *arena,
                             struct report_author *out)

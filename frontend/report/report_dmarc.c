@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/report/report.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 
 #define INDENT 2
 

@@ -6,8 +6,8 @@
 
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
+#include "proto/mail/report.h"
 #include "proto/message/message.h"
-#include "proto/rpc/report.h"
 
 #define GZIP_WINDOW_BITS (MAX_WBITS + 16) /* 16 asks zlib for gzip's header */
 #define GZIP_MEMORY_LEVEL 8

@@ -6,7 +6,7 @@
 #include "frontend/backend/any_shard.h"
 #include "frontend/mail/submit_text.h"
 #include "proto/base/bytes.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 void report_mail_id(const Pb__Report *head, char out[REPORT_MAIL_ID_BYTES])
 {

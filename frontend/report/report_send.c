@@ -7,7 +7,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 
 #define CALL_MS 10000
 #define DNS_MS 30000 /* for all questions of one report */

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 
 #define WORKERS_MAX 1024 /* so many that slow DNS does not lower the pace */
 #define PACE_MS 40       /* between two reports, so that a day's reports do not hold up users' mail in the queue */

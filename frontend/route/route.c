@@ -5,9 +5,9 @@
 #include "frontend/route/route_resolve.h"
 #include "frontend/route/route_table.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 #define DIRECTORY_BYTES_MAX (1024 * 1024)
 

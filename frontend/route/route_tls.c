@@ -1,7 +1,7 @@
 #include "frontend/route/route_tls.h"
 
 #include "frontend/route/smarthost.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 static struct route_tls_plan not_this_server(const char *status, const char *text)
 {

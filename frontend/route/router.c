@@ -5,7 +5,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 #define MIB (1024 * 1024)
 

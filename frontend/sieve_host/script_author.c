@@ -3,10 +3,10 @@
 #include "frontend/mail/identity.h"
 #include "frontend/mail/submit_content.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/author.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
-#include "proto/rpc/queue.h"
 
 static enum err from_fields_of(struct slice header, struct buf *out)
 {

@@ -13,7 +13,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 
 #define REFUSAL_BYTES_MAX 400 /* fits into a reply */
 /* A run may use its arena up. The programs and the plan must still find room. */

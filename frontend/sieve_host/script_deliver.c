@@ -6,8 +6,8 @@
 #include "frontend/sieve_host/script_pending.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/queue.h"
 
 #define ROOM_BYTES (48 * 1024)
 

@@ -11,7 +11,7 @@
 #include "frontend/sieve_host/script_store.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 /* A loop over the parts of a message could ask without end. */
 #define CALLS_MAX 1000

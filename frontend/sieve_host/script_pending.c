@@ -10,7 +10,7 @@
 #include "frontend/sieve_host/script_queue.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 
 #define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
 #define REQUEST_BYTES_MAX (1024 * 1024)

@@ -5,10 +5,10 @@
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "proto/base/piece.h"
+#include "proto/mail/outcome.h"
+#include "proto/mail/queue.h"
+#include "proto/mail/special_use.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/outcome.h"
-#include "proto/rpc/queue.h"
-#include "proto/rpc/special_use.h"
 
 #define QUOTED_BYTES_MAX 120
 #define HOUR_S 3600

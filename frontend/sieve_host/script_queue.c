@@ -3,7 +3,7 @@
 #include "frontend/mail/submit.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 static uint32_t notify_bits(const char *notify)
 {

@@ -4,8 +4,8 @@
 #include "frontend/sieve_host/script_author.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_queue.h"
+#include "proto/mail/outcome.h"
 #include "proto/message/message.h"
-#include "proto/rpc/outcome.h"
 
 #define ID_BYTES_MAX 1000
 #define REDIRECTED_S (24 * 3600)

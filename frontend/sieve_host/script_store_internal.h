@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/sieve_host/script_store.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 #include "proto/schema/script.pb-c.h"
 
 /* For one request and its reply. */

@@ -10,7 +10,7 @@
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "proto/base/outage.h"
 
 /* The memory that a message takes after a number of bytes. */

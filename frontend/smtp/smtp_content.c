@@ -7,9 +7,9 @@
 #include "frontend/smtp/smtp_trace.h"
 #include "frontend/smtp/smtp_verdict.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
-#include "proto/rpc/trace_id.h"
 
 #define FIELDS_BYTES_MAX 2048
 

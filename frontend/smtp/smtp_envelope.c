@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "frontend/smtp/smtp_envelope_internal.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 /* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards are committed
  * separately, so each keeps its own target. */

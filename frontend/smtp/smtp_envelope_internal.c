@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/minmax.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array, uint32_t *io_cap, uint32_t need, size_t item)
 {

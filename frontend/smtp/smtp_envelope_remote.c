@@ -3,9 +3,9 @@
 #include "frontend/smtp/smtp_envelope_internal.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
-#include "proto/rpc/queue.h"
 
 #define IDN_SCRATCH_BYTES 8192
 #define USER_ALIAS_MAILS_MAX 4

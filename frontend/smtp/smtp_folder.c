@@ -2,7 +2,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define JUNK_NAME_BYTES_FREE 13 /* the log entry has room for such a name and its use with each recipient */
 

@@ -5,8 +5,8 @@
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/smtp/smtp_refusals.h"
 #include "proto/base/log.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/trace_id.h"
 
 #define TRACED_TEXT_BYTES 512
 

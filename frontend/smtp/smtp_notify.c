@@ -3,9 +3,9 @@
 #include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_verify.h"
 #include "proto/base/log.h"
+#include "proto/mail/queue.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 #define NOTIFY_ANY (QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY)
 

@@ -3,8 +3,8 @@
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/calendar.h"
 #include "proto/base/hex.h"
+#include "proto/mail/queue.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 static const struct smtp_status good = {250, "2.0.0", "ok"};
 

@@ -5,7 +5,7 @@
 #include "frontend/sieve_host/script_store.h"
 #include "frontend/smtp/smtp_lookup.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define SEEN_FULL_SLOTS 4096
 #define WARN_MS 2000 /* the client waits meanwhile */

@@ -3,8 +3,8 @@
 #include "frontend/smtp/smtp_sent.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 static bool mail_leaves_from(const struct smtp_mail *m, uint32_t commit_shard)
 {

@@ -5,7 +5,7 @@
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define REQUEST_BYTES_MAX (2 * 1024 * 1024)
 

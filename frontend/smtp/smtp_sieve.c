@@ -8,7 +8,7 @@
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 
 #define PENDING_ID_BYTES 10 /* of a pending delivery's number in a request */
 

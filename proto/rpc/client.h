@@ -8,7 +8,7 @@
 #pragma once
 
 #include "proto/base/buf.h"
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 
 struct rpc_client;
 struct rpc_dialer; /* dialer.h */

@@ -5,9 +5,9 @@
 #include <pthread.h>
 
 #include "proto/rpc/client.h"
-#include "proto/rpc/dialer.h"
 #include "proto/rpc/inproc.h"
-#include "proto/rpc/redial.h"
+#include "proto/rpc/transport/dialer.h"
+#include "proto/rpc/transport/redial.h"
 
 /* Room for one call in flight. Over tcp and ipc it is free when the call ends, within the process when the reply came.
  */

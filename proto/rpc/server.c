@@ -5,7 +5,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/inproc.h"
-#include "proto/rpc/stream.h"
+#include "proto/rpc/transport/stream.h"
 
 #define CONTEXTS_DEFAULT 1024
 #define CLOSE_WAIT_MS 500 /* for replies that are being sent */

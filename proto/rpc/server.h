@@ -10,9 +10,9 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/queue.h"
-#include "proto/rpc/frame.h"
-#include "proto/rpc/peer.h"
-#include "proto/rpc/tls.h"
+#include "proto/rpc/tls/tls.h"
+#include "proto/rpc/transport/frame.h"
+#include "proto/rpc/transport/peer.h"
 
 struct rpc_server;
 

@@ -4,8 +4,8 @@
 
 #include <pthread.h>
 
-#include "proto/rpc/nng_common.h"
 #include "proto/rpc/server.h"
+#include "proto/rpc/transport/nng_common.h"
 
 struct inproc_port;
 struct stream_server;

@@ -9,8 +9,8 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/refusal.h"
-#include "proto/rpc/stream.h"
+#include "proto/rpc/transport/refusal.h"
+#include "proto/rpc/transport/stream.h"
 
 #define LISTENERS_MAX 16
 #define HINTS_QUEUED 1024 /* a subscriber */

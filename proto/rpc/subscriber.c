@@ -2,7 +2,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/rpc/inproc.h"
-#include "proto/rpc/redial.h"
+#include "proto/rpc/transport/redial.h"
 
 struct rpc_subscriber {
     struct rpc_subscriber_config cfg;

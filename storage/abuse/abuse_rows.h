@@ -3,7 +3,7 @@
  * never displace allowlisted clients. */
 #pragma once
 
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 #include "storage/mailbox/key.h"
 
 /* After SHARD_ABUSE and the kind. */

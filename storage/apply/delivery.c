@@ -1,7 +1,7 @@
 #include "storage/apply/delivery.h"
 
 #include "proto/base/plant.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/short_notice.h"

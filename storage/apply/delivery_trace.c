@@ -1,7 +1,7 @@
 #include "storage/apply/delivery_trace.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/alias_members.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/mailbox/secret.h"

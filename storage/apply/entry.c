@@ -1,7 +1,7 @@
 #include "storage/apply/entry.h"
 
 #include "proto/base/bytes.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define ENTRY_VERSION 1
 #define ENTRY_KEEP 0x80

@@ -1,7 +1,7 @@
 #include "storage/apply/folder_event.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "storage/mailbox/folder_log.h"
 #include "storage/mailbox/rights.h"

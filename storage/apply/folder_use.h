@@ -1,8 +1,8 @@
 /* Which folders have a special use, from LEVEL_SPECIAL_FOLDERS on: a use follows the known names
- * (proto/rpc/special_use.h), and ends below Trash. All of this sees the entry's own changes. */
+ * (proto/mail/special_use.h), and ends below Trash. All of this sees the entry's own changes. */
 #pragma once
 
-#include "proto/rpc/special_use.h"
+#include "proto/mail/special_use.h"
 #include "storage/apply/op.h"
 
 /* Walks the account's tree with io->use set. *out_mailbox: the best folder, or 0. */

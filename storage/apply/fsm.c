@@ -1,7 +1,7 @@
 #include "storage/apply/fsm.h"
 
 #include "proto/base/mem.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/volume.h"
 #include "storage/apply/audit_stamp.h"
 #include "storage/apply/dedupe.h"

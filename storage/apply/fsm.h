@@ -2,7 +2,7 @@
  * volume's. */
 #pragma once
 
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
 #include "storage/queue/queue_event.h"

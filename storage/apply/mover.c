@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "replication/log/body.h"
 #include "storage/apply/mover_make.h"
 #include "storage/mailbox/secret.h"

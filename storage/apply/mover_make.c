@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/cross_cause.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"

@@ -13,9 +13,9 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "proto/base/arena.h"
-#include "proto/rpc/frame.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/transport/frame.h"
 #include "proto/schema/op.pb-c.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
@@ -93,7 +93,7 @@ struct storage_op {
     /* Refused above the disk watermark. Not set for what frees space and for bookkeeping. */
     bool grows;
     bool takes_body; /* may come with an attachment */
-    /* The cluster's level that a request needs (proto/rpc/level.h); 0: the first. With level_field only requests that
+    /* The cluster's level that a request needs (proto/cluster/level.h); 0: the first. With level_field only requests that
      * have that field, or one with a higher number, need it. */
     uint8_t level;
     uint32_t level_field;

@@ -3,7 +3,7 @@
  * entry that first takes the mail refuses a bad one, and no handoff is refused for its outcome later. */
 #pragma once
 
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 #include "storage/apply/op.h"
 
 /* Unpacks the outcomes of a request, and checks them and those of its handoffs' recipients (outcome_check.c). *out has

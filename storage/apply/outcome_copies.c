@@ -1,6 +1,6 @@
 /* The copies of an outcome. Where each goes is planned first, so that the quota is checked for all of them before a
  * mailbox is made. */
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
 #include "storage/apply/quota.h"

@@ -2,7 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 #include "storage/apply/handoff.h"
 
 /* One step of OpPurge begins no further pending delivery after so many rows. */

@@ -2,8 +2,8 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/actor.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/actor.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/op_internal.h"

@@ -7,7 +7,7 @@
 
 /* Whether the method's requests are refused above the disk watermark. True for a number that no operation has. */
 bool storage_op_grows(unsigned method);
-/* The cluster's level that a request needs (proto/rpc/level.h). The packed request may be of any origin. */
+/* The cluster's level that a request needs (proto/cluster/level.h). The packed request may be of any origin. */
 uint8_t storage_op_level(unsigned method, struct slice request);
 
 /* Refuses, on a read snapshot, what apply would refuse now. A request that was applied before (a retry) is answered

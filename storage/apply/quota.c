@@ -2,8 +2,8 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/special_use.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/special_use.h"
 
 static uint32_t percent_of(uint64_t used, uint64_t limit)
 {

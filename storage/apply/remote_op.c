@@ -1,6 +1,6 @@
 #include "storage/apply/remote_op.h"
 
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 
 enum err remote_op_get(struct op_context *ox, const struct op_account *a, Pb__Remote **out)
 {

@@ -1,5 +1,5 @@
 #include "proto/base/minmax.h"
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 #include "storage/apply/alias_members.h"
 #include "storage/apply/delivery_trace.h"
 #include "storage/apply/queue_failure.h"

@@ -1,6 +1,6 @@
 #include "storage/apply/short_notice.h"
 
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "storage/mailbox/dup_records.h"
 
 #define WINDOW_MS (UINT64_C(30) * 24 * 3600 * 1000)

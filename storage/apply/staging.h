@@ -9,7 +9,7 @@
  * OpAppend stores several of them at once. Its body may also be the attachment of the entry that has staged it. */
 #pragma once
 
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/row.h"
 
 #define STAGE_ACCOUNT_BYTES_MAX (UINT64_C(1) << 30)

@@ -2,7 +2,7 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/backup/backup_cuts.h"

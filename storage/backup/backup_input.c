@@ -2,7 +2,7 @@
 
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_rows.h"

@@ -29,7 +29,7 @@ struct backup_restored {
     uint64_t index;    /* the last entry in the state */
     uint64_t rows, entries, bytes;
     uint64_t broken;       /* rows of bodies that were left out for their wrong checksums */
-    uint8_t level;         /* of the cluster (proto/rpc/level.h); of shard 0 */
+    uint8_t level;         /* of the cluster (proto/cluster/level.h); of shard 0 */
     uint32_t first_shards; /* that the cluster began with; of shard 0 */
     uint64_t settled;      /* of a cluster: handoffs that were delivered before the other shard was saved */
     uint64_t queued;       /* of a cluster: messages in its queue */

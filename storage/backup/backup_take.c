@@ -4,7 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "storage/backup/backup_pull.h"
 

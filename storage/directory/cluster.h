@@ -2,7 +2,7 @@
  * packed ShardRow each), proto/schema/read.proto. */
 #pragma once
 
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
 #include "storage/directory/growth.h"

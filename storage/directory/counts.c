@@ -1,7 +1,7 @@
 #include "storage/directory/counts.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/directory/directory.h"
 
 /* The row 'c': le32 version, le32 shards, le64 next account. In the first version an le32 for each shard follows. */

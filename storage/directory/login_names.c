@@ -1,6 +1,6 @@
 #include "storage/directory/login_names.h"
 
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 
 /* False: it is no login name. */
 static bool login_name_key(struct key *k, const struct store *s, struct slice name)

@@ -1,7 +1,7 @@
 #include "storage/directory/nodes.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/pb.h"
 
 static void node_key(struct key *k, const struct store *s, struct node_id id)

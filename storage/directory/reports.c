@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "storage/mailbox/pb.h"
 
 #define TRIM_REPORTS_MAX (2 * REPORT_BATCH_MAX)

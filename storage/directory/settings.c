@@ -1,10 +1,10 @@
 #include "storage/directory/settings.h"
 
 #include "proto/base/scope.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/login.h"
+#include "proto/mail/script.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/level.h"
-#include "proto/rpc/login.h"
-#include "proto/rpc/script.h"
 #include "storage/directory/login_names.h"
 #include "storage/directory/referrers.h"
 #include "storage/mailbox/pb.h"

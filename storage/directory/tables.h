@@ -1,8 +1,8 @@
-/* The directory's rows that make up the cluster's tables (proto/rpc/tables.h). The kinds are ordered by how many rows
+/* The directory's rows that make up the cluster's tables (proto/cluster/tables.h). The kinds are ordered by how many rows
  * they may have, and `last` is the last kind that a caller needs. */
 #pragma once
 
-#include "proto/rpc/tables.h"
+#include "proto/cluster/tables.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/directory.h"
 

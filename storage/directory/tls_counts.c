@@ -4,7 +4,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "storage/mailbox/pb.h"
 
 #define DAY_BYTES 4

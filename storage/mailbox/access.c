@@ -1,8 +1,8 @@
 #include "storage/mailbox/access.h"
 
 #include "proto/base/scope.h"
+#include "proto/mail/actor.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/actor.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/remote.h"

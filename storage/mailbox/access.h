@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "proto/schema/rights.pb-c.h"
 #include "storage/mailbox/key.h"
 

@@ -2,11 +2,11 @@
  * \NoSelect can have them. Those of the root, node 0, are the server's. One more row has the account's totals; an
  * account without entries has none.
  *
- * Names are given in any case and stored in lower case. They must be valid (proto/rpc/metadata.h). */
+ * Names are given in any case and stored in lower case. They must be valid (proto/mail/metadata.h). */
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/metadata.h"
+#include "proto/mail/metadata.h"
 #include "storage/mailbox/key.h"
 
 #define ANNOTATION_TOTALS_BYTES 8

@@ -2,7 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "replication/log/body.h"
 #include "storage/mailbox/content_frame.h"
 

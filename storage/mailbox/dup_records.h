@@ -4,7 +4,7 @@
  * there. Keys have OUTCOME_KEY_BYTES. */
 #pragma once
 
-#include "proto/rpc/outcome.h"
+#include "proto/mail/outcome.h"
 #include "storage/mailbox/key.h"
 
 #define DUP_RECORDS_MAX 100000 /* of an account */

@@ -1,7 +1,7 @@
 #include "storage/mailbox/folder_ranges.h"
 
 #include "proto/base/minmax.h"
-#include "proto/rpc/folder_range.h"
+#include "proto/mail/folder_range.h"
 
 enum err folder_ranges_check(struct folder_ranges r)
 {

@@ -1,7 +1,7 @@
 #include "storage/mailbox/guest_event.h"
 
-#include "proto/rpc/metadata.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/metadata.h"
+#include "proto/mail/rights.h"
 
 struct recorded {
     Pb__FolderGrant *const *grants;

@@ -3,7 +3,7 @@
  * deletes, so that late mail is taken only once. */
 #pragma once
 
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/row.h"
 

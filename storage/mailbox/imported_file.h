@@ -3,7 +3,7 @@
  * belong to the account, so they outlast whatever its user does with messages and mailboxes. */
 #pragma once
 
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 #include "storage/mailbox/key.h"
 
 #define IMPORTED_FILE_VALUE_BYTES (IMPORT_FILE_BYTES - IMPORT_FILE_KEY_BYTES)

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/row.h"
 
 #define KEYWORDS_MAX 1024

@@ -2,9 +2,9 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/metadata.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/metadata.h"
+#include "proto/mail/queue.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/folder_log.h"
 #include "storage/mailbox/imported.h"

@@ -1,6 +1,6 @@
 #include "storage/mailbox/pop3_entry.h"
 
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 
 static void pop3_entry_key(struct key *k, const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uid)
 {

@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/secret.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 #include "proto/schema/script.pb-c.h"
 #include "storage/mailbox/key.h"
 

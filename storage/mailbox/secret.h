@@ -2,7 +2,7 @@
  * u64 version | u16 name bytes | name | packed Credentials. */
 #pragma once
 
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 #include "storage/mailbox/key.h"
 
 #define SECRET_NAME_BYTES_MAX 320

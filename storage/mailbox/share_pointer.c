@@ -1,7 +1,7 @@
 #include "storage/mailbox/share_pointer.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "storage/mailbox/secret.h"
 
 static void pointer_key(struct key *k, const struct store *s, struct account_id guest, uint64_t owner)

@@ -2,7 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/subscription_index.h"
 
 static void hash_key(struct key *k, const struct store *s, struct account_id a, struct slice name)

@@ -3,7 +3,7 @@
  * entries of every level keep it exact. */
 #pragma once
 
-#include "proto/rpc/folder_range.h"
+#include "proto/mail/folder_range.h"
 #include "storage/mailbox/folder_ranges.h"
 
 #define SUBSCRIPTION_ID_BYTES 9    /* the key of a subscription's own row, behind the table */

@@ -12,7 +12,7 @@
 #pragma once
 
 #include "proto/base/uidset.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/row.h"
 
 #define SUMMARY_WHOLE UINT32_MAX /* mailbox_row.summarized: above every UID */

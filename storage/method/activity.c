@@ -5,8 +5,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/frame.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/transport/frame.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/pb.h"
 

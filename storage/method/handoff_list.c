@@ -2,7 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/handoff_state.h"
 #include "storage/apply/sending.h"

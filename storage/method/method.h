@@ -6,8 +6,8 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
-#include "proto/rpc/frame.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/transport/frame.h"
 
 struct abuse_sums;
 struct activity;

@@ -46,7 +46,7 @@ struct node_facts {
     bool read_only;      /* above the watermark */
     bool logs_cut;       /* they are trimmed for lack of space */
     uint32_t shards;     /* account shards; numbers 0..shards exist */
-    uint8_t level;       /* that its program may be asked to understand (proto/rpc/level.h) */
+    uint8_t level;       /* that its program may be asked to understand (proto/cluster/level.h) */
     bool self_started;   /* storage/node/node_config.h */
     uint64_t undelete_retention_ms;
 };

@@ -5,7 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 #include "storage/mailbox/pb.h"
 
 #define PAGE_REPORTS 96 /* with the rest of the answer they fit into a frame */

@@ -6,7 +6,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 
 /* The id of the entry that stands for a hold. A reader may have taken its snapshot before the hold, and reach the table
  * after the hold was found without leases. When the entry expires, so has the lease that this reader could grant. */

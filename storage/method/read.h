@@ -3,7 +3,7 @@
  * short snapshot, and depends on nothing but that and the read context. */
 #pragma once
 
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/access.h"
 #include "storage/mailbox/info.h"

@@ -5,7 +5,7 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/rpc/server.h"
 #include "storage/directory/pending.h"
 #include "storage/method/activity.h"

@@ -11,7 +11,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 #define FILE_BYTES_MAX 4096
 #define PATH_BYTES_MAX 4096

@@ -6,7 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/log/kv_checked.h"
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"

@@ -2,7 +2,7 @@
  * stops the shard's queue: while it is there, no parcel is leased, warned of or expired. */
 #pragma once
 
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "storage/mailbox/key.h"
 
 struct hold {

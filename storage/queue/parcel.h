@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/row.h"
 
@@ -58,7 +58,7 @@ struct parcel {
 
 #define PARCEL_KEY_BYTES 12 /* behind the table's letter */
 
-/* With these bounds and those of proto/rpc/queue.h a parcel fits into one value. */
+/* With these bounds and those of proto/mail/queue.h a parcel fits into one value. */
 #define PARCEL_NAME_BYTES_MAX 320 /* of the domain, and of a reply's host with its address */
 #define PARCEL_STATUS_BYTES_MAX 9 /* "5.123.456" */
 

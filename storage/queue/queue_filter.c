@@ -1,7 +1,7 @@
 #include "storage/queue/queue_filter.h"
 
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/queue.h"
 
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address)
 {

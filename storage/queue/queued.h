@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/row.h"
 

@@ -1,8 +1,8 @@
 #include "storage/queue/trace.h"
 
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 #include "storage/mailbox/pb.h"
 #include "storage/queue/queue_filter.h"
 

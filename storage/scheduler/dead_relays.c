@@ -6,7 +6,7 @@
  *
  * A relay is named only when its deliveries are committed (frontend/relay/relay_dead.h). QUEUE_DEAD_GRACE_MS is for its
  * other results, and lets a relay that was named by mistake learn of it. */
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "storage/scheduler/scheduler_internal.h"
 
 #define RECHECK_MS 250 /* a proposal may fail, or lose against a last renewal */

@@ -2,7 +2,7 @@
  *
  * A leader may fall between the commit and its answer, and the next one cannot tell which leases that has hit. Only the
  * relay can. So it is asked about all its leases of the shard, and names those that it does not hold. It has then
- * promised not to use them (proto/rpc/queue_orphans.h). What is missed here runs out like any lease. */
+ * promised not to use them (proto/mail/queue_orphans.h). What is missed here runs out like any lease. */
 #include "storage/scheduler/rows.h"
 #include "storage/scheduler/scheduler_internal.h"
 

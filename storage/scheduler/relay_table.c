@@ -2,7 +2,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/scheduler/scheduler_internal.h"
 #include "storage/mailbox/pb.h"

@@ -2,7 +2,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 #include "storage/scheduler/scheduler_internal.h"
 
 #define LEASE_MS_DEFAULT 300000

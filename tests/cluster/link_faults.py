@@ -6,7 +6,7 @@ by its protocol while the request is refused, torn, done with its reply lost, do
 sent again later. The client must get its OK, and the change must have happened exactly once. Then several clients work while
 these things happen at random, each checking that its mailboxes are what its commands made them.
 """
-# Covers: frontend/backend proto/rpc storage/node/requests
+# Covers: frontend/backend proto/rpc/** proto/cluster proto/mail storage/node/requests
 
 import random
 import re

@@ -4,7 +4,7 @@
 The frontends reach each port of each node through a proxy. It ends every connection within a second, by FIN or RST, in the middle of
 bytes that are on their way. CUTS counts connections for calls that had finished their handshake; cuts in handshakes and of hints come on top.
 Nothing may be refused, lost or doubled (nodes_rig.py), and no process may keep a descriptor, a thread or memory for a cut."""
-# Covers: proto/rpc proto/tls
+# Covers: proto/rpc/** proto/cluster proto/mail proto/tls
 
 import multiprocessing
 import os

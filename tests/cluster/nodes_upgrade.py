@@ -6,7 +6,7 @@ the new program, while cluster.level_max holds the level; then all go back. The 
 work with nodes of either, by nng where both have it. Mail for other domains leaves all the time. What needs the new level is refused until it has risen;
 a large mail is half sent while the level rises; then the old program is refused.
 Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
-# Covers: proto/schema proto/rpc
+# Covers: proto/schema proto/rpc/** proto/cluster proto/mail
 
 import imaplib
 import os

@@ -2,7 +2,7 @@
 """kill -9 of storage leaders and frontends while messages leave for a recording sink: queue_kill9.py [MESSAGES].
 
 No message may be lost. Kills of storage leaders alone may double none. A message may come twice only if its first copy ended as the
-frontend that sent it was killed, and one kill may double only as many as proto/rpc/queue_lease.h lets a relay leave unreported."""
+frontend that sent it was killed, and one kill may double only as many as proto/mail/queue_lease.h lets a relay leave unreported."""
 # Covers: frontend/relay storage/queue storage/scheduler
 
 import contextlib

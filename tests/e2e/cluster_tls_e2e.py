@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Storage and frontends as processes with mutual TLS between them: which certificates are accepted, and which are refused."""
-# Covers: proto/tls proto/rpc deploy/scripts
+# Covers: proto/tls proto/rpc/** proto/cluster proto/mail deploy/scripts
 
 import contextlib
 import os

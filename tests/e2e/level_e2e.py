@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """ctl and the cluster's level: what needs a higher one is refused, backups record the new level, and a write that waits for it is done once."""
-# Covers: proto/rpc proto/schema deploy/admin/verbs/cluster
+# Covers: proto/rpc/** proto/cluster proto/mail proto/schema deploy/admin/verbs/cluster
 
 import concurrent.futures
 import os

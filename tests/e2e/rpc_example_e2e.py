@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The client in proto/rpc/README.md, built as the page says against the system's libnng, calls real nodes."""
-# Covers: proto/rpc proto/schema
+# Covers: proto/rpc/** proto/cluster proto/mail proto/schema
 
 import os
 import re

@@ -3,7 +3,7 @@
 
 A datagram socket of the test stands in for systemd.
 """
-# Covers: deploy/program deploy/program/service deploy/program/manual
+# Covers: deploy/program deploy/config/** deploy/program/service deploy/program/manual
 
 import ctypes
 import json

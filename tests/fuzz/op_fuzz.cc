@@ -7,9 +7,9 @@
 extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/verified.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/frame.h"
-#include "proto/rpc/level.h"
+#include "proto/mail/flags.h"
+#include "proto/rpc/transport/frame.h"
+#include "proto/cluster/level.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/packed_check.h"

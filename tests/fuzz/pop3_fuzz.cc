@@ -8,7 +8,7 @@ extern "C" {
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 #include "tests/unit/frontend/smtp/fake_frontend.hh"

@@ -2,7 +2,7 @@
  * fails, and no step stops the shard, unless rows or bodies of the input have come into it: those are taken as the
  * backup has them. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
 #include "storage/apply/precheck.h"

@@ -14,12 +14,12 @@
 #include <protobuf-c/protobuf-c.h>
 
 extern "C" {
-#include "proto/rpc/frame.h"
-#include "proto/rpc/hello.h"
-#include "proto/rpc/links.h"
+#include "proto/rpc/links/hello.h"
+#include "proto/rpc/links/links.h"
 #include "proto/rpc/method.h"
-#include "proto/rpc/socket.h"
-#include "proto/rpc/stream.h"
+#include "proto/rpc/transport/frame.h"
+#include "proto/rpc/transport/socket.h"
+#include "proto/rpc/transport/stream.h"
 }
 
 namespace

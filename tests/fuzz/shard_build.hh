@@ -10,8 +10,8 @@
 
 extern "C" {
 #include "proto/base/bytes.h"
+#include "proto/mail/flags.h"
 #include "proto/message/message.h"
-#include "proto/rpc/flags.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/op.pb-c.h"

@@ -13,8 +13,8 @@ extern "C" {
 #include "frontend/smtp/smtp_path.h"
 #include "frontend/smtp/smtp_session.h"
 #include "proto/base/log.h"
-#include "proto/rpc/level.h"
-#include "proto/rpc/queue.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/queue.h"
 }
 
 #include "tests/unit/frontend/smtp/fake_frontend.hh"

@@ -6,7 +6,7 @@
 #include <map>
 
 extern "C" {
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 #include "storage/scheduler/scheduler.h"
 }
 

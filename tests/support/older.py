@@ -1,6 +1,6 @@
 """The program as it was at an older commit, for tests of two versions beside each other: built once in build/older, by git and CMake.
 
-tests/data/upgrade_from names the commit: the last one before the cluster's level (proto/rpc/level.h) rose.
+tests/data/upgrade_from names the commit: the last one before the cluster's level (proto/cluster/level.h) rose.
 The long run also upgrades from the release before that, which has level 8: `older.py 8` builds it."""
 
 import os

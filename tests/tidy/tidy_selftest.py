@@ -26,14 +26,14 @@ SOUND = {
     "proto/base/mem.h": "#pragma once\nvoid *mem_new(unsigned long n);\n",
     "storage/kv/kv_lmdb.c": '#include <lmdb.h>\n#include "proto/base/mem.h"\n',
     "frontend/net/tls_load.c": "#include <openssl/ssl.h>\n",
-    "proto/rpc/tls.c": "#include <openssl/ssl.h>\n",
+    "proto/rpc/tls/tls.c": "#include <openssl/ssl.h>\n",
     "frontend/imap/cmd/noop.c": '#include "frontend/auth/auth.h"\n\nIMAP_CMD(noop) = {\n    .name = "NOOP",\n};\n',
     "frontend/imap/cmd/idle.c": "const struct imap_cmd imap_cmd_idle = {0};\n",
     "frontend/imap/CMakeLists.txt": "pb_table(pb_imap frontend/imap/cmd imap_cmd imap_cmd)\n",
     "deploy/program/main.c": '/* strcpy( in a comment */\nconst char *text = "malloc(1)";\n',
     "proto/base/log.h": "#pragma once\n#define log_info(event, ...) LOG_AT(1, event, __VA_ARGS__)\n"
                         "#define log_warn(event, ...) LOG_AT(2, event, __VA_ARGS__)\n",
-    "proto/rpc/refusal.c": 'void refuse(int n, const char *event)\n{\n    log_warn(event, "refused");\n}\n',
+    "proto/rpc/transport/refusal.c": 'void refuse(int n, const char *event)\n{\n    log_warn(event, "refused");\n}\n',
     "storage/store.c": 'METRIC_GAUGE(full, "pillarbox_store_full", "1: full");\n\nvoid f(int up)\n{\n    refuse(up, "rpc.refused");\n'
                        '    log_info(up ? "peer.up" : "peer.down", "not.this");\n    struct line l = {.event = "smtp.message"};\n}\n',
     documented.EVENTS: "| event | level |\n|---|---|\n| `rpc.refused` | warn |\n| `peer.up` | info |\n| `peer.down` | info |\n"
@@ -112,7 +112,7 @@ class Rules(Case):
                 self.fails(rules.owners, "frontend/pop3/a.c", f"#include <{header}>\n", "belongs to")
 
     def test_openssl_outside_of_the_tls_files_of_net_and_rpc_is_found(self):
-        for path in ["frontend/net/conn.c", "proto/rpc/stream.c"]:
+        for path in ["frontend/net/conn.c", "proto/rpc/transport/stream.c"]:
             with self.subTest(path=path):
                 self.fails(rules.owners, path, "#include <openssl/ssl.h>\n", "belongs to")
                 self.put(path, "")

@@ -1,6 +1,6 @@
 #include "bench/micro/fetch.h"
 #include "bench/micro/micro.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 static void *open_envelope(void)
 {

@@ -4,8 +4,8 @@
 #include "bench/micro/micro.h"
 #include "proto/base/arena.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/frame.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/transport/frame.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/mailbox/pb.h"
 

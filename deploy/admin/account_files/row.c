@@ -2,8 +2,8 @@
 #include <strings.h>
 
 #include "deploy/admin/account_files/reader.h"
+#include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/login.h"
 #include "storage/directory/directory.h"
 
 #define ID_BYTES_MAX 512

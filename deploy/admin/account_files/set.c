@@ -4,9 +4,9 @@
 
 #include "deploy/admin/account_files/reader.h"
 #include "proto/base/hash.h"
+#include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/login.h"
 
 #define SHOWN_BYTES_MAX 100
 

@@ -3,7 +3,7 @@
 #include "deploy/admin/backup/ctl_restore.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 #include "proto/schema/script.pb-c.h"
 
 /* The name of the script that is to become active, until it is. By it a repeated restore knows that the account had no

@@ -1,6 +1,6 @@
 #include "deploy/admin/migration/acl.h"
 
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 /* --- one entry --- */
 

@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 #include "storage/mailbox/pb.h"
 
 #define PAGE_BYTES_MAX ((size_t)16 << 20)

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/audit.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 #include "proto/schema/proxy.pb-c.h"
 
 #define RENEW_MS 60000

@@ -9,7 +9,7 @@
 #include "deploy/admin/verbs/users/upload.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/pb.h"
 
 #define BATCH_MESSAGES_MAX 256

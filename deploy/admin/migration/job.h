@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/migration/run.h"
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 
 #define JOB_WHY_BYTES_MAX 4096
 #define JOB_LIST_BYTES_MAX ((size_t)16 << 30) /* for the lists of one folder */

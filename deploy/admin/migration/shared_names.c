@@ -6,8 +6,8 @@
 #include "deploy/config/config.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/mail/namespace.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/namespace.h"
 
 const char *shared_names_prefix(struct verb *v, struct arena *arena)
 {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/migration/job.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 /* Gives the request the names of the source's --uses, in the verb's arena. names: the source's namespace. */
 MUST_CHECK enum err special_folders_name(struct account_job *j, struct folder_namespace names, Pb__OpRemoteSet *io);

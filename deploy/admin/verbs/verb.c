@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/audit.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/tls.h"
+#include "proto/rpc/tls/tls.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
 

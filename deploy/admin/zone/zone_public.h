@@ -4,7 +4,7 @@
 
 #include "deploy/admin/zone/zone.h"
 #include "frontend/route/sts_policy.h"
-#include "proto/rpc/public.h"
+#include "proto/mail/public.h"
 
 /* In place of SPF terms: mail leaves from other addresses than the host name's, and nobody has named them. */
 #define ZONE_SPF_UNKNOWN "unknown"

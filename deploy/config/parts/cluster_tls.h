@@ -4,7 +4,7 @@
 
 #include "deploy/config/config.h"
 #include "proto/base/buf.h"
-#include "proto/rpc/tls.h"
+#include "proto/rpc/tls/tls.h"
 
 enum cluster_side {
     CLUSTER_SIDE_RPC,      /* a storage node to whoever calls: nodes, frontends, operators */

@@ -4,7 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/nodes.h"

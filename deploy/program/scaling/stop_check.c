@@ -5,8 +5,8 @@
 #include "deploy/program/join/calls.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/address.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
+#include "proto/rpc/transport/address.h"
 
 #define BEHIND_MAX 4096 /* entries; more than are on their way to a voter of a busy shard */
 

@@ -9,7 +9,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define PARTS_MAX 10000 /* literals and URLs of a command */
 /* Messages that are being staged at the same time. */

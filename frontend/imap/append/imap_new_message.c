@@ -1,9 +1,9 @@
 #include "frontend/imap/append/imap_new_message.h"
 
 #include "proto/base/scope.h"
+#include "proto/mail/line_end.h"
 #include "proto/message/binary.h"
 #include "proto/message/message.h"
-#include "proto/rpc/line_end.h"
 
 #define RECORD_BYTES_MAX ((size_t)64 * 1024)
 /* The encoder's output is bounded by what it is given and by the header that it keeps. */

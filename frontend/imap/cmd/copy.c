@@ -6,7 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 static enum err copy_steps(struct imap_session *s, struct copy_request req, const struct uidset *uids,
                            struct imap_copied *copied)

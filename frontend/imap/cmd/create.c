@@ -2,7 +2,7 @@
 #include "frontend/imap/imap_oldname.h"
 #include "proto/base/scope.h"
 #include "frontend/backend/folders.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 struct create_args {
     char *given;

@@ -4,7 +4,7 @@
 #include "frontend/imap/imap_quota.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 struct moving {
     struct copy_request req;

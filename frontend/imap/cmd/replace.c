@@ -4,7 +4,7 @@
 #include "frontend/imap/imap_expunge.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 #define RIGHTS_NEEDED (RIGHT_MARK_DELETED | RIGHT_EXPUNGE) /* in the selected mailbox */
 

@@ -4,7 +4,7 @@
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 struct store_args {
     struct imap_set set;

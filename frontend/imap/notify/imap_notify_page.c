@@ -6,7 +6,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 
 extern const struct imap_status_item imap_status_highestmodseq;
 extern const struct imap_status_item imap_status_messages;

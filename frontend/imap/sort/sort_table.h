@@ -1,9 +1,9 @@
-/* Rows of proto/rpc/sort_row.h in the order of their keys. A table never changes: a new one is merged from it and a
+/* Rows of proto/mail/sort_row.h in the order of their keys. A table never changes: a new one is merged from it and a
  * batch of further rows. No I/O; on a fiber the functions yield. */
 #pragma once
 
 #include "proto/base/uidset.h"
-#include "proto/rpc/sort_row.h"
+#include "proto/mail/sort_row.h"
 
 /* Zeroed, it is empty. */
 struct sort_table {

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "frontend/imap/sort/sort_pace.h"
-#include "proto/rpc/sort_row.h"
+#include "proto/mail/sort_row.h"
 
 /* Nodes are named by their indexes. Node 0 is the root above all threads, and means "none" in `child` and `next`. */
 struct thread_node {

@@ -6,7 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 #define RELAY_REPLY_LINE_BYTES_MAX 8192 /* the RFC allows 512 */
 #define RELAY_REPLY_LINES_MAX 200

@@ -1,7 +1,7 @@
 /* OpAppPasswordSet: adds or removes an application password. They are part of the credentials, so they travel with
  * them, and the new version makes the leader look at the account's sessions. ERR_INVAL, ERR_NOTFOUND, ERR_EXISTS,
  * ERR_LIMIT. */
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 #include "storage/apply/account_op.h"
 
 struct plan {

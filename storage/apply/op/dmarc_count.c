@@ -1,7 +1,7 @@
 /* OpDmarcCount: adds messages to the reports of their domains, and drops reports that were never sent. A count for a
  * day whose reports may be on their way goes to today's. ERR_LIMIT: too many counts. ERR_INVAL: a bad count, or a day
  * after tomorrow, whose rows would not age. */
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "storage/apply/op.h"
 #include "storage/directory/reports.h"
 

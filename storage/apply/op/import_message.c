@@ -3,7 +3,7 @@
  * import_op_account or of Late. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/special_use.h"
+#include "proto/mail/special_use.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/import_op.h"
 #include "storage/apply/special_folder.h"

@@ -1,7 +1,7 @@
 /* OpNamespaceSet: changes the prefix and the separator that an account's clients see, and ends its sessions. Nothing
  * happens if it has them already. ERR_NOTFOUND, ERR_NONEMPTY, ERR_LIMIT. */
 #include "proto/base/scope.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 #include "storage/apply/account_op.h"
 #include "storage/mailbox/tree.h"
 

@@ -1,6 +1,6 @@
 /* OpQueueBegin, proposed by the leader: leases parcels to a relay. It leaves out those that are not due, are leased or
  * held, have had another attempt meanwhile, or whose account is moving. ERR_INVAL, ERR_LIMIT. */
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"

@@ -1,9 +1,9 @@
 /* OpRemoteSet: makes an account remote or local, holds it, or notes a run of the import. ERR_NOTFOUND, ERR_INVAL,
  * ERR_LIMIT, and what proto/schema/migration.proto says of each action. */
 #include "proto/base/minmax.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/migration.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/migration.h"
 #include "storage/apply/account_op.h"
 #include "storage/apply/remote_op.h"
 #include "storage/apply/source_mail.h"

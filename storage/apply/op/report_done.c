@@ -1,6 +1,6 @@
 /* OpReportDone: removes a report that is in the queue now, or that nobody wants. ERR_INVAL: it names no report, or one
  * whose day still takes counts. */
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "storage/apply/op.h"
 #include "storage/directory/reports.h"
 

@@ -7,7 +7,7 @@
  * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
  * ERR_MOVED (notices), ERR_EXPIRED (a pending delivery). */
 #include "proto/base/minmax.h"
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 #include "proto/base/plant.h"
 #include "storage/apply/alias_members.h"
 #include "storage/apply/handoff_receipt.h"

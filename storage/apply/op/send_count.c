@@ -1,7 +1,7 @@
 /* OpSendCount: counts mail against the totals of its domain and of the cluster. ERR_INVAL, ERR_NOTFOUND (domain). */
 #include <stdio.h>
 
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/apply/op.h"
 #include "storage/directory/send_totals.h"

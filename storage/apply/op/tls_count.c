@@ -1,7 +1,7 @@
 /* OpTlsCount: adds sessions to their rows, and makes room by dropping old rows. From LEVEL_REPORTS on it records that
  * their domains are owed a report. ERR_LIMIT: too many counts. ERR_INVAL: a bad text, or a day after tomorrow, whose
  * row would not age. */
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "storage/apply/op.h"
 #include "storage/directory/reports.h"
 #include "storage/directory/tls_counts.h"

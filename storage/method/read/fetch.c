@@ -2,8 +2,8 @@
  * for a page, texts are copied from the records, which are decoded only as far as the columns need. ERR_NOTFOUND,
  * ERR_INVAL. */
 #include "proto/base/scope.h"
+#include "proto/mail/fetch_columns.h"
 #include "proto/message/preview.h"
-#include "proto/rpc/fetch_columns.h"
 #include "storage/mailbox/ahead.h"
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/content.h"

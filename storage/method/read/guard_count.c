@@ -1,5 +1,5 @@
 /* ReadGuardCount: a frontend tells what it has counted of clients, and hears what the others have. */
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/abuse_sums.h"
 #include "storage/method/read.h"

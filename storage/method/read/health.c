@@ -1,6 +1,6 @@
 /* ReadHealth: what this node knows without any other: its figures, the shards that it leads, and the reports of other
  * processes. */
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/node_info.h"
 #include "storage/method/process_table.h"

@@ -1,6 +1,6 @@
 /* ReadProxyBusy: which held accounts may still have a proxied session. ERR_LIMIT. */
 #include "proto/base/scope.h"
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 #include "proto/schema/proxy.pb-c.h"
 #include "storage/mailbox/remote.h"
 #include "storage/method/proxy_table.h"

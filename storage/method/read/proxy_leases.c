@@ -1,6 +1,6 @@
 /* ReadProxyLeases: a frontend takes, renews and gives back the leases of proxied sessions. ERR_LIMIT, ERR_INVAL. */
 #include "proto/base/scope.h"
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 #include "proto/schema/proxy.pb-c.h"
 #include "storage/mailbox/remote.h"
 #include "storage/method/proxy_table.h"

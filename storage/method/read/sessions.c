@@ -1,6 +1,6 @@
 /* ReadSessions: a frontend sends its sessions, and the answer says which of them are to end: those of removed or
  * disabled accounts, those from before a change of password, and kicked ones. The rest is kept for ReadSessionList. */
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"

@@ -1,12 +1,12 @@
-/* ReadSortKeys: a row of proto/rpc/sort_row.h for each message, a page at a time. A record is decoded only as far as
+/* ReadSortKeys: a row of proto/mail/sort_row.h for each message, a page at a time. A record is decoded only as far as
  * the criteria need, and ARRIVAL and SIZE need none. ERR_NOTFOUND, ERR_INVAL. */
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/sort_row.h"
 #include "proto/message/field.h"
 #include "proto/message/sort_text.h"
-#include "proto/rpc/sort_row.h"
 #include "proto/schema/sort.pb-c.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"

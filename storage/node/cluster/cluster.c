@@ -4,7 +4,7 @@
 #include "proto/base/thread.h"
 #include "proto/base/metrics.h"
 #include "proto/base/metrics_find.h"
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/left_replicas.h"

@@ -6,7 +6,7 @@
 
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/dialer.h"
+#include "proto/rpc/transport/dialer.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"

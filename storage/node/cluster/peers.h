@@ -2,7 +2,7 @@
  * Links). Pings and their answers, which confirm who leads, pass by the volume (there, Reads). */
 #pragma once
 
-#include "proto/rpc/address.h"
+#include "proto/rpc/transport/address.h"
 #include "storage/node/node_common.h"
 
 struct node_config;

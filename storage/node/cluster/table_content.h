@@ -1,7 +1,7 @@
 /* The cluster's tables as a node uses them: checked, and unpacked into arrays. */
 #pragma once
 
-#include "proto/rpc/tables.h"
+#include "proto/cluster/tables.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "proto/base/id.h"
-#include "proto/rpc/address.h"
-#include "proto/rpc/tables.h"
+#include "proto/cluster/tables.h"
+#include "proto/rpc/transport/address.h"
 #include "proto/schema/read.pb-c.h"
 
 #define GOSSIP_NEIGHBOURS 6 /* that answer; those that do not are asked besides */

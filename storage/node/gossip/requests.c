@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/node/gossip/gossip_internal.h"
 
 #define ANSWER_SLOW_MS 500              /* an answer that took longer says nothing exact about a clock */

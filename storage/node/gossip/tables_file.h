@@ -6,7 +6,7 @@
 #pragma once
 
 #include "proto/base/id.h"
-#include "proto/rpc/tables.h"
+#include "proto/cluster/tables.h"
 
 #define TABLES_FILE_BYTES_MAX ((size_t)16 << 20)
 

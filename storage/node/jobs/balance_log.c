@@ -2,7 +2,7 @@
 
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
-#include "proto/rpc/balance_words.h"
+#include "proto/cluster/balance_words.h"
 
 #define LINES_MAX 16 /* a round; further moves are counted by reason */
 

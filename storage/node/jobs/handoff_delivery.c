@@ -2,8 +2,8 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/kv_scope.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/frame.h"
+#include "proto/mail/flags.h"
+#include "proto/rpc/transport/frame.h"
 #include "replication/log/body.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/handoff_driver.h"

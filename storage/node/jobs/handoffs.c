@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/handoff_driver.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"

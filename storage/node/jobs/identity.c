@@ -4,7 +4,7 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/volume_health.h"
 #include "replication/volume_owner.h"
 

@@ -1,4 +1,4 @@
-/* The cluster's level (proto/rpc/level.h): the directory's leader raises it when every member says that its program
+/* The cluster's level (proto/cluster/level.h): the directory's leader raises it when every member says that its program
  * knows the next one. */
 #pragma once
 

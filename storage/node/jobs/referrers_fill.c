@@ -2,7 +2,7 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/referrers.h"
 #include "storage/node/cluster/node_table.h"

@@ -5,7 +5,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "storage/node/node_dir.h"
 
 #define RETRY_MS 60000 /* after a write has failed */

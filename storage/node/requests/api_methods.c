@@ -1,8 +1,8 @@
 #include "storage/node/requests/api_methods.h"
 
 #include "proto/base/scope.h"
-#include "proto/rpc/frame.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/transport/frame.h"
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "storage/mailbox/pb.h"

@@ -1,4 +1,4 @@
-/* Change hints (proto/rpc/frame.h says what subscribers may rely on). The volume's thread only. */
+/* Change hints (proto/rpc/transport/frame.h says what subscribers may rely on). The volume's thread only. */
 #pragma once
 
 #include "proto/rpc/server.h"

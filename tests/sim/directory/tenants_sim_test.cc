@@ -4,7 +4,7 @@
  *     - on every replica the counts are those of the rows, and no tenant is above a limit
  *     - at the end the tenants have as many users as the answers say */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/apply/entry.h"
 #include "storage/check/check.h"
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 #include "../storage/wire.h"

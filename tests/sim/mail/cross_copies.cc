@@ -1,7 +1,7 @@
 /* COPY and MOVE between accounts: the frontends that ask for them (frontend/backend/copy.c), and the leaders that drive
  * them (storage/node/jobs/cross_copies.c). */
 extern "C" {
-#include "proto/rpc/actor.h"
+#include "proto/mail/actor.h"
 #include "storage/apply/cross_driver.h"
 }
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/flags.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/flags.h"
 }
 
 #include "../storage/wire.h"

@@ -2,7 +2,7 @@
  * NOTIFY does, and brings a mailbox whose MODSEQ has changed up to date as QRESYNC does. Each step is a call of its
  * own, so faults and other devices come between any two. In the end the copy must equal the server. */
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "proto/schema/folder_changes.pb-c.h"
 }
 

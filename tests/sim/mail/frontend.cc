@@ -1,7 +1,7 @@
 /* A call of a frontend. It asks the node that it takes for the leader, again and again with the same id, until there is
  * an answer or the deadline has passed. Answers to earlier attempts still count. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "../storage/wire.h"

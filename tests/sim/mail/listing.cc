@@ -1,6 +1,6 @@
 /* Lists the messages of a folder, with their dates. */
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 #include "../storage/wire.h"

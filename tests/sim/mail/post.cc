@@ -2,8 +2,8 @@
 
 extern "C" {
 #include "proto/base/hash.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/flags.h"
 #include "replication/log/log.h"
 #include "storage/check/check.h"
 }

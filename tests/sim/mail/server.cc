@@ -1,7 +1,7 @@
 /* What a node does with a request, as storage/node does it: writes go to the volume as entries, some of them checked
  * before; reads are answered by the leader once a majority has confirmed that it leads. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/method/method.h"

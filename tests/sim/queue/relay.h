@@ -1,10 +1,10 @@
 /* One life of a simulated relay, with the remote servers that it talks to. It takes work from every node, obeys
- * proto/rpc/queue_lease.h, and reports each result until it has a receipt. */
+ * proto/mail/queue_lease.h, and reports each result until it has a receipt. */
 #pragma once
 
 extern "C" {
-#include "proto/rpc/queue_lease.h"
-#include "proto/rpc/queue_orphans.h"
+#include "proto/mail/queue_lease.h"
+#include "proto/mail/queue_orphans.h"
 }
 
 #include "sending.h"

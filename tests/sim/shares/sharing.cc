@@ -4,7 +4,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "proto/schema/rights.pb-c.h"
 }
 

@@ -1,8 +1,8 @@
 /* What clients ask for, drawn from the seed and the committed state. */
 extern "C" {
+#include "proto/cluster/level.h"
+#include "proto/mail/flags.h"
 #include "proto/message/message.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
 }
 
 #include "world.h"

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/abuse.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
-#include "proto/rpc/report.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/abuse.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/report.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/report.pb-c.h"
 }

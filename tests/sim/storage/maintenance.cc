@@ -3,7 +3,7 @@
  */
 extern "C" {
 #include "replication/offline/check.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/summarizing.h"
 #include "storage/check/check.h"

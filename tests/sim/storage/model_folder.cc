@@ -1,7 +1,7 @@
 #include "model.h"
 
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace mail

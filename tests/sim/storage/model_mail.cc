@@ -4,7 +4,7 @@
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace mail

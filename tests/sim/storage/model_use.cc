@@ -1,7 +1,7 @@
 /* The model of special uses: they follow the known names, and end below Trash. */
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/special_use.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/special_use.h"
 }
 
 #include "model.h"

@@ -2,7 +2,7 @@
 
 extern "C" {
 #include "proto/base/rng.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 #include "world.h"

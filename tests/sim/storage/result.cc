@@ -1,5 +1,5 @@
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/apply/fsm.h"
 #include "storage/mailbox/keyword.h"
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 }
 
 #include "world.h"

@@ -1,7 +1,7 @@
 /* Sieve scripts: what clients ask for, what the model makes of it, and how the reads must agree. A large put is given
  * up after its first piece, which no reader may notice. */
 extern "C" {
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 }
 
 #include "world.h"

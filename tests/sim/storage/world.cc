@@ -3,8 +3,8 @@
 extern "C" {
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/flags.h"
 #include "replication/log/log.h"
 #include "storage/apply/packed_check.h"
 }

@@ -9,7 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/socket.h"
+#include "proto/rpc/transport/socket.h"
 #include "storage/backup/backup_chains.h"
 #include "storage/backup/backup_damaged.h"
 #include "storage/directory/nodes.h"

@@ -2,7 +2,7 @@
  * are valid as such, else in UTF-8. Pure; results lie in the arena. */
 #pragma once
 
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 #define DISK_NAME_SUBSCRIPTIONS "subscriptions"
 #define DISK_NAME_SUBSCRIPTIONS_HEADER "V\t2"

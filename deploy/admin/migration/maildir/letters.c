@@ -1,7 +1,7 @@
 #include "deploy/admin/migration/maildir/letters.h"
 
 #include "deploy/admin/migration/maildir/lines.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/keyword.h"
 
 /* In the order in which they are written. */

@@ -3,7 +3,7 @@
 #include "deploy/admin/migration/maildir/reading.h"
 #include "deploy/admin/migration/maildir/file_list.h"
 #include "proto/base/explain.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define UNSEEN_ROUNDS 3 /* a file that so many rounds in a row have not seen is gone */
 

@@ -12,7 +12,7 @@
 #include "deploy/admin/migration/maildir/walk.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define FOLDERS_BYTES_MAX ((size_t)64 * 1024 * 1024)
 #define SUBSCRIPTIONS_BYTES_MAX ((size_t)16 * 1024 * 1024)

@@ -7,7 +7,7 @@
 #include "deploy/admin/migration/maildir/reading.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 
 #define SCRIPT_SUFFIX ".sieve"
 #define LONE_SCRIPT "dovecot.orig" /* Dovecot's name for an active script that is a file of its own */

@@ -6,7 +6,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define PARSED_BYTES_MAX (4 * RESPONSE_LINES_BYTES_MAX)
 /* Of one wait, besides those for the messages of the open folder. */

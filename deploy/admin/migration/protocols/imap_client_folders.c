@@ -7,10 +7,10 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/namespace.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/namespace.h"
 
 #define NAMES_MAX 100000 /* of one LIST or LSUB */
 #define NAME_BYTES_MAX 16384

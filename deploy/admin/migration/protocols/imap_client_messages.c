@@ -9,7 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define LIST_TRIES 3
 #define REPORT_HEADER_BYTES_MAX 2048

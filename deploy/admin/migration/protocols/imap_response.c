@@ -2,7 +2,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/imap/imap_date.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define RIGHTS_MAX 10000 /* lines of one ACL */
 #define FIELDS_BEFORE_OCTETS 6

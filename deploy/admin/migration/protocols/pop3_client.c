@@ -6,7 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define TOPS_PIPELINED 100
 #define SESSIONS_MAX 1000

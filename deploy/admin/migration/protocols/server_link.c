@@ -6,7 +6,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 
 #define SILENCE_MS_MAX 300000 /* Dovecot may index a large folder before it answers */
 #define LEAVE_MS 1000

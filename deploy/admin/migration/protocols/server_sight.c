@@ -4,7 +4,7 @@
 
 #include "deploy/admin/migration/protocols/imap_response.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 #define PARSED_BYTES_MAX (256 * 1024)
 #define SENTENCE_BYTES_MAX 1024

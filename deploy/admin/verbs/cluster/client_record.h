@@ -3,7 +3,7 @@
 
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/limits/networks.h"
-#include "proto/rpc/abuse.h"
+#include "proto/mail/abuse.h"
 #include "proto/schema/abuse.pb-c.h"
 
 /* One: "ip". */

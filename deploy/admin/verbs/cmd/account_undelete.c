@@ -7,7 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 #include "storage/mailbox/name.h"
 
 #define ROW_BYTES 12 /* OpUndelete.rows: le64 ms, le32 UID */

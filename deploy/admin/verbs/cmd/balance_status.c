@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/balance.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/balance_words.h"
+#include "proto/cluster/balance_words.h"
 
 static const struct verb_cell node_cells[] = {
     {"node", CELL_NUMBER, "its id"},

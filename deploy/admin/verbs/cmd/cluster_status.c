@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/cluster/damage.h"
 #include "deploy/admin/verbs/cluster/risk.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 
 static const struct verb_param params[] = {
     {"shards", PARAM_FLAG, PARAM_OPTION, "also each shard's leader"},

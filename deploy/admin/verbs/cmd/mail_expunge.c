@@ -10,7 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/fetch_columns.h"
+#include "proto/mail/fetch_columns.h"
 #include "storage/mailbox/pb.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/verbs/users/account.h"

@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "deploy/admin/verbs/own_arena.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define NAMES_MAX 10

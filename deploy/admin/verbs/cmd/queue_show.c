@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "storage/queue/queue_filter.h"
 
 #define NAME "%-12s  "

@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "storage/directory/directory.h"
 
 #define DESTINATIONS_KEPT 500 /* beyond these the smallest makes room, so its count begins anew */

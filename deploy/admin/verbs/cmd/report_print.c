@@ -6,7 +6,7 @@
 #include "deploy/config/local_time.h"
 #include "deploy/config/parts/reports.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 
 #define NO_SENDER "unset@example.invalid"
 #define WHY_BYTES 1024

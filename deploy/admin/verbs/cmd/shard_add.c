@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/cluster/growth.h"
 #include "deploy/admin/verbs/sending/queue.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 static const struct verb_param params[] = {
     {"count", PARAM_NUMBER, PARAM_POSITION, "how many are added", .otherwise = "1", .min = 1, .excludes = "total"},

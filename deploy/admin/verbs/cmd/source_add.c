@@ -14,9 +14,9 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/namespace.h"
 #include "proto/message/domain_name.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/namespace.h"
 
 #define TEXT_BYTES_MAX 4096 /* of each option */
 #define CA_BYTES_MAX (48 * 1024)

@@ -2,8 +2,8 @@
 #include "deploy/admin/verbs/page.h"
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/minmax.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/trace_id.h"
 
 static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {

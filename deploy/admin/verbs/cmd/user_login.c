@@ -1,8 +1,8 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/logins/login_names.h"
 #include "deploy/admin/verbs/users/account.h"
+#include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/login.h"
 
 static enum err login_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {

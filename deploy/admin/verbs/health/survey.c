@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/minmax.h"
-#include "proto/rpc/address.h"
+#include "proto/rpc/transport/address.h"
 #include "storage/directory/nodes.h"
 
 #define NAME_CHARACTERS_MAX 64

@@ -1,7 +1,7 @@
 /* What the storage nodes have said about the service, as one view. Pure. */
 #pragma once
 
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 #include "proto/schema/read.pb-c.h"
 
 struct health_node {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 
 #define VERB_PROTOCOLS_MAX 4
 

@@ -7,7 +7,7 @@
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
 #include "deploy/admin/verbs/own_arena.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 _Static_assert(QUEUE_PARCEL_RCPTS_MAX <= 64, "each recipient has a bit");
 

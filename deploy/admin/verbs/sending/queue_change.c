@@ -5,7 +5,7 @@
 
 #include "deploy/admin/verbs/access.h"
 #include "deploy/admin/verbs/audit.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))

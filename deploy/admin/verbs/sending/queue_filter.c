@@ -6,9 +6,9 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/queue.h"
 
 #define SITE_DIGITS 16
 

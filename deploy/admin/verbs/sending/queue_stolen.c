@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/sending/queue_change.h"
 #include "deploy/admin/verbs/tenants/tenant.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 
 /* Another sender's message. Its handoffs are listed one after the other, and can be held only together. */
 struct waiting {

@@ -4,8 +4,8 @@
 
 #include "deploy/admin/verbs/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "proto/mail/script.h"
 #include "proto/message/mail_address.h"
-#include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
 
 /* --- the backend --- */

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "frontend/backend/backend_caches.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 #include "storage/mailbox/pb.h"
 
 #define KIND PB__SETTING_KIND__SETTING_SIEVE_GLOBAL

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/users/mailboxes.h"
 #include "frontend/backend/metadata.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/metadata.h"
+#include "proto/mail/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 
 #define NODES_MAX (SCRIPT_STORE_SCRIPTS_MAX + 100)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 /* domain: as it is stored. */
 MUST_CHECK enum err verb_namespace_default(struct verb *v, const char *domain, struct folder_namespace *out);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "proto/base/bytes.h"
-#include "proto/rpc/fetch_columns.h"
+#include "proto/mail/fetch_columns.h"
 
 #define FETCH_ROW_KEYWORDS_MAX 1024
 

@@ -1,8 +1,8 @@
-/* The namespaces of accounts (proto/rpc/namespace.h). */
+/* The namespaces of accounts (proto/mail/namespace.h). */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "proto/rpc/namespace.h"
+#include "proto/mail/namespace.h"
 
 #define VERB_NAMESPACE_PARAMS                                                                                          \
     {"prefix", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "INBOX. or INBOX/, or '' for none", .label = "TEXT"},        \

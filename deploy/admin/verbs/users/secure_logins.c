@@ -7,7 +7,7 @@
 #include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/secure.h"
-#include "proto/rpc/login.h"
+#include "proto/mail/login.h"
 #include "storage/mailbox/key.h"
 #include "storage/mailbox/pb.h"
 

@@ -1,10 +1,10 @@
 #include "deploy/admin/verbs/users/upload.h"
 
 #include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/line_end.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/line_end.h"
 #include "storage/mailbox/pb.h"
 
 enum err verb_upload_send(struct verb_upload *u, enum method method, const ProtobufCMessage *op,

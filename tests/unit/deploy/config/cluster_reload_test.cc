@@ -7,7 +7,7 @@ extern "C" {
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/tls_session.h"
+#include "proto/rpc/tls/tls_session.h"
 }
 
 #include "tests/unit/proto/rpc/certs_fixture.h"

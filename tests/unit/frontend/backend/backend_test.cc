@@ -3,7 +3,7 @@
 extern "C" {
 #include "frontend/backend/watch_mute.h"
 #include "proto/base/mem.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 TEST_F(SessionTest, ACallReturnsTheUnpackedReply)

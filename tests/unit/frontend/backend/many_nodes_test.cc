@@ -7,7 +7,7 @@ extern "C" {
 #include "frontend/backend/any_shard.h"
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/nodes_internal.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/placement.pb-c.h"
 #include "proto/schema/session.pb-c.h"
 }

@@ -3,7 +3,7 @@ extern "C" {
 #include "frontend/backend/body_step.h"
 #include "proto/base/mem.h"
 #include "proto/pack/blob.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/frontend/backend/cluster_fixture.hh"

@@ -3,7 +3,7 @@
 extern "C" {
 #include "frontend/imap/imap_fetch.h"
 #include "proto/base/bytes.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace

@@ -2,7 +2,7 @@
 
 extern "C" {
 #include "frontend/imap/imap_date.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace

@@ -5,7 +5,7 @@
 extern "C" {
 #include "frontend/imap/imap_esearch.h"
 #include "frontend/imap/imap_mailbox_filter.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace

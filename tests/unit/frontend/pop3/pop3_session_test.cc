@@ -10,7 +10,7 @@ extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "proto/base/uidset.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace

@@ -10,7 +10,7 @@ extern "C" {
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 }
 
 namespace

@@ -8,7 +8,7 @@ extern "C" {
 #include "frontend/route/route_hops.h"
 #include "frontend/route/router.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 }
 
 namespace

@@ -7,7 +7,7 @@ extern "C" {
 #include "frontend/backend/settings.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 }
 
 #include "tests/unit/storage/node/node_fixture.hh"

@@ -8,7 +8,7 @@ extern "C" {
 #include "frontend/sign/srs_senders.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/frontend/backend/backend_fixture.hh"

@@ -7,7 +7,7 @@ extern "C" {
 #include <string>
 
 extern "C" {
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 }
 
 namespace

@@ -10,9 +10,9 @@ extern "C" {
 #include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
-#include "proto/rpc/flags.h"
-#include "proto/rpc/level.h"
-#include "proto/rpc/queue.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/queue.h"
 }
 
 namespace

@@ -1,5 +1,5 @@
 extern "C" {
-#include "proto/rpc/address.h"
+#include "proto/rpc/transport/address.h"
 }
 
 #include <gtest/gtest.h>

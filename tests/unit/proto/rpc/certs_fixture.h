@@ -16,7 +16,7 @@
 #include <vector>
 
 extern "C" {
-#include "proto/rpc/tls.h"
+#include "proto/rpc/tls/tls.h"
 }
 
 namespace

@@ -1,5 +1,5 @@
 extern "C" {
-#include "proto/rpc/frame.h"
+#include "proto/rpc/transport/frame.h"
 }
 
 #include <gtest/gtest.h>

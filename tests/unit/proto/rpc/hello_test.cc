@@ -4,8 +4,8 @@
 
 extern "C" {
 #include "proto/base/bytes.h"
-#include "proto/rpc/hello.h"
-#include "proto/rpc/links.h"
+#include "proto/rpc/links/hello.h"
+#include "proto/rpc/links/links.h"
 }
 
 namespace

@@ -7,8 +7,8 @@
 #include <filesystem>
 
 extern "C" {
-#include "proto/rpc/hello.h"
-#include "proto/rpc/links.h"
+#include "proto/rpc/links/hello.h"
+#include "proto/rpc/links/links.h"
 }
 
 namespace

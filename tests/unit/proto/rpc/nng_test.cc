@@ -11,8 +11,8 @@
 
 extern "C" {
 #include "proto/base/metrics.h"
-#include "proto/rpc/nng_conn.h"
-#include "proto/rpc/stream.h"
+#include "proto/rpc/transport/nng_conn.h"
+#include "proto/rpc/transport/stream.h"
 }
 
 namespace

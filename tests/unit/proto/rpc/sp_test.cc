@@ -10,7 +10,7 @@
 
 extern "C" {
 #include "proto/base/metrics.h"
-#include "proto/rpc/wire.h"
+#include "proto/rpc/transport/wire.h"
 }
 
 using namespace std::string_literals;

@@ -8,7 +8,7 @@
 #include <fcntl.h>
 
 extern "C" {
-#include "proto/rpc/tls_session.h"
+#include "proto/rpc/tls/tls_session.h"
 }
 
 namespace

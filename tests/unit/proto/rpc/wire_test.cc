@@ -3,8 +3,8 @@
 #include <string>
 
 extern "C" {
-#include "proto/rpc/frame.h"
-#include "proto/rpc/wire.h"
+#include "proto/rpc/transport/frame.h"
+#include "proto/rpc/transport/wire.h"
 }
 
 using namespace std::string_literals;

@@ -2,7 +2,7 @@
 #pragma once
 
 extern "C" {
-#include "proto/rpc/actor.h"
+#include "proto/mail/actor.h"
 #include "storage/apply/cross_driver.h"
 }
 

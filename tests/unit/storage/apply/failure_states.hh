@@ -5,8 +5,8 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/namespace.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/namespace.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/placement.pb-c.h"

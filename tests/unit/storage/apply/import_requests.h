@@ -6,9 +6,9 @@
 #include <vector>
 
 extern "C" {
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/migration.h"
 #include "proto/rpc/method.h"
-#include "proto/rpc/migration.h"
 #include "proto/schema/migration.pb-c.h"
 }
 

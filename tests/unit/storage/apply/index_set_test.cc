@@ -1,6 +1,6 @@
 /* The switch of an account's full-text index. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/storage/apply/move_rig.h"

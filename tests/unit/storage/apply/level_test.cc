@@ -1,5 +1,5 @@
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include <gtest/gtest.h>

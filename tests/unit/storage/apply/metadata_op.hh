@@ -4,7 +4,7 @@
 #include <optional>
 
 extern "C" {
-#include "proto/rpc/metadata.h"
+#include "proto/mail/metadata.h"
 #include "proto/schema/metadata.pb-c.h"
 }
 

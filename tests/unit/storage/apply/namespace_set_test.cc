@@ -1,7 +1,7 @@
 /* An account's prefix and separator. */
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/namespace.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/namespace.h"
 }
 
 #include "tests/unit/storage/apply/move_rig.h"

@@ -4,8 +4,8 @@
 #include <optional>
 
 extern "C" {
+#include "proto/mail/outcome.h"
 #include "proto/rpc/method.h"
-#include "proto/rpc/outcome.h"
 }
 
 #include "tests/unit/storage/queue/queue_requests.h"

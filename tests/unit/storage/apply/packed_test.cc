@@ -6,7 +6,7 @@
 #include <thread>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/apply/packed_check.h"
 }
 

@@ -1,6 +1,6 @@
 /* A removed account is kept when the leader says so, comes back as it was, and is erased when its time is over. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/restorable.h"
 }
 

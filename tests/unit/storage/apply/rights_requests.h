@@ -5,7 +5,7 @@
 #include <utility>
 
 extern "C" {
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "proto/schema/rights.pb-c.h"
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 extern "C" {
-#include "proto/rpc/script.h"
+#include "proto/mail/script.h"
 #include "proto/schema/script.pb-c.h"
 }
 

@@ -1,6 +1,6 @@
 /* An account's Sieve scripts: pieces, drafts, quotas, and how they follow the account. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/script.h"
 }
 

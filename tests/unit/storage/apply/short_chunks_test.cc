@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
 #include "storage/apply/fsm.h"

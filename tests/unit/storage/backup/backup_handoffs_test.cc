@@ -1,6 +1,6 @@
 /* Mail that is on its way between shards while they are saved is there once after a restore. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "shards.h"

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

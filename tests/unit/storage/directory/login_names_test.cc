@@ -1,6 +1,6 @@
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/login.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/login.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

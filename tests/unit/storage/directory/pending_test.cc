@@ -1,6 +1,6 @@
 /* The states of a pending domain. Each test ends with a check of the rows. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

@@ -2,7 +2,7 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

@@ -4,7 +4,7 @@
 #include <deque>
 
 extern "C" {
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "proto/schema/report.pb-c.h"
 }
 

@@ -1,6 +1,6 @@
 extern "C" {
 #include "storage/directory/reports.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/tls_report.pb-c.h"
 }
 

@@ -5,7 +5,7 @@ extern "C" {
 #include <functional>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

@@ -1,7 +1,7 @@
 /* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows.
  */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/directory/revocations.h"
 }
 

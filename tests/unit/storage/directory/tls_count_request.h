@@ -2,7 +2,7 @@
 #pragma once
 
 extern "C" {
-#include "proto/rpc/report.h"
+#include "proto/mail/report.h"
 #include "proto/schema/tls_report.pb-c.h"
 }
 

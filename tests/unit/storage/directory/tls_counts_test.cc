@@ -5,8 +5,8 @@ extern "C" {
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/report.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/report.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

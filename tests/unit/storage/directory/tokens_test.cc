@@ -1,6 +1,6 @@
 extern "C" {
 #include "storage/directory/tokens.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "proto/schema/replica.pb-c.h"
 }
 

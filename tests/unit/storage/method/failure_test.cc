@@ -4,8 +4,8 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/sort_row.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/sort_row.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
 #include "proto/schema/replica.pb-c.h"

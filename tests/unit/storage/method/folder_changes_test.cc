@@ -1,6 +1,6 @@
 /* The folder log, and what ReadFolderChanges tells the owner and guests. */
 extern "C" {
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
 #include "storage/mailbox/ahead.h"

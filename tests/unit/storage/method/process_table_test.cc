@@ -9,7 +9,7 @@ extern "C" {
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/figures.h"
+#include "proto/cluster/figures.h"
 }
 
 namespace

@@ -1,7 +1,7 @@
 #include "tests/unit/storage/apply/shard.h"
 
 extern "C" {
-#include "proto/rpc/proxy.h"
+#include "proto/mail/proxy.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
 }

@@ -1,8 +1,8 @@
 #include "tests/unit/storage/apply/shard.h"
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/login.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/login.h"
 #include "storage/method/node_info.h"
 }
 

@@ -1,6 +1,6 @@
 extern "C" {
 #include "storage/node/node_dir.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 }
 
 #include <gtest/gtest.h>

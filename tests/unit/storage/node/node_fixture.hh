@@ -19,9 +19,9 @@
 extern "C" {
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/mail/flags.h"
 #include "proto/message/message.h"
 #include "proto/rpc/client.h"
-#include "proto/rpc/flags.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"

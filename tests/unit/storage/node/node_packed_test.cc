@@ -1,6 +1,6 @@
 /* What the node does for compressed mail beside applying it: the level, the leader's check, and handoffs. */
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/apply/handoff_driver.h"
 }
 

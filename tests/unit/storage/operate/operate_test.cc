@@ -4,8 +4,8 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
-#include "proto/rpc/queue.h"
+#include "proto/cluster/level.h"
+#include "proto/mail/queue.h"
 #include "storage/queue/send_counter.h"
 #include "storage/queue/trace.h"
 }

@@ -7,7 +7,7 @@
 #include <vector>
 
 extern "C" {
-#include "proto/rpc/queue.h"
+#include "proto/mail/queue.h"
 #include "proto/schema/queue.pb-c.h"
 }
 

@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/queue/queue_index.h"
 #include "storage/queue/trace.h"
 }

@@ -3,7 +3,7 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/migration.h"
+#include "proto/mail/migration.h"
 }
 
 #include "tests/unit/storage/apply/outcome_rig.h"

@@ -5,7 +5,7 @@
 #include <set>
 
 extern "C" {
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/scheduler/queue_stats.h"
 #include "storage/mailbox/moving.h"
 }

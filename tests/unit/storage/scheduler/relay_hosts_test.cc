@@ -1,7 +1,7 @@
 /* The leases of relays whose pod is dead, or that an operator knows to be dead. */
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 #include "proto/schema/queue_admin.pb-c.h"
 }
 

@@ -1,6 +1,6 @@
 /* What the scheduler does as time passes: leases lapse, parcels age, the queue is counted. */
 extern "C" {
-#include "proto/rpc/queue_lease.h"
+#include "proto/mail/queue_lease.h"
 }
 
 #include "tests/unit/storage/scheduler/host.h"

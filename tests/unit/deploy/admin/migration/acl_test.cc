@@ -5,7 +5,7 @@ extern "C" {
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "proto/rpc/rights.h"
+#include "proto/mail/rights.h"
 }
 
 namespace

@@ -9,7 +9,7 @@ extern "C" {
 
 extern "C" {
 #include "proto/base/scope.h"
-#include "proto/rpc/level.h"
+#include "proto/cluster/level.h"
 #include "storage/node/indexer/index_file.h"
 #include "storage/node/indexer/index_job.h"
 #include "storage/node/indexer/job_queue.h"

@@ -17,7 +17,7 @@
 extern "C" {
 #include "deploy/admin/migration/maildir/maildir_reader.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 namespace fs = std::filesystem;

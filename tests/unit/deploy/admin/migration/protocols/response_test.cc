@@ -4,7 +4,7 @@ extern "C" {
 #include "deploy/admin/migration/protocols/imap_response.h"
 #include "deploy/admin/migration/protocols/sieve_client.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/flags.h"
+#include "proto/mail/flags.h"
 }
 
 using namespace std::string_literals;
