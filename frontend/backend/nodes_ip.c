@@ -1,6 +1,6 @@
-/* Reaches a node at its IP address while its name does not lead to it (proto/rpc/transport/address.h). Other nodes say in their
- * maps where they hear it from. That address gets a slot of its own, which takes the row's calls once the right node
- * has answered there, and gives them back when the name works again. Refresh thread. */
+/* Reaches a node at its IP address while its name does not lead to it (proto/rpc/transport/address.h). Other nodes say
+ * in their maps where they hear it from. That address gets a slot of its own, which takes the row's calls once the
+ * right node has answered there, and gives them back when the name works again. Refresh thread. */
 #include <string.h>
 
 #include "frontend/backend/nodes_internal.h"

@@ -1,6 +1,6 @@
 /* How a user whose separator is "." writes the name of a share. Each dot of the address and of the owner's folders
- * would reach the client as "/" (proto/mail/namespace.h), and programs that keep folders as directories skip such names.
- * So from the level with the "@" on, a dot is written as "^":
+ * would reach the client as "/" (proto/mail/namespace.h), and programs that keep folders as directories skip such
+ * names. So from the level with the "@" on, a dot is written as "^":
  *
  *   plain name                          escaped name                        on the wire
  *   Other Users/a.b@example.test/v1.2   Other Users/a^b@example^test/v1^2   Other Users.a^b@example^test.v1^2

@@ -2,10 +2,10 @@
  * say it (struct rpc_change).
  *
  * Hints may be lost with a slow subscriber or a broken link. So every second each node says how many it has sent
- * (proto/rpc/transport/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs of the
- * accounts that are watched here and live in shards that the node may lead. So it does when the node's epoch or link
- * has changed, and in a shard whose leader has changed. For that it must know each account's shard: it follows a move
- * by the hint of the old shard, and by the calls that are sent on from there.
+ * (proto/rpc/transport/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs
+ * of the accounts that are watched here and live in shards that the node may lead. So it does when the node's epoch or
+ * link has changed, and in a shard whose leader has changed. For that it must know each account's shard: it follows a
+ * move by the hint of the old shard, and by the calls that are sent on from there.
  *
  * Threads: on_hint and on_link on the transport's, on_source and on_leader on the map's, add and remove on loops, the
  * checker on its own. Accounts are spread over stripes, each with a lock that is held for moments. */

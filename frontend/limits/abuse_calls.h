@@ -1,4 +1,5 @@
-/* Calls to the shards that keep what the cluster knows of clients (proto/mail/abuse.h), from a thread that may block. */
+/* Calls to the shards that keep what the cluster knows of clients (proto/mail/abuse.h), from a thread that may block.
+ */
 #pragma once
 
 #include "frontend/backend/backend.h"

@@ -26,8 +26,8 @@ struct entry_warnings {
 };
 
 struct entry_head {
-    uint8_t level; /* the cluster's level when the entry was proposed (proto/cluster/level.h): decides what the entry means.
-                      0 counts as 1 */
+    uint8_t level; /* the cluster's level when the entry was proposed (proto/cluster/level.h): decides what the entry
+                      means. 0 counts as 1 */
     uint16_t method;
     bool keep; /* set by the leader: what this entry expunges can be brought back (storage/apply/lazy_expunge.h) */
     struct entry_warnings warnings;

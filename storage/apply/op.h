@@ -93,8 +93,8 @@ struct storage_op {
     /* Refused above the disk watermark. Not set for what frees space and for bookkeeping. */
     bool grows;
     bool takes_body; /* may come with an attachment */
-    /* The cluster's level that a request needs (proto/cluster/level.h); 0: the first. With level_field only requests that
-     * have that field, or one with a higher number, need it. */
+    /* The cluster's level that a request needs (proto/cluster/level.h); 0: the first. With level_field only requests
+     * that have that field, or one with a higher number, need it. */
     uint8_t level;
     uint32_t level_field;
     /* May be NULL. Replaces both where the level depends on what a field holds. */

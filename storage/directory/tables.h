@@ -1,5 +1,5 @@
-/* The directory's rows that make up the cluster's tables (proto/cluster/tables.h). The kinds are ordered by how many rows
- * they may have, and `last` is the last kind that a caller needs. */
+/* The directory's rows that make up the cluster's tables (proto/cluster/tables.h). The kinds are ordered by how many
+ * rows they may have, and `last` is the last kind that a caller needs. */
 #pragma once
 
 #include "proto/cluster/tables.h"

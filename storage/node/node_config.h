@@ -54,7 +54,8 @@ struct node_config {
     bool zone_follows;         /* node_set_zone gives the zone later; until then the row keeps the one that it has */
     uint64_t replace_after_ms; /* a node that is not reached for so long is replaced where there is room; 0: never */
     uint32_t first_replicas;   /* of a cluster that this node founds; 0: the default */
-    uint8_t level_max; /* of the cluster, as long as this node has a say (proto/cluster/level.h); 0: as the program knows */
+    uint8_t
+        level_max; /* of the cluster, as long as this node has a say (proto/cluster/level.h); 0: as the program knows */
     const char *peer_listen; /* where other nodes dial; NULL or empty: this one stays alone */
     bool operators;          /* rpc_tls knows a CA of operators: frontends may ask for what they need only */
     bool frontend_here;      /* so may this process */

@@ -8,10 +8,10 @@
  *     level 2
  *
  * `made` is added once the store has a replica of every shard: from then on a store that is missing, or has fewer, has
- * lost the node's votes and is refused. `level` is the cluster's (proto/cluster/level.h) once that is above the first; the
- * format is 2 then, so that a program older than levels refuses the directory, and a later one does so if it does not
- * know the level. A directory of another format version is refused. Files are written
- * under a new name, flushed and renamed, so that they are whole or absent.
+ * lost the node's votes and is refused. `level` is the cluster's (proto/cluster/level.h) once that is above the first;
+ * the format is 2 then, so that a program older than levels refuses the directory, and a later one does so if it does
+ * not know the level. A directory of another format version is refused. Files are written under a new name, flushed and
+ * renamed, so that they are whole or absent.
  *
  * A directory that waits to join a cluster has `node.claim`, the token by which it claims its row of the node table:
  *

@@ -3,8 +3,8 @@
  * Wall clocks differ, and a leader may believe that it leads while no relay can reach it. So neither a lease's end
  * nor the time of leading decides. The leader looks at the shard's leases in rounds. Each round commits an entry, and
  * the next one begins after a pause from that commit. A lease lapses when it has stayed the same for pauses that add up
- * to its length: by then its relay has stopped sending (proto/mail/queue_lease.h), and could have committed a result all
- * along.
+ * to its length: by then its relay has stopped sending (proto/mail/queue_lease.h), and could have committed a result
+ * all along.
  *
  * A pod that Kubernetes holds for dead may still run. So its leases lapse in the same way, but after
  * QUEUE_POD_LEASE_MS: a relay in a pod sends no final dot for a lease that has stayed the same for a third of that. */

@@ -1,7 +1,7 @@
 /* RPC from this node to other nodes: for requests that ask to be forwarded (ctl), for proposals to shards that another
  * node leads, and for maps. A node's client connects when it is used, and all share a dialer's threads
- * (proto/rpc/transport/dialer.h). While the link to a node goes to its IP address instead of its name (proto/rpc/transport/address.h), a
- * second client goes there too. */
+ * (proto/rpc/transport/dialer.h). While the link to a node goes to its IP address instead of its name
+ * (proto/rpc/transport/address.h), a second client goes there too. */
 #pragma once
 
 #include "proto/rpc/client.h"
