@@ -1,8 +1,10 @@
 pb_library(pb_zone DIRS deploy/admin/zone LINK pb_dns pb_route pb_sign pb_verify)
 pb_library(pb_account_files DIRS deploy/admin/account_files LINK pb_auth pb_storage PkgConfig::JANSSON)
 
-pb_library(pb_protocols DIRS deploy/admin/migration/protocols LINK pb_source pb_imap)
-pb_library(pb_maildir DIRS deploy/admin/migration/maildir LINK pb_imap pb_storage pb_rpc BZip2::BZip2 PkgConfig::LZ4 PkgConfig::ZLIB PkgConfig::ZSTD)
+pb_library(pb_readers DIRS deploy/admin/readers LINK pb_base)
+pb_library(pb_protocols DIRS deploy/admin/readers/protocols LINK pb_source pb_imap)
+pb_library(pb_maildir DIRS deploy/admin/readers/maildir deploy/admin/readers/maildir/files deploy/admin/readers/maildir/format
+  LINK pb_imap pb_storage pb_rpc BZip2::BZip2 PkgConfig::LZ4 PkgConfig::ZLIB PkgConfig::ZSTD)
 pb_library(pb_count DIRS deploy/admin/migration/count LINK pb_maildir pb_protocols)
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
@@ -10,7 +12,8 @@ list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
 pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_config_parts pb_account_files pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/admin/verbs/cmd verb_def verbs)
 
-pb_library(pb_migration DIRS deploy/admin/migration LINK pb_count pb_verbs pb_pop3)
+pb_library(pb_migration DIRS deploy/admin/migration deploy/admin/migration/import deploy/admin/migration/job
+  LINK pb_readers pb_count pb_verbs pb_pop3)
 
 file(GLOB api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.c)
 list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")

@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "deploy/admin/migration/protocols/source_probe.h"
+#include "deploy/admin/readers/protocols/source_probe.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
 

@@ -3,7 +3,7 @@
 
 Each of the three dies once during an import and once during a switch. In the end each account must have its old mail with its UIDs,
 and each accepted message once."""
-# Covers: deploy/admin/migration
+# Covers: deploy/admin/migration/**
 
 import concurrent.futures
 import contextlib

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Users and domains that are renamed, removed users that come back, default quotas, and single targets of aliases."""
-# Covers: deploy/admin/verbs/users deploy/admin/verbs/directory deploy/admin/verbs/domains storage/directory
+# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/aliases deploy/admin/verbs/directory deploy/admin/verbs/domains
+# Covers: storage/directory
 
 import concurrent.futures
 import contextlib

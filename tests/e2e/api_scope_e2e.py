@@ -3,7 +3,8 @@
 and with another tenant's names in each parameter (deploy/docs/operating/tokens.md).
 
 A new route needs nothing here if its parameters have the usual names. Else it fails until VALUES, SAMPLES or FREE know it."""
-# Covers: deploy/admin/api deploy/admin/verbs deploy/admin/verbs/tenants deploy/admin/verbs/tokens
+# Covers: deploy/admin/api deploy/admin/verbs deploy/admin/verbs/access deploy/admin/verbs/directory deploy/admin/verbs/tenants
+# Covers: deploy/admin/verbs/tokens
 
 import base64
 import hashlib

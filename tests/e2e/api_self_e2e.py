@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What users do for themselves through the API: vacation, forward, senders, scripts and deleted mail."""
-# Covers: deploy/admin/api deploy/admin/verbs/sieve deploy/admin/verbs/users
+# Covers: deploy/admin/api deploy/admin/verbs/sieve deploy/admin/verbs/accounts deploy/admin/verbs/users
 
 import urllib.parse
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Users, aliases, identities, limits and shares through the API, and what a customer may not learn or do by them."""
-# Covers: deploy/admin/api deploy/admin/verbs/users deploy/admin/verbs/apply deploy/admin/verbs/directory
+# Covers: deploy/admin/api deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/import deploy/admin/verbs/apply
+# Covers: deploy/admin/verbs/aliases deploy/admin/verbs/directory
 
 import base64
 import concurrent.futures

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The audit log: every verb of `ctl help` writes its lines or is known to change nothing; who is named; retries; older programs."""
-# Covers: storage/audit deploy/admin/verbs
+# Covers: storage/audit deploy/admin/verbs deploy/admin/verbs/access deploy/admin/verbs/calls
 
 import contextlib
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Accounts move in from a real Courier, by its files and by IMAP and POP3."""
-# Covers: deploy/admin/migration deploy/admin/migration/maildir deploy/admin/migration/protocols
+# Covers: deploy/admin/migration/** deploy/admin/readers/maildir/** deploy/admin/readers/protocols
 
 import glob
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What a transcript (ctl_record_e2e.py) cannot show: terminals, lost output, long lists and large mailboxes; the commands of ctl.md."""
-# Covers: deploy/admin/ctl deploy/admin/ctl/cmd deploy/admin/verbs
+# Covers: deploy/admin/ctl deploy/admin/ctl/cmd deploy/admin/verbs deploy/admin/verbs/context deploy/admin/verbs/calls
 
 import json
 import os

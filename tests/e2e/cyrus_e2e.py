@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """An account is served by a real Cyrus and then moves in, in both of Cyrus's namespaces."""
-# Covers: deploy/admin/migration deploy/admin/migration/protocols frontend/source frontend/proxy
+# Covers: deploy/admin/migration/** deploy/admin/readers/protocols frontend/source frontend/proxy
 
 import case
 import cyrus

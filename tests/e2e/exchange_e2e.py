@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Accounts move in from a server that estimates sizes, throttles, and has no master user. What customers would notice is said before the switch."""
-# Covers: deploy/admin/migration deploy/admin/migration/protocols frontend/source
+# Covers: deploy/admin/migration/** deploy/admin/readers/protocols frontend/source
 
 import itertools
 import json

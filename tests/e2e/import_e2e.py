@@ -2,7 +2,7 @@
 
 PB_IMPORT_USERS sets the number of users in Many, which prints its times. PB_IMPORT_HISTORIES sets the number of seeds in HistoriesAtLength.
 """
-# Covers: deploy/admin/account_files deploy/admin/verbs/users
+# Covers: deploy/admin/account_files deploy/admin/verbs/import deploy/admin/verbs/accounts deploy/admin/verbs/users
 
 import base64
 import csv

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`mail import --late` brings each message that has reached the source since the switch, once."""
-# Covers: deploy/admin/migration deploy/admin/migration/maildir
+# Covers: deploy/admin/migration/** deploy/admin/readers/maildir/**
 
 import json
 import os

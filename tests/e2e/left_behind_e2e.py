@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail that an import would not take is named and stops the switch, and `source add` says what it sees. A real Dovecot writes the files."""
-# Covers: deploy/admin/migration/count deploy/admin/migration/maildir
+# Covers: deploy/admin/migration/count deploy/admin/readers/maildir/**
 
 import gzip
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`mail import` and `mail compare`, whatever the source is: what a run sends, tells and refuses. The sources here are plain files."""
-# Covers: deploy/admin/migration deploy/admin/migration/maildir
+# Covers: deploy/admin/migration/** deploy/admin/readers deploy/admin/readers/maildir/**
 
 import json
 import os

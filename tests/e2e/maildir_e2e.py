@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Maildir files against a real Dovecot: what it wrote comes in as it shows it, and it shows an export as Pillarbox does."""
-# Covers: deploy/admin/migration/maildir
+# Covers: deploy/admin/readers/maildir/**
 
 import glob
 import json

@@ -1,5 +1,5 @@
 """deploy/docs/operating/moving.md, followed as it stands: Debian's Dovecot moves in and back, while mbsync and mpop go on."""
-# Covers: deploy/admin/migration deploy/admin/migration/protocols frontend/proxy deploy/admin/verbs/sources
+# Covers: deploy/admin/migration/** deploy/admin/readers/protocols frontend/proxy deploy/admin/verbs/directory
 
 import collections
 import glob

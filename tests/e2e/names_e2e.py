@@ -2,7 +2,7 @@
 """Which names get into the directory, and what can be done with those that the release before let in.
 
 `names_e2e.py --write PROGRAM` makes that release's data directory (tests/data/levels/README.md)."""
-# Covers: storage/directory deploy/admin/verbs/directory
+# Covers: storage/directory deploy/admin/verbs/aliases deploy/admin/verbs/directory
 
 import json
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`user secure` takes a stolen account back; and sessions that were ended stay so (deploy/docs/operating/limits.md)."""
-# Covers: deploy/admin/verbs/users deploy/admin/verbs/sieve
+# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/sieve
 
 import contextlib
 import json

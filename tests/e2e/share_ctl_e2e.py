@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The verbs for shared folders and teams, and what becomes of rights when users are renamed, moved, removed and restored."""
-# Covers: deploy/admin/verbs/users deploy/admin/verbs/cmd
+# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/cmd
 
 import concurrent.futures
 import contextlib

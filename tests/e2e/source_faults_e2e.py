@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`mail import` reads a scripted old server that misbehaves. The run fails, says why, and leaves the copy as it was."""
-# Covers: deploy/admin/migration/protocols
+# Covers: deploy/admin/readers/protocols
 
 import os
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The rights of shared folders move in from a real Dovecot, and nobody gets more than there."""
-# Covers: deploy/admin/migration deploy/admin/migration/protocols
+# Covers: deploy/admin/migration/** deploy/admin/readers/protocols
 
 import case
 import dovecot

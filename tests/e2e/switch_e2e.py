@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`account switch` with a real Dovecot as the source: holds, failures, the way back, late mail, shared folders, and many accounts."""
-# Covers: deploy/admin/migration frontend/proxy
+# Covers: deploy/admin/migration/** frontend/proxy
 
 import base64
 import hashlib

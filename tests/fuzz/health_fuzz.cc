@@ -10,7 +10,7 @@ extern "C" {
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/process_table.h"
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/context/text.h"
 }
 
 static void findings_check(Pb__ReadHealthResult *answer, struct arena *arena)

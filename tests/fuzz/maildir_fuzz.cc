@@ -5,12 +5,12 @@
 
 extern "C" {
 #include "deploy/admin/migration/count/file_kind.h"
-#include "deploy/admin/migration/maildir/courier.h"
-#include "deploy/admin/migration/maildir/disk_name.h"
-#include "deploy/admin/migration/maildir/letters.h"
-#include "deploy/admin/migration/maildir/listescape.h"
-#include "deploy/admin/migration/maildir/octets.h"
-#include "deploy/admin/migration/maildir/pattern.h"
+#include "deploy/admin/readers/maildir/courier.h"
+#include "deploy/admin/readers/maildir/format/disk_name.h"
+#include "deploy/admin/readers/maildir/format/letters.h"
+#include "deploy/admin/readers/maildir/format/listescape.h"
+#include "deploy/admin/readers/maildir/format/octets.h"
+#include "deploy/admin/readers/maildir/format/pattern.h"
 #include "proto/base/assert.h"
 #include "proto/base/piece.h"
 }

@@ -1,6 +1,6 @@
 /* The file of --passwords. A password that is found is the rest of one of its lines, and a refusal quotes none. */
 extern "C" {
-#include "deploy/admin/migration/passwords.h"
+#include "deploy/admin/migration/job/passwords.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 }

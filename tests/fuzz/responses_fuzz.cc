@@ -4,9 +4,9 @@
 #include <vector>
 
 extern "C" {
-#include "deploy/admin/migration/protocols/imap_response.h"
-#include "deploy/admin/migration/protocols/pop3_match.h"
-#include "deploy/admin/migration/protocols/sieve_client.h"
+#include "deploy/admin/readers/protocols/imap_response.h"
+#include "deploy/admin/readers/protocols/pop3_match.h"
+#include "deploy/admin/readers/protocols/sieve_client.h"
 #include "frontend/imap/imap_parse.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"

@@ -5,7 +5,7 @@
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_openapi.h"
 #include "deploy/admin/api/api_queue.h"
-#include "deploy/admin/verbs/result.h"
+#include "deploy/admin/verbs/context/result.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"

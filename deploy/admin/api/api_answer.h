@@ -1,7 +1,7 @@
 /* An answer before it is sent, and the problems (RFC 9457) that it can tell of. Pure. */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 
 #define API_JSON_TYPE "application/json"
 #define API_PROBLEM_TYPE "application/problem+json"

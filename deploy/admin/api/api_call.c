@@ -1,6 +1,6 @@
 #include "deploy/admin/api/api_call.h"
 
-#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/http/http_field.h"
 #include "proto/base/json_outline.h"

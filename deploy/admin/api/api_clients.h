@@ -5,7 +5,7 @@
  * The tables are fixed, and forget. One thread. */
 #pragma once
 
-#include "deploy/admin/verbs/caller.h"
+#include "deploy/admin/verbs/context/caller.h"
 #include "frontend/limits/networks.h"
 
 #define API_BURST_S 10 /* a client may use its rate of so many seconds at once */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/api/api_queue.h"
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"

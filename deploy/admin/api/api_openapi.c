@@ -4,9 +4,9 @@
 
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_schema.h"
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/page.h"
-#include "deploy/admin/verbs/param.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

@@ -1,6 +1,6 @@
 #include "deploy/admin/api/api_params.h"
 
-#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "frontend/http/http_json.h"
 #include "frontend/http/http_request.h"
 #include "proto/base/bom.h"

@@ -2,7 +2,7 @@
  * and the limits on wrong passwords are the same. That code needs fibers, so it has an event loop of its own here. */
 #pragma once
 
-#include "deploy/admin/verbs/call.h"
+#include "deploy/admin/verbs/calls/call.h"
 #include "deploy/config/config.h"
 
 struct api_passwords;

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/note.h"
-#include "deploy/admin/verbs/param.h"
-#include "deploy/admin/verbs/wording.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/context/wording.h"
 #include "proto/base/scope.h"
 
 #define NOTES_BYTES_MAX (64 * 1024)

@@ -1,7 +1,7 @@
 #include "deploy/admin/api/api_routes.h"
 
+#include "deploy/admin/verbs/context/param.h"
 #include "deploy/admin/verbs/json/binding.h"
-#include "deploy/admin/verbs/param.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 

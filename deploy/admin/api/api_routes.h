@@ -1,7 +1,7 @@
 /* The routes, as the descriptors name them: "PUT|PATCH /v1/users/{address}", and further ones behind ", ". Pure. */
 #pragma once
 
-#include "deploy/admin/verbs/def.h"
+#include "deploy/admin/verbs/context/def.h"
 #include "proto/base/buf.h"
 
 #define API_ROUTES_MAX 512

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "proto/base/piece.h"
 

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "deploy/admin/api/api_auth.h"
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/audit_words.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/audit_words.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
 #include "proto/base/clock.h"

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/config/config.h"
 #include "deploy/admin/backup/ctl_hold.h"
 #include "deploy/admin/backup/ctl_lacks.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "replication/volume_health.h"
 
 #define DAMAGE_MAX (4 * VOLUME_DAMAGE_MAX)

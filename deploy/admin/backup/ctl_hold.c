@@ -1,7 +1,7 @@
 #include "deploy/admin/backup/ctl_hold.h"
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "proto/base/clock.h"
 #include "proto/base/job.h"

@@ -3,13 +3,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/backup/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_account.h"
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
 

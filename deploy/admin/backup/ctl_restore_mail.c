@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/backup/ctl_restore.h"
-#include "deploy/admin/verbs/users/fetch_rows.h"
-#include "deploy/admin/verbs/users/upload.h"
+#include "deploy/admin/verbs/accounts/fetch_rows.h"
+#include "deploy/admin/verbs/accounts/upload.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "deploy/admin/verbs/parallel.h"

@@ -1,4 +1,4 @@
-/* `pillarbox ctl` as a caller of verbs (deploy/admin/verbs/caller.h): it gives them files, prompts and the
+/* `pillarbox ctl` as a caller of verbs (deploy/admin/verbs/context/caller.h): it gives them files, prompts and the
  * configuration, and prints what they give. */
 #pragma once
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "deploy/admin/ctl/ctl_text.h"
-#include "deploy/admin/verbs/note.h"
+#include "deploy/admin/verbs/context/note.h"
 
 /* A reader that has gone (`| head`) knows that it gets no more. */
 static enum err document_fail(struct verb *v, const struct ctl_document *d)

@@ -4,7 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 
 /* All zero, it goes to stdout. */
 struct ctl_document {

@@ -2,7 +2,7 @@
  * $XDG_STATE_HOME, or in ~/.local/state. */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 
 /* As verb_caller.import_key. */
 MUST_CHECK enum err ctl_import_key(struct verb *v, bool create, struct buf *out, struct buf *why);

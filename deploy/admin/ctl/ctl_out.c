@@ -6,8 +6,8 @@
 
 #include "deploy/admin/ctl/ctl_columns.h"
 #include "deploy/admin/ctl/ctl_text.h"
+#include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/json/writer.h"
-#include "deploy/admin/verbs/wording.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/buf.h"
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/context/text.h"
 
 /* Control characters and bytes that are not UTF-8 become question marks for everybody. For people, so do the characters
  * that reverse text (proto/base/bidi.h); a script needs them to name the folder or user that has them. */

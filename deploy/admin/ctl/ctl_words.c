@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/param.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 

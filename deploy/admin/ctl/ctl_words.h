@@ -2,7 +2,7 @@
  * the descriptor, and neither prints. */
 #pragma once
 
-#include "deploy/admin/verbs/caller.h"
+#include "deploy/admin/verbs/context/caller.h"
 
 #define CTL_USAGE_BYTES 512
 

@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/migration/import.h"
-#include "deploy/admin/migration/lists.h"
-#include "deploy/admin/migration/size_check.h"
+#include "deploy/admin/migration/import/import.h"
+#include "deploy/admin/migration/import/size_check.h"
 #include "deploy/admin/migration/special_folders.h"
+#include "deploy/admin/readers/lists.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 

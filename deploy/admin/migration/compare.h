@@ -1,7 +1,7 @@
 /* Compares an account with its source, whatever the stamps say. */
 #pragma once
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 
 /* The job's source is open. Each difference and each failure is a problem of the job. With `octets` it reads all bodies
  * of both sides. */

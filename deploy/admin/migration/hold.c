@@ -1,6 +1,6 @@
 #include "deploy/admin/migration/hold.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/mail/proxy.h"

@@ -2,7 +2,7 @@
  * failures as the job's problems. */
 #pragma once
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 
 struct hold {
     struct account_job *job;

@@ -1,10 +1,10 @@
 /* `mail import --late`. Files are told from old mail by their names (seen_files.h). A server's messages are told by a
  * mark for each folder: the UID from which on the account has not got them. The entry that stores a message also stores
  * its name or moves the mark, so a repeated run doubles nothing. */
-#include "deploy/admin/migration/import.h"
+#include "deploy/admin/migration/import/import.h"
+#include "deploy/admin/migration/import/seen_files.h"
 #include "deploy/admin/migration/left_behind.h"
-#include "deploy/admin/migration/lists.h"
-#include "deploy/admin/migration/seen_files.h"
+#include "deploy/admin/readers/lists.h"
 #include "proto/base/scope.h"
 
 struct late_folder {

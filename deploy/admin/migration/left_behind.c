@@ -1,10 +1,10 @@
 #include "deploy/admin/migration/left_behind.h"
 
 #include "deploy/admin/migration/count/count.h"
-#include "deploy/admin/migration/lists.h"
+#include "deploy/admin/migration/import/seen_files.h"
+#include "deploy/admin/migration/job/mixed_reader.h"
 #include "deploy/admin/migration/maildir_owner.h"
-#include "deploy/admin/migration/mixed_reader.h"
-#include "deploy/admin/migration/seen_files.h"
+#include "deploy/admin/readers/lists.h"
 #include "proto/base/scope.h"
 
 #define COUNT_BYTES_MAX ((size_t)256 << 20)

@@ -1,7 +1,7 @@
 /* Names the mail of a source that the import has not taken, by a count of its own (count/). */
 #pragma once
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 
 // clang-format off
 #define LEFT_BEHIND_PARAM \

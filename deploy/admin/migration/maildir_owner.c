@@ -1,10 +1,10 @@
 #include "deploy/admin/migration/maildir_owner.h"
 
-#include "deploy/admin/migration/maildir/pattern.h"
-#include "deploy/admin/migration/maildir/tree.h"
+#include "deploy/admin/readers/maildir/files/tree.h"
+#include "deploy/admin/readers/maildir/format/pattern.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 

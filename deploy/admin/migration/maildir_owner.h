@@ -4,7 +4,7 @@
 
 #include <sys/stat.h>
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 
 /* The address of another account whose source has this directory as its Maildir, in the verb's arena. It tries the
  * addresses that the path's last parts spell. NULL: none is found, also after an error. */

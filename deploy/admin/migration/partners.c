@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "frontend/backend/shares.h"
 #include "proto/base/scope.h"
 

@@ -2,7 +2,7 @@
  * switched owner's folder, and a switched guest has no access to a remote owner's. So they are switched together. */
 #pragma once
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 
 /* Sorts a run's accounts into groups, by their places in its selection. */
 struct partners {

@@ -1,6 +1,6 @@
 #include "deploy/admin/migration/special_folders.h"
 
-#include "deploy/admin/migration/lists.h"
+#include "deploy/admin/readers/lists.h"
 #include "proto/mail/flags.h"
 
 enum err special_folders_name(struct account_job *j, struct folder_namespace names, Pb__OpRemoteSet *io)

@@ -1,7 +1,7 @@
 /* The special folders that an account gets at its switch, because its source lacks them. Storage makes them. */
 #pragma once
 
-#include "deploy/admin/migration/job.h"
+#include "deploy/admin/migration/job/job.h"
 #include "proto/mail/namespace.h"
 
 /* Gives the request the names of the source's --uses, in the verb's arena. names: the source's namespace. */

@@ -1,14 +1,14 @@
 #include "deploy/admin/migration/switch.h"
 
 #include "deploy/admin/migration/compare.h"
-#include "deploy/admin/migration/customer_notes.h"
 #include "deploy/admin/migration/hold.h"
-#include "deploy/admin/migration/import.h"
+#include "deploy/admin/migration/import/customer_notes.h"
+#include "deploy/admin/migration/import/import.h"
+#include "deploy/admin/migration/import/seen_files.h"
 #include "deploy/admin/migration/left_behind.h"
 #include "deploy/admin/migration/partners.h"
-#include "deploy/admin/migration/seen_files.h"
 #include "deploy/admin/migration/special_folders.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

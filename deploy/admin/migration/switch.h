@@ -1,7 +1,7 @@
 /* Makes remote accounts local (README.md). */
 #pragma once
 
-#include "deploy/admin/migration/run.h"
+#include "deploy/admin/migration/job/run.h"
 
 /* An account that fails is counted and named, and stays remote, with its lasting hold if it had one. One that is local
  * already loses only its hold. */

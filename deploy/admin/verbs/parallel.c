@@ -2,8 +2,8 @@
 
 #include <sched.h>
 
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "frontend/backend/gateways.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"

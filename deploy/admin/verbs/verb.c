@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/verb.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/tls/tls.h"
 

@@ -1,14 +1,14 @@
 /* The operator's verbs (README.md). A verb includes this header; a caller runs verbs by it. */
 #pragma once
 
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/call.h"
-#include "deploy/admin/verbs/note.h"
-#include "deploy/admin/verbs/page.h"
-#include "deploy/admin/verbs/param.h"
-#include "deploy/admin/verbs/resource.h"
-#include "deploy/admin/verbs/result.h"
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/calls/call.h"
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/context/resource.h"
+#include "deploy/admin/verbs/context/result.h"
+#include "deploy/admin/verbs/context/text.h"
 
 /* Prepares the context for one run. The caller outlives it, and so does the name. Close it also if this fails. */
 MUST_CHECK enum err verb_open(struct verb *v, const struct verb_caller *caller, const char *name);

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "deploy/config/parts/cluster_tls.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "deploy/config/parts/kubernetes.h"
 #include "deploy/program/launch.h"

@@ -1,6 +1,6 @@
 #include "deploy/program/scaling/stop_check.h"
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/config/parts/kubernetes.h"
 #include "deploy/program/join/calls.h"
 #include "deploy/program/scaling/drain_check.h"

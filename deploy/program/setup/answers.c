@@ -12,7 +12,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/context/text.h"
 
 #define PASSWORD_BYTES_MAX 1024
 

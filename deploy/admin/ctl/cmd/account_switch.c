@@ -3,7 +3,7 @@
 #include "deploy/admin/migration/left_behind.h"
 #include "deploy/admin/migration/partners.h"
 #include "deploy/admin/migration/switch.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {

@@ -1,9 +1,9 @@
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/migration/cluster_reader.h"
-#include "deploy/admin/migration/maildir/maildir_writer.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/migration/job/cluster_reader.h"
+#include "deploy/admin/readers/maildir/maildir_writer.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "proto/base/scope.h"
 
 #define EXPORT_TEXTS_BYTES_MAX ((size_t)256 << 20)

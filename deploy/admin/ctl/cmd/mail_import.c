@@ -1,6 +1,6 @@
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/migration/customer_notes.h"
-#include "deploy/admin/migration/import.h"
+#include "deploy/admin/migration/import/customer_notes.h"
+#include "deploy/admin/migration/import/import.h"
 #include "deploy/admin/migration/left_behind.h"
 #include "proto/base/scope.h"
 

@@ -7,8 +7,8 @@
 #include "deploy/admin/migration/count/count.h"
 #include "deploy/admin/migration/count/file_kind.h"
 #include "deploy/admin/migration/count/message_files.h"
-#include "deploy/admin/migration/maildir/pattern.h"
-#include "deploy/admin/migration/maildir/tree.h"
+#include "deploy/admin/readers/maildir/files/tree.h"
+#include "deploy/admin/readers/maildir/format/pattern.h"
 #include "proto/base/explain.h"
 
 #define DEPTH_MAX 48

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "deploy/admin/migration/count/count.h"
-#include "deploy/admin/migration/protocols/imap_client.h"
+#include "deploy/admin/readers/protocols/imap_client.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 

@@ -1,6 +1,6 @@
 #include "deploy/admin/migration/count/file_kind.h"
 
-#include "deploy/admin/migration/maildir/octets.h"
+#include "deploy/admin/readers/maildir/format/octets.h"
 #include "proto/base/piece.h"
 
 static bool bytes_contain(struct slice bytes, const char *text)

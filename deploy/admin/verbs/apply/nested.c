@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
+#include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "deploy/admin/verbs/json/writer.h"
-#include "deploy/admin/verbs/wording.h"
 #include "proto/base/scope.h"
 
 #define ARGUMENTS_BYTES_MAX (4 * 1024 * 1024)

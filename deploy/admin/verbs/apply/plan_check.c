@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/config/config.h"

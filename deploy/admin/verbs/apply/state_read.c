@@ -1,12 +1,12 @@
 /* A tenant's state as the cluster has it. */
 #include "deploy/admin/verbs/apply/state.h"
 
-#include "deploy/admin/verbs/directory/alias.h"
-#include "deploy/admin/verbs/directory/scope.h"
+#include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/json/binding.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
-#include "deploy/admin/verbs/users/batch.h"
 #include "proto/base/scope.h"
 
 #define SHOWN_BYTES_MAX (1024 * 1024)

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/balance.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 
 static const struct shard_id directory = {0};
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "replication/volume_health.h"
 
 #define ASKED_MAX 256   /* bodies and rows of one request; with the longest keys they fit into a frame */

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/pb.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
 enum err verb_index_begin(struct verb *v, struct verb_index *out)
 {

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/shards.h"
 
 enum err verb_node_list(struct verb *v, struct verb_node_list *out)

@@ -1,7 +1,7 @@
 /* The node table, as verbs change it. */
 #pragma once
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/verb.h"
 #include "storage/directory/nodes.h"
 

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/cluster/risk.h"
 
-#include "deploy/admin/verbs/call.h"
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/call.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "proto/schema/placement.pb-c.h"
 
 #define CALL_MS 3000

@@ -1,7 +1,7 @@
 /* What the loss of each zone and host would stop, by the shards' voters as the directory's leader knows them. */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 #include "storage/node/balance/shards_at_risk.h"
 
 /* The result lies in the arena. It asks once, waits for three seconds at most, and reports nothing, so it suits a verb

@@ -1,13 +1,13 @@
 #include "deploy/admin/account_files/export.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/directory/vacation.h"
+#include "deploy/admin/verbs/users/vacation.h"
 #include "deploy/admin/verbs/logins/login_names.h"
-#include "deploy/admin/verbs/users/walk.h"
-#include "deploy/admin/verbs/own_arena.h"
+#include "deploy/admin/verbs/accounts/walk.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "proto/base/scope.h"
 
 #define LINE_BYTES_MAX (1024 * 1024)

@@ -1,5 +1,5 @@
+#include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/walk.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only its users"},

@@ -1,9 +1,9 @@
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/cluster/shards.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/account.h"
 
 #define POLL_MS 200
 

@@ -1,8 +1,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/users/kept.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/kept.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/aliases/alias_targets.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err alias_add_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,

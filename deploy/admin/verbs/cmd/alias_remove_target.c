@@ -1,6 +1,6 @@
-#include "deploy/admin/verbs/directory/alias_targets.h"
+#include "deploy/admin/verbs/aliases/alias_targets.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/shorter_name.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {

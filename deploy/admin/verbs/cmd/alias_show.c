@@ -1,6 +1,6 @@
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/resource.h"
 #include "storage/mailbox/key.h"
 
 static const struct verb_param params[] = {

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/apply/plan.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "proto/base/scope.h"

@@ -1,9 +1,9 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/page.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"

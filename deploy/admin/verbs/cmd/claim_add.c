@@ -1,11 +1,11 @@
 /* Until a claim is proven, nothing shows whether the domain is hosted here. */
 #include <stdio.h>
 
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/domains/zone.h"
 #include "deploy/admin/verbs/tenants/claims.h"
-#include "deploy/admin/verbs/tenants/limits.h"
 #include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tenants/yield.h"

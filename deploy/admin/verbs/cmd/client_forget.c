@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/client_record.h"
 #include "deploy/admin/verbs/verb.h"
 

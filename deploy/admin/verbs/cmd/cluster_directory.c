@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/schema/placement.pb-c.h"
 #include "storage/directory/cluster.h"

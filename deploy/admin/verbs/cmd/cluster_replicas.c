@@ -1,5 +1,5 @@
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err odd_number_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)

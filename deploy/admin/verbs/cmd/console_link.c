@@ -1,7 +1,7 @@
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/console_url.h"
 #include "deploy/admin/verbs/tokens/rights.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/config/config.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/kept.h"
+#include "deploy/admin/verbs/accounts/kept.h"
 #include "proto/base/scope.h"
 
 #define PAUSE_MS (5 * 60 * 1000) /* a longer one begins a new group */

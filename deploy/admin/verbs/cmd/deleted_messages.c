@@ -1,9 +1,9 @@
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/kept.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/page.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/users/kept.h"
 #include "proto/base/minmax.h"
 
 static const struct verb_param params[] = {

@@ -1,5 +1,5 @@
 #include "deploy/admin/verbs/domains/add.h"
-#include "deploy/admin/verbs/domains/add_pending.h"
+#include "deploy/admin/verbs/tenants/add_pending.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {

@@ -1,8 +1,8 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/default_namespace.h"
+#include "deploy/admin/verbs/accounts/namespace.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/users/default_namespace.h"
-#include "deploy/admin/verbs/users/namespace.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},

@@ -2,11 +2,11 @@
 
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/tenants/limits.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/domains/state.h"
 #include "storage/directory/directory.h"
 #include "deploy/admin/verbs/verb.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},

@@ -1,10 +1,10 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/relayed.h"
+#include "deploy/admin/verbs/domains/relayed.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/key.h"

@@ -1,10 +1,10 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/directory/alias.h"
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/items.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/users/items.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/relayed.h"
+#include "deploy/admin/verbs/domains/relayed.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "frontend/route/route_mx.h"
 #include "frontend/route/route_rule.h"

@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/parallel.h"
-#include "deploy/admin/verbs/directory/relayed.h"
-#include "deploy/admin/verbs/directory/rename.h"
+#include "deploy/admin/verbs/domains/relayed.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/logins/masters.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/tenants/moves.h"
+#include "deploy/admin/verbs/directory/limits.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/ties.h"

@@ -2,15 +2,15 @@
  * hand the domain over, stop its mail, or prove it. Anybody may give them with the values that they have. */
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/domains/alias_domain.h"
 #include "deploy/admin/verbs/domains/state.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/tenants/moves.h"
 #include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/pending.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "its name, in either spelling; only a provider adds one"},

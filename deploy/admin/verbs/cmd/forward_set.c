@@ -1,6 +1,6 @@
-#include "deploy/admin/verbs/directory/forward.h"
+#include "deploy/admin/verbs/aliases/forward.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/resource.h"
 #include "proto/message/mail_address.h"
 
 #define FORWARD_TARGETS_MAX 20

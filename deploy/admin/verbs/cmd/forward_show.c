@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/forward.h"
+#include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/directory/names.h"
 
 static const struct verb_param params[] = {

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/users/identity.h"
 #include "proto/message/mail_address.h"
 #include "deploy/admin/verbs/verb.h"
 

@@ -1,7 +1,7 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/directory/aliases_of.h"
-#include "deploy/admin/verbs/directory/scope.h"
+#include "deploy/admin/verbs/aliases/aliases_of.h"
+#include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/verb.h"

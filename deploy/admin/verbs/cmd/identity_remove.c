@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err grant_remove(struct verb *v, Pb__Identities *identities, char *address, size_t at)

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/users/identity.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "who sends", .label = "USER"},

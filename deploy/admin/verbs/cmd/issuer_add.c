@@ -1,5 +1,5 @@
 /* Each domain names its issuer in a setting of its own. Those are written first, and count once the issuer is there. */
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/domains/external_login.h"

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/resource.h"
 #include "deploy/admin/verbs/sending/limit.h"
 #include "deploy/admin/verbs/verb.h"
 

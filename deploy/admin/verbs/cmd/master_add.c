@@ -1,6 +1,6 @@
 /* The master is stored before its domains, so a command that is cut short leaves one that can do less, and no id of
  * nobody. */
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/logins/options.h"

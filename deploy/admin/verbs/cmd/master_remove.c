@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/logins/masters.h"
 
 static const struct verb_param params[] = {

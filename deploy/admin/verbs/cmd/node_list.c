@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/verb.h"
 #include "storage/directory/nodes.h"
 

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/domains/public.h"
 #include "deploy/admin/verbs/verb.h"

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 #include "storage/queue/queue_filter.h"

@@ -1,9 +1,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
-#include "deploy/admin/verbs/own_arena.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue_lease.h"
 #include "proto/schema/queue_admin.pb-c.h"

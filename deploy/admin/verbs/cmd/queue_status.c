@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/minmax.h"

@@ -1,6 +1,6 @@
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/sending/route.h"
 #include "deploy/admin/verbs/verb.h"

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err sender_allow_run(struct verb *v)

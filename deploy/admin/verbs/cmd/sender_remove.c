@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err remove_edit(struct verb *v, const struct verb_senders *given, struct verb_senders *io)

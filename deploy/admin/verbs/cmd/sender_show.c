@@ -1,5 +1,5 @@
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/senders.h"
+#include "deploy/admin/verbs/users/senders.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

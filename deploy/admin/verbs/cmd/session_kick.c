@@ -1,5 +1,5 @@
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/session.h"
 
 static const struct verb_param params[] = {

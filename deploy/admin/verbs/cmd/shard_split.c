@@ -1,6 +1,6 @@
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
 #include "deploy/admin/verbs/cluster/shards.h"
 #include "proto/base/minmax.h"

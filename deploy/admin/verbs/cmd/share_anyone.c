@@ -1,7 +1,7 @@
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/users/share.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 

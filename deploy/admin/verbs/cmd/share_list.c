@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/share.h"
+#include "deploy/admin/verbs/accounts/share.h"
 
 static const struct verb_param params[] = {
     {"user", PARAM_USER, PARAM_SUBJECT, "an owner or a grantee", .member = "address"},

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/share.h"
+#include "deploy/admin/verbs/accounts/share.h"
 
 static const struct verb_param params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"

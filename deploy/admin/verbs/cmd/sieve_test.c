@@ -1,7 +1,7 @@
 /* Runs scripts as a delivery does, with the same host, and gives the result instead of carrying it out. */
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "deploy/admin/verbs/sieve/sieve_test.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/config/config.h"
 #include "frontend/sieve_host/script_deliver.h"

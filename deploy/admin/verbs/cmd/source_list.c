@@ -1,5 +1,5 @@
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/sources/source.h"
+#include "deploy/admin/verbs/directory/source.h"
 
 static const struct verb_cell rows[] = {
     {"name", CELL_TEXT, "the source's name"},

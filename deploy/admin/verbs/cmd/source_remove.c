@@ -1,9 +1,9 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/sources/source.h"
-#include "deploy/admin/verbs/users/walk.h"
+#include "deploy/admin/verbs/directory/source.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 

@@ -1,5 +1,5 @@
-#include "deploy/admin/verbs/directory/identity.h"
-#include "deploy/admin/verbs/users/share.h"
+#include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/users/identity.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},

@@ -1,5 +1,5 @@
 #include "deploy/admin/verbs/apply/state.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "proto/base/scope.h"
 
 #define DOCUMENT_BYTES_MAX ((size_t)1 << 30)

@@ -1,5 +1,5 @@
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
 
 static const struct verb_param params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},

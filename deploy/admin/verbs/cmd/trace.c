@@ -1,5 +1,5 @@
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/page.h"
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/minmax.h"
 #include "proto/mail/trace_id.h"

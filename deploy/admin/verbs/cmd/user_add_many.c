@@ -1,9 +1,9 @@
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/accounts/quota.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/batch.h"
 #include "deploy/admin/verbs/users/credentials.h"
-#include "deploy/admin/verbs/users/quota.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "of the users"},

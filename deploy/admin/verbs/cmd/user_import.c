@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/verb.h"
 

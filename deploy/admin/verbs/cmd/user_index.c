@@ -1,8 +1,8 @@
 #include <string.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/verb.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

@@ -1,7 +1,7 @@
+#include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/scope.h"
-#include "deploy/admin/verbs/users/batch.h"
-#include "deploy/admin/verbs/users/usage.h"
 
 static const struct verb_param params[] = {
     VERB_LIST_PARAMS,

@@ -1,6 +1,6 @@
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/logins/login_names.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
 

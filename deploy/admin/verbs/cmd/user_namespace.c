@@ -1,7 +1,7 @@
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/mailboxes.h"
+#include "deploy/admin/verbs/accounts/namespace.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/account.h"
-#include "deploy/admin/verbs/users/mailboxes.h"
-#include "deploy/admin/verbs/users/namespace.h"
 
 #define NAMED_MAX 10
 

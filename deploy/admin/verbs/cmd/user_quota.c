@@ -1,8 +1,8 @@
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/users/change.h"
-#include "deploy/admin/verbs/users/usage.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

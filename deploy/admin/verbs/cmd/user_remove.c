@@ -1,11 +1,11 @@
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/apply/nested.h"
-#include "deploy/admin/verbs/directory/identity.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/shorter_name.h"
-#include "deploy/admin/verbs/resource.h"
 #include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/memberships.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"

@@ -1,13 +1,13 @@
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/rename.h"
-#include "deploy/admin/verbs/directory/shorter_name.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/tenants/moves.h"
+#include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
+#include "deploy/admin/verbs/directory/limits.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},

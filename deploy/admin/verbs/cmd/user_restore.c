@@ -3,15 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/shorter_name.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/tenants/moves.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/users/removed.h"
-#include "deploy/admin/verbs/users/share.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/name.h"

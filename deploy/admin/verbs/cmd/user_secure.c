@@ -3,16 +3,16 @@
  * depends on an earlier run, so one that was interrupted is repeated. */
 #include <stdio.h>
 
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/sieve/sieve_running.h"
 #include "deploy/admin/verbs/tokens/token.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/users/secure.h"
 #include "deploy/admin/verbs/users/session.h"
-#include "deploy/admin/verbs/users/share.h"
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/backend_node.h"
 #include "proto/base/scope.h"

@@ -1,10 +1,10 @@
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/usage.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/resource.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
-#include "deploy/admin/verbs/users/usage.h"
 #include "proto/message/mail_address.h"
 
 static const struct verb_param params[] = {

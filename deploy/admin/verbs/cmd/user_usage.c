@@ -1,10 +1,10 @@
 #include <stdlib.h>
 
+#include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/scope.h"
-#include "deploy/admin/verbs/users/batch.h"
-#include "deploy/admin/verbs/users/usage.h"
 #include "deploy/config/config.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"

@@ -1,7 +1,7 @@
 #include "deploy/admin/account_files/vacation.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/vacation.h"
-#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/users/vacation.h"
 #include "deploy/config/config.h"
 
 /* Other verbs read "7d" as a week ago, which nobody means here. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/minmax.h"
-#include "deploy/admin/verbs/own_arena.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "storage/directory/settings.h"
 
 #define CHANGE_TRIES 50

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/domains/add.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/dkim.h"
 

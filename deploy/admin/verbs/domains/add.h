@@ -1,7 +1,7 @@
 /* A new domain. */
 #pragma once
 
-#include "deploy/admin/verbs/call.h"
+#include "deploy/admin/verbs/calls/call.h"
 
 /* Accepts mail for the domain. One that is new gets its first DKIM keys, if they are wanted and DNS can have its name.
  * Reports its failure. */

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/domains/alias_domain.h"
 
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/names.h"
 
 #define CHAIN_MAX 10

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/domains/dkim.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/zone.h"
 #include "deploy/config/local_time.h"

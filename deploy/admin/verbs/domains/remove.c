@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/domains/remove.h"
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/zone/zone.h"

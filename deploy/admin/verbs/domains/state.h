@@ -1,9 +1,9 @@
 /* A domain with its owner and its main settings, as `domain show` and `domain set` give it. */
 #pragma once
 
-#include "deploy/admin/verbs/directory/relayed.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
-#include "deploy/admin/verbs/users/quota.h"
+#include "deploy/admin/verbs/accounts/quota.h"
+#include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/domains/relayed.h"
 #include "proto/schema/setting.pb-c.h"
 #include "storage/directory/tenants.h"
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/wording.h"
+#include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/zone/zone_summary.h"
 #include "deploy/config/parts/routing.h"
 #include "proto/base/clock.h"

@@ -2,8 +2,8 @@
 
 #include <pthread.h>
 
-#include "deploy/admin/verbs/call.h"
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/call.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "frontend/backend/backend_node.h"
 #include "proto/base/scope.h"

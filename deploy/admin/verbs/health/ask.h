@@ -1,7 +1,7 @@
 /* Asks all storage nodes for their health at once, through the verb's node. It needs no leader. */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 #include "deploy/admin/verbs/health/survey.h"
 
 /* The survey is complete, and lies in the verb's arena. It has no map if the verb's node does not answer within a few

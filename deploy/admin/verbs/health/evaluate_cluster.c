@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
 #include "proto/base/minmax.h"

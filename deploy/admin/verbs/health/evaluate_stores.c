@@ -1,9 +1,9 @@
 /* Each node's disk, and the damage in its store. */
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
-#include "deploy/admin/verbs/wording.h"
 #include "proto/base/minmax.h"
 
 #define ROOM_BYTES_MIN (UINT64_C(1) << 30)

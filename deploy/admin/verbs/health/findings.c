@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/context/text.h"
 #include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 

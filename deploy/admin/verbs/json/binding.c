@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/note.h"
-#include "deploy/admin/verbs/param.h"
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "proto/base/minmax.h"
 
 #define NUMBER_BYTES 32

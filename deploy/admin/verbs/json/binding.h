@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 
 /* As the `member` of a PARAM_INPUT: it is the whole body of a request, whose query has the other parameters. */
 #define VERB_WHOLE_BODY "."

@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/result.h"
-#include "deploy/admin/verbs/text.h"
+#include "deploy/admin/verbs/context/result.h"
+#include "deploy/admin/verbs/context/text.h"
 #include "proto/base/assert.h"
 #include "proto/base/bidi.h"
 #include "proto/base/minmax.h"

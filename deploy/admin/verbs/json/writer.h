@@ -3,7 +3,7 @@
  * A dot in a cell's name nests. The cells of one nested object must follow each other. */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 
 /* A list or an object that has been begun. */
 struct verb_json_part {

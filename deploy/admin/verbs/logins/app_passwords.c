@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/logins/options.h"
-#include "deploy/admin/verbs/users/account.h"
 
 enum err verb_app_passwords_read(struct verb *v, const char *address, const Pb__ResolvedTarget **out_user,
                                  const Pb__Credentials **out)

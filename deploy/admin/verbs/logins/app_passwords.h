@@ -1,7 +1,7 @@
 /* An account's application passwords. */
 #pragma once
 
-#include "deploy/admin/verbs/call.h"
+#include "deploy/admin/verbs/calls/call.h"
 
 /* Finds and reads the user. Reports its failure. In the arena. */
 MUST_CHECK enum err verb_app_passwords_read(struct verb *v, const char *address, const Pb__ResolvedTarget **out_user,

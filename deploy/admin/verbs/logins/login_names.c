@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/logins/login_names.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/logins/options.h"

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/sending/limit.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
 

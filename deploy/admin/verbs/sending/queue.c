@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/scope.h"
-#include "deploy/admin/verbs/own_arena.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "storage/mailbox/pb.h"
 
 #define CURSOR_BYTES_MAX 512

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/mail/queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)

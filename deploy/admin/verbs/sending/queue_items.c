@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/bytes.h"

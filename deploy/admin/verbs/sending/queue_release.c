@@ -2,7 +2,7 @@
  * release names all who count in it: the domain, or everybody. */
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/send_totals.h"

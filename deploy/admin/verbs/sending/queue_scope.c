@@ -1,7 +1,7 @@
 /* The caller's domains, as storage takes them to limit a read of the queue or of the trace. */
 #include <stdlib.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "storage/directory/directory.h"

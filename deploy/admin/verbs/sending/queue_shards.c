@@ -1,9 +1,9 @@
 /* Walks over all shards of accounts, some of which may not answer. */
 #include <stdio.h>
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
-#include "deploy/admin/verbs/cluster/outage.h"
-#include "deploy/admin/verbs/own_arena.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
+#include "deploy/admin/verbs/calls/outage.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/sending/queue.h"
 
 #define ELECTION_POLLS 30 /* while a node is down, a shard has 6 s to elect a leader */

@@ -1,8 +1,8 @@
 /* Finds and holds the mail of a stolen account, for `user secure`. */
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue_cause.h"
 #include "deploy/admin/verbs/sending/queue_change.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
 #include "proto/base/minmax.h"
 #include "proto/mail/queue.h"
 

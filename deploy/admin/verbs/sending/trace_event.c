@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/scope.h"
 #include "storage/queue/queue_scope.h"

@@ -1,7 +1,7 @@
 /* A page of the newest events. Each shard is read backwards, and only as far as its events can still get into the page.
  * The order is by time, then by shard, then by position, and a cursor is those three numbers. */
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/page.h"
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hex.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "proto/mail/script.h"
 #include "proto/message/mail_address.h"

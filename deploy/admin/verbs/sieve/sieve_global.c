@@ -1,5 +1,5 @@
 /* The global scripts of a domain or of the cluster: one setting, changed by compare-and-set. */
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "frontend/backend/backend_caches.h"

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/sieve/sieve_running.h"
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/users/mailboxes.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "frontend/backend/metadata.h"
 #include "proto/base/scope.h"
 #include "proto/mail/metadata.h"

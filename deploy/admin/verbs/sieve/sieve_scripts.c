@@ -1,7 +1,7 @@
 /* An owner's scripts: their list, the one that an operator means, and the active one. */
 #include "deploy/admin/verbs/sieve/sieve.h"
 
-#include "deploy/admin/verbs/resource.h"
+#include "deploy/admin/verbs/context/resource.h"
 #include "proto/base/hash.h"
 
 enum err verb_scripts_list(struct verb_sieve *s, struct verb_scripts *out)

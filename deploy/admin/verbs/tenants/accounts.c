@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/own_arena.h"
-#include "deploy/admin/verbs/users/batch.h"
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 
 #define CURSOR_BYTES 512
 

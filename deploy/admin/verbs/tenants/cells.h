@@ -1,7 +1,7 @@
 /* A tenant as the result of a verb. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 
 extern const struct verb_cell verb_tenant_cells[];
 

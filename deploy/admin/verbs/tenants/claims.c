@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/domains/dkim.h"
-#include "deploy/admin/verbs/tenants/limits.h"
 #include "deploy/admin/zone/zone.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"

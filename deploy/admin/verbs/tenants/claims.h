@@ -1,7 +1,7 @@
 /* A tenant's claims of domains. Whoever can publish a claim's record in the domain's DNS controls the domain. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/zone/zone_dns.h"
 #include "storage/directory/directory.h"
 

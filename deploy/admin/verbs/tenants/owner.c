@@ -3,15 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
 #include "deploy/admin/verbs/tenants/claims.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/tenants/moves.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)
 {

@@ -1,7 +1,7 @@
 /* Gives a domain to a tenant, or takes it away from one. The functions report their failures, and reset the arena. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "storage/directory/tenants.h"
 
 /* A change of owner. It holds its names itself. */

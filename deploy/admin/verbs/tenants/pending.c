@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tenants/pending.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/ties.h"

@@ -2,7 +2,7 @@
  * DNS spells it. Functions report their failures. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "storage/directory/pending.h"
 
 /* As users are told: one that yields, or is aside, is pending too. */

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/parallel.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "storage/directory/departures.h"
 

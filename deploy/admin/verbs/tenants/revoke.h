@@ -1,7 +1,7 @@
 /* Ends the requests of an owner, who may be 0, after accounts have left it (storage/directory/revocations.h). */
 #pragma once
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 #include "proto/base/id.h"
 #include "proto/schema/tenant.pb-c.h"
 

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/alias.h"
-#include "deploy/admin/verbs/directory/scope.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/referrer_search.h"

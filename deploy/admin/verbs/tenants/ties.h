@@ -3,7 +3,7 @@
  * count only within a domain. Domains are as they are stored. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 
 /* As the future owner of a domain that is removed. */
 #define VERB_NO_KEEPER UINT64_MAX

@@ -1,7 +1,7 @@
 /* Changes of a tenant, with their lines in the audit log. */
 #pragma once
 
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 
 /* Lets `edit` change the tenant, which has id 0 if it is new, and stores it unless it is as before. Begins again if
  * somebody else has changed it meanwhile. After an error of `edit` nothing is written. */

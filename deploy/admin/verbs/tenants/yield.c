@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/rename.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 

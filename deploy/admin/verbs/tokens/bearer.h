@@ -3,7 +3,7 @@
 
 #include <netinet/in.h>
 
-#include "deploy/admin/verbs/context.h"
+#include "deploy/admin/verbs/context/context.h"
 #include "proto/schema/token.pb-c.h"
 
 /* The `token` of a struct verb_principal. */

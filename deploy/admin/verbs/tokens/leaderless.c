@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tokens/leaderless.h"
 
-#include "deploy/admin/verbs/cluster/map_facts.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "proto/schema/replica.pb-c.h"
 
 struct cluster_view {

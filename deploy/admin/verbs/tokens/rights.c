@@ -1,8 +1,8 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/logins/options.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
 #include "frontend/limits/networks.h"
 #include "proto/base/clock.h"
 #include "proto/base/piece.h"

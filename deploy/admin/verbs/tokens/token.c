@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "frontend/limits/networks.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tokens/totp.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "proto/base/clock.h"
 #include "storage/mailbox/pb.h"

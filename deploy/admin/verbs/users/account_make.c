@@ -1,11 +1,11 @@
 /* A new account: its name in the directory, then its row in a shard. */
-#include "deploy/admin/verbs/users/account.h"
+#include "deploy/admin/verbs/accounts/account.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/default_namespace.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/shorter_name.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/users/default_namespace.h"
 #include "deploy/admin/verbs/users/left_rights.h"
 #include "deploy/admin/verbs/users/removed.h"
 #include "proto/message/mail_address.h"

@@ -1,10 +1,10 @@
 #include "deploy/admin/verbs/users/change.h"
 
-#include "deploy/admin/verbs/audit.h"
-#include "deploy/admin/verbs/directory/alias.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/tenants/limits.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "frontend/auth/auth.h"
 #include "proto/base/hash.h"
 

@@ -1,7 +1,7 @@
 /* The changes of a user who exists. Each has its line in the audit log. */
 #pragma once
 
-#include "deploy/admin/verbs/users/quota.h"
+#include "deploy/admin/verbs/accounts/quota.h"
 
 /* It points into the arena. */
 struct verb_user_row {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "deploy/admin/verbs/access.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "frontend/auth/auth.h"
 #include "frontend/auth/credentials_digest.h"
 #include "deploy/admin/verbs/verb.h"

@@ -1,7 +1,7 @@
 /* A password that a verb is given, or its hash. The functions report what is wrong with it. */
 #pragma once
 
-#include "deploy/admin/verbs/call.h"
+#include "deploy/admin/verbs/calls/call.h"
 #include "frontend/auth/credentials_hash.h"
 
 /* The parameter that verb_credentials reads. */

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
+#include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/directory/list.h"
-#include "deploy/admin/verbs/users/batch.h"
 
 struct search {
     const uint64_t *ids;

@@ -2,15 +2,15 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/rename.h"
 #include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "storage/mailbox/key.h"
 
 enum err verb_address_free_guard(struct verb *v, const char *param, const char *address)

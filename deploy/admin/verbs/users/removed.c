@@ -1,10 +1,10 @@
 #include "deploy/admin/verbs/users/removed.h"
 
-#include "deploy/admin/verbs/access.h"
-#include "deploy/admin/verbs/directory/rename.h"
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/tenants/tenant.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tokens/token.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 

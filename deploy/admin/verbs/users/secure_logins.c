@@ -1,10 +1,10 @@
 /* The steps of `user secure` that end the ways into an account. */
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/logins/app_passwords.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
-#include "deploy/admin/verbs/users/account.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/secure.h"
 #include "proto/mail/login.h"

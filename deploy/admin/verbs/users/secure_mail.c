@@ -1,8 +1,8 @@
 /* The steps of `user secure` that end what sends mail without a login. */
-#include "deploy/admin/verbs/directory/forward.h"
-#include "deploy/admin/verbs/directory/vacation.h"
+#include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/sieve/sieve_running.h"
 #include "deploy/admin/verbs/users/secure.h"
+#include "deploy/admin/verbs/users/vacation.h"
 #include "proto/base/scope.h"
 
 enum err verb_secure_forward(struct verb *v, struct verb_secure *s)

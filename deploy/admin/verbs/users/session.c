@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/users/session.h"
 
-#include "deploy/admin/verbs/audit.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/clock.h"
 
 #define WAIT_MS 10000

@@ -1,5 +1,5 @@
 extern "C" {
-#include "deploy/admin/migration/acl.h"
+#include "deploy/admin/migration/import/acl.h"
 }
 
 #include <gtest/gtest.h>

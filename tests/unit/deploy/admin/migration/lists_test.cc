@@ -1,5 +1,5 @@
 extern "C" {
-#include "deploy/admin/migration/lists.h"
+#include "deploy/admin/readers/lists.h"
 }
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@ extern "C" {
 #include "deploy/admin/migration/count/count.h"
 }
 
-#include "tests/unit/deploy/admin/migration/maildir/home.hh"
+#include "tests/unit/deploy/admin/readers/maildir/home.hh"
 
 namespace
 {

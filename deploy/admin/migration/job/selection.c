@@ -1,0 +1,216 @@
+#include "deploy/admin/migration/job/selection.h"
+
+#include <stdlib.h>
+
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/directory/list.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "proto/base/bom.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define FILE_BYTES_MAX ((size_t)1 << 30)
+#define WHY_BYTES_MAX 4096
+
+bool selection_is_remote(const Pb__Remote *state)
+{
+    return state->remote;
+}
+
+bool selection_has_source(const Pb__Remote *state)
+{
+    return state->source[0] != '\0';
+}
+
+bool selection_is_switched(const Pb__Remote *state)
+{
+    return selection_has_source(state) && !state->remote;
+}
+
+bool selection_is_given(const struct verb *v)
+{
+    return verb_given(v, "who") || verb_given(v, "all") || verb_given(v, "file");
+}
+
+/* --- names --- */
+
+struct gathering {
+    struct selection *selection;
+    struct buf accounts; /* of struct selected_account */
+};
+
+static void gathering_fini(struct gathering *g)
+{
+    buf_fini(&g->accounts);
+}
+
+static enum err gathering_add(struct gathering *g, const char *name, uint32_t shard, uint64_t id, bool named)
+{
+    const struct selected_account a = {
+        arena_strdup(&g->selection->arena, name), {shard}, {id}, PB__REMOTE__INIT, named};
+    TRY_ALLOC(a.name);
+    return buf_append(&g->accounts, &a, sizeof(a));
+}
+
+static enum err listed_user_gather(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    (void)v;
+    return gathering_add(user, item->name, item->shard, item->account, false);
+}
+
+static enum err domain_gather(struct verb *v, const char *domain, struct gathering *g)
+{
+    const char *stored;
+    TRY(verb_missing(v, verb_domain_find(v, domain, &stored), domain, VERB_NO_SUCH_DOMAIN));
+    stored = arena_strdup(&g->selection->arena, stored);
+    TRY_ALLOC(stored);
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, stored, listed_user_gather, g);
+}
+
+static enum err subject_gather(struct verb *v, const char *who, struct gathering *g)
+{
+    const Pb__ResolvedTarget *user;
+    if (!mail_address_has_at(slice_str(who))) {
+        return domain_gather(v, who, g);
+    }
+    TRY(verb_user_find(v, who, &user));
+    return gathering_add(g, user->name, user->shard, user->account, true);
+}
+
+/* A user who has been removed since the file was written stops no other one. */
+static enum err line_gather(struct verb *v, const char *line, struct gathering *g)
+{
+    const Pb__ResolvedTarget *user;
+    if (!mail_address_has_at(slice_str(line))) {
+        return domain_gather(v, line, g);
+    }
+    const enum err e = verb_account_find(v, line, &user);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        return gathering_add(g, line, 0, 0, true);
+    }
+    TRY(e);
+    return gathering_add(g, user->name, user->shard, user->account, true);
+}
+
+static enum err file_gather(struct verb *v, struct gathering *g)
+{
+    SCOPED_BUF(text, FILE_BYTES_MAX);
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    TRY(verb_fail_why(v, verb_read(v, "file", &text, &why), &why));
+    struct slice rest = buf_slice(&text);
+    if (slice_find(rest, '\0') < rest.n) {
+        return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"), "it is no text in UTF-8");
+    }
+    rest = bom_skip(rest);
+    while (rest.n > 0) {
+        SCOPED_ARENA(arena, FILE_BYTES_MAX);
+        const char *line = arena_slice_str(&arena, piece_take(&rest, '\n'));
+        TRY_ALLOC(line);
+        if (line[0] != '\0' && line[0] != '#') {
+            TRY(line_gather(v, line, g));
+        }
+        arena_reset(&v->arena);
+    }
+    return OK;
+}
+
+static enum err names_gather(struct verb *v, struct gathering *g)
+{
+    if (verb_given(v, "who")) {
+        return subject_gather(v, verb_text(v, "who"), g);
+    }
+    if (verb_given(v, "file")) {
+        return file_gather(v, g);
+    }
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, "", listed_user_gather, g);
+}
+
+/* --- states --- */
+
+static enum err state_keep(struct verb *v, size_t i, const Pb__ReadAccountResult *row, void *user)
+{
+    struct selection *s = user;
+    Pb__Remote *state = &s->accounts[i].state;
+    (void)v;
+    if (row->remote == NULL) {
+        return OK;
+    }
+    *state = *row->remote;
+    state->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&pb__remote__descriptor);
+    state->source = arena_strdup(&s->arena, row->remote->source);
+    state->run_error = arena_strdup(&s->arena, row->remote->run_error);
+    return state->source != NULL && state->run_error != NULL ? OK : ERR_NOMEM;
+}
+
+/* With one thread, since the texts go into one arena. */
+static enum err states_read(struct verb *v, struct selection *s)
+{
+    const struct verb_batch_reader reader = {.threads = 1, .user = s, .visit = state_keep};
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    struct verb_batch_item *items = arena_calloc(&arena, s->n + 1, sizeof(*items));
+    size_t n = 0;
+    TRY_ALLOC(items);
+    for (size_t i = 0; i < s->n; i++) {
+        if (s->accounts[i].id.v != 0) {
+            items[n++] = (struct verb_batch_item){s->accounts[i].shard, s->accounts[i].id, i};
+        }
+    }
+    return verb_batch_read(v, &reader, items, n);
+}
+
+static int selected_names_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct selected_account *)a)->name, ((const struct selected_account *)b)->name);
+}
+
+static void selection_reduce(struct selection *s, selection_filter filter)
+{
+    size_t n = 0;
+    qsort(s->accounts, s->n, sizeof(*s->accounts), selected_names_compare);
+    for (size_t i = 0; i < s->n; i++) {
+        const struct selected_account a = s->accounts[i];
+        if ((a.named || filter(&a.state)) && (n == 0 || selected_names_compare(&s->accounts[n - 1], &a) != 0)) {
+            s->accounts[n++] = a;
+        }
+    }
+    s->n = n;
+}
+
+static enum err selection_fill(struct verb *v, selection_filter filter, struct selection *s)
+{
+    SCOPED(gathering_fini) struct gathering g = {.selection = s};
+    buf_init(&g.accounts, SIZE_MAX / 2);
+    TRY(verb_require(v, FEATURE_MIGRATION));
+    TRY(names_gather(v, &g));
+    if (g.accounts.len == 0) {
+        return OK;
+    }
+    s->accounts = arena_dup(&s->arena, buf_slice(&g.accounts).p, g.accounts.len);
+    TRY_ALLOC(s->accounts);
+    s->n = g.accounts.len / sizeof(*s->accounts);
+    TRY(states_read(v, s));
+    selection_reduce(s, filter);
+    return OK;
+}
+
+enum err selection_read(struct verb *v, selection_filter filter, struct selection *out)
+{
+    *out = (struct selection){.n = 0};
+    arena_init(&out->arena, SIZE_MAX / 2);
+    return verb_report(v, selection_fill(v, filter, out), verb_subject(v));
+}
+
+void selection_fini(struct selection *s)
+{
+    arena_fini(&s->arena);
+}
+
+struct selected_account *selection_find(const struct selection *s, const char *name)
+{
+    const struct selected_account key = {.name = name};
+    if (s->n == 0) {
+        return NULL;
+    }
+    return bsearch(&key, s->accounts, s->n, sizeof(key), selected_names_compare);
+}

@@ -1,0 +1,45 @@
+/* The users and aliases that a caller may be told of. */
+#pragma once
+
+#include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/verb.h"
+
+/* As verb_in_scope, but a user may also be told of the names of its own domain. */
+MUST_CHECK enum err verb_in_view(struct verb *v, const char *name, bool *out);
+/* Those of the names that are in view, in the arena. */
+MUST_CHECK enum err verb_names_in_view(struct verb *v, struct verb_texts names, struct verb_texts *out);
+
+typedef enum err (*verb_item_visit)(struct verb *v, const Pb__DirectoryItem *item, void *user);
+/* As verb_list_visit, for all that is in view. */
+MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What what, verb_item_visit visit,
+                                    void *user);
+/* The same for the domains of the tenant with this id. */
+MUST_CHECK enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryList__What what,
+                                      verb_item_visit visit, void *user);
+
+/* These visit the aliases that have one of the targets (ReadDirectoryList.targets), and perhaps others: those in view,
+ * those of a tenant, and those of the cluster. Without targets they visit all. They reset the arena, so the targets
+ * must lie elsewhere. */
+MUST_CHECK enum err verb_view_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit,
+                                              void *user);
+MUST_CHECK enum err verb_tenant_referrers_visit(struct verb *v, uint64_t tenant, struct verb_texts targets,
+                                                verb_item_visit visit, void *user);
+MUST_CHECK enum err verb_all_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit,
+                                             void *user);
+
+/* Visits the settings of a tenant's users; with 0, of the users in view. Resets the arena. */
+MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, Pb__SettingKind kind,
+                                              verb_setting_visit visit, void *user);
+
+/* clang-format off */
+#define VERB_LIST_PARAMS \
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"}, \
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only addresses that contain this", .label = "TEXT"}, \
+    VERB_PAGE_PARAMS
+/* clang-format on */
+
+/* Gives the rows of the directory's items, of which there are up to VERB_PAGE_ROWS_MAX. */
+typedef enum err (*verb_items_give)(struct verb *v, Pb__DirectoryItem *const *items, size_t n);
+/* Runs a verb that has these parameters. */
+MUST_CHECK enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give);

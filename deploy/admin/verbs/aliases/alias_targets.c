@@ -1,0 +1,217 @@
+#include "deploy/admin/verbs/aliases/alias_targets.h"
+
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
+#include "deploy/admin/verbs/context/resource.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "frontend/smtp/smtp_path.h"
+#include "proto/message/mail_address.h"
+#include "storage/directory/directory.h"
+
+const struct verb_param verb_alias_targets_params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
+    {"target", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "where its mail goes", .member = "targets"},
+    {"forward", PARAM_FLAG, PARAM_OPTION,
+     "the address may be a user's; without this a slip would divert that user's mail"},
+    {NULL},
+};
+
+const struct verb_cell verb_alias_targets_fields[] = {
+    {"alias", CELL_TEXT, "its address, as it is stored"},
+    {"targets", CELL_TEXTS, "where its mail goes now"},
+    {"old_targets", CELL_TEXTS, "those that it had before"},
+    {"no_copy_kept", CELL_BOOL, "it is the forward of a user who gets none of the mail"},
+    {NULL},
+};
+
+struct change {
+    verb_targets_edit edit;
+    char *address;
+    struct verb_targets given;
+    struct verb_targets old;
+    struct verb_targets made;
+    uint64_t account; /* that has the alias's name, and forwards by it; 0: none */
+
+    /* What would happen to mail for the alias. */
+    bool anybody; /* gets it, here or elsewhere */
+    bool loop;
+    bool keeps; /* that account gets a copy */
+};
+
+static bool names(struct verb *v, char **list, size_t n, const char *address)
+{
+    return verb_targets_find(v, &(struct verb_targets){list, n}, address) < n;
+}
+
+static bool reaches(const Pb__ReadResolveResult *r, uint64_t account)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == account) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err find_owner(struct verb *v, struct change *ch)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = verb_account_find(v, ch->address, &owner);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    ch->account = owner->account;
+    return OK;
+}
+
+/* Why no mail can ever go to the target; NULL: it can. An alias reaches a user whatever that user's name is. */
+static const char *target_problem(const char *target, const Pb__ReadResolveResult *r)
+{
+    struct smtp_path path;
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        return NULL;
+    }
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        return mail_address_problem(slice_str(target), MAIL_ADDRESS_HOSTED);
+    }
+    if (smtp_path_parse_remote(target, &path) == OK) { /* it may stand in angle brackets */
+        target = path.mailbox;
+    }
+    return mail_address_problem(slice_str(target), MAIL_ADDRESS_REMOTE);
+}
+
+/* A customer learns only whether a target is a name of its own. All else is taken for an address elsewhere, since even
+ * its own aliases may lead through another customer's. */
+static enum err target_resolve(struct verb *v, const char *target, const Pb__ReadResolveResult **out)
+{
+    static const Pb__ReadResolveResult elsewhere = PB__READ_RESOLVE_RESULT__INIT;
+    bool own;
+    *out = &elsewhere;
+    TRY(verb_in_scope(v, target, &own));
+    if (own) {
+        TRY(verb_resolve(v, target, out));
+    }
+    if (verb_is_scoped(v) && ((*out)->n_aliases > 0 || (*out)->forwarded != NULL)) {
+        *out = &elsewhere;
+    }
+    return OK;
+}
+
+static enum err look_at(struct verb *v, struct change *ch, char *target)
+{
+    const Pb__ReadResolveResult *r;
+    if (ch->account == 0 && names(v, &target, 1, ch->address)) {
+        ch->loop = true;
+        verb_warn(v, "%s is the alias itself", target);
+        return OK;
+    }
+    TRY(target_resolve(v, target, &r));
+    const char *problem = target_problem(target, r);
+    if (problem != NULL && names(v, ch->given.list, ch->given.n, target)) {
+        return verb_fail(v, ERR_INVAL, "target", "no mail can be sent to '%s': %s", target, problem);
+    }
+    bool loop = names(v, r->aliases, r->n_aliases, ch->address) || names(v, r->nobody, r->n_nobody, ch->address);
+    ch->loop = ch->loop || loop;
+    ch->anybody = ch->anybody || r->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
+    const Pb__ReadResolveResult *followed = r->forwarded != NULL ? r->forwarded : r;
+    ch->keeps =
+        ch->keeps || names(v, &target, 1, ch->address) || reaches(r, ch->account) || reaches(followed, ch->account);
+    if (loop) {
+        verb_warn(v, "%s leads back to the alias: a loop, which mail does not follow", target);
+    } else if (problem != NULL) { /* an earlier release has stored it */
+        verb_warn(v, "%s is no address to which mail can be sent: no copy goes there", target);
+    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        verb_warn(v, "%s is nobody's address yet: no mail goes there until there is a user or an alias", target);
+    }
+    return OK;
+}
+
+static enum err change_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    struct change *ch = user;
+    ch->old = *old;
+    ch->anybody = ch->loop = ch->keeps = false;
+    if (verb_targets_domain(old) != NULL) {
+        verb_code(v, "alias_domain");
+        return verb_fail(v, ERR_LOCKED, "address",
+                         "%s is an alias domain, and has no catch-all of its own (see `domain alias --off`)",
+                         ch->address);
+    }
+    TRY(verb_precondition(v, old->n > 0, verb_version_of_texts(0, old->list, old->n)));
+    TRY(ch->edit(v, old, &ch->given, made));
+    ch->made = *made;
+    for (size_t i = 0; i < made->n; i++) {
+        TRY(look_at(v, ch, made->list[i]));
+    }
+    if (ch->loop && !ch->anybody) {
+        return verb_fail_on(v, ERR_INVAL, "target", ch->address, "nobody would get its mail");
+    }
+    return OK;
+}
+
+static enum err change_make(struct verb *v, const char *address, struct change *ch)
+{
+    if (ch->given.n > DIR_TARGETS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(verb_name(v, address, &ch->address));
+    TRY(find_owner(v, ch));
+    if (ch->account != 0 && !verb_given(v, "forward")) {
+        verb_code(v, "address_taken");
+        if (verb_form(v) == FORM_DATA) {
+            return verb_fail(v, ERR_EXISTS, "address", "%s is a user; only a forward can have that address", address);
+        }
+        return verb_fail(v, ERR_EXISTS, "address",
+                         "%s already exists as a user; with --forward that user's mail goes to the targets", address);
+    }
+    return verb_alias_change(v, ch->address, change_edit, ch);
+}
+
+enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const char **out_address,
+                                   struct verb_targets *out_old)
+{
+    const char *address = verb_text(v, "address");
+    const struct verb_texts given = verb_texts(v, "target");
+    struct change ch = {.edit = edit, .given = {given.list, given.n}};
+    enum err e = change_make(v, address, &ch);
+    if (e == v->reported && e != OK) {
+        return e;
+    }
+    if (e == ERR_EXISTS) {
+        return verb_fail(v, e, "address",
+                         "%s is a user, and users can forward only when all storage nodes have been upgraded", address);
+    }
+    if (e == ERR_LIMIT) {
+        return verb_fail_on(v, e, "target", address, "an alias has %d targets at most", DIR_TARGETS_MAX);
+    }
+    TRY(e);
+    const bool no_copy = ch.account != 0 && ch.anybody && !ch.keeps;
+    if (ch.old.n == 0) {
+        verb_created(v);
+    }
+    if (ch.old.n == 0 && ch.account == 0) {
+        verb_taken_address_warn(v, ch.address);
+    }
+    verb_version(v, verb_version_of_texts(0, ch.made.list, ch.made.n));
+    VERB_FIELDS(v, {"alias", .text = ch.address}, {"targets", .texts = ch.made.list, .n = ch.made.n},
+                {"old_targets", .texts = ch.old.list, .n = ch.old.n}, {"no_copy_kept", .flag = no_copy});
+    if (no_copy) {
+        verb_say(v, "%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target",
+                 address);
+    }
+    *out_address = ch.address;
+    *out_old = ch.old;
+    return OK;
+}
+
+enum err verb_alias_removable(struct verb *v, const struct verb_targets *old)
+{
+    if (old->n == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (verb_targets_domain(old) != NULL && !verb_has_role(v, ROLE_TENANT)) {
+        return verb_fail(v, ERR_PERM, "address", "it is an alias domain; to change that needs the role tenant");
+    }
+    return verb_precondition(v, true, verb_version_of_texts(0, old->list, old->n));
+}

@@ -1,0 +1,48 @@
+#include "deploy/admin/verbs/aliases/forward.h"
+
+#include "deploy/admin/verbs/context/resource.h"
+#include "deploy/admin/verbs/directory/names.h"
+
+const struct verb_cell verb_forward_fields[] = {
+    {"targets", CELL_TEXTS, "where the user's mail goes, as it was written"},
+    {"keep_copy", CELL_BOOL, "whether the user gets it too"},
+    {NULL},
+};
+
+enum err verb_forward_of(struct verb *v, const char *user, const struct verb_targets *alias, struct verb_forward *out)
+{
+    struct verb_targets others = {.list = arena_calloc(&v->arena, alias->n + 1, sizeof(*others.list))};
+    TRY_ALLOC(others.list);
+    for (size_t i = 0; i < alias->n; i++) {
+        if (!verb_name_same(v, alias->list[i], user)) {
+            others.list[others.n++] = alias->list[i];
+        }
+    }
+    *out = (struct verb_forward){others, others.n == 0 || others.n < alias->n};
+    return OK;
+}
+
+uint64_t verb_forward_version(const struct verb_forward *f)
+{
+    return verb_version_of_texts(f->keep_copy, f->targets.list, f->targets.n);
+}
+
+static enum err forward_end_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    (void)v;
+    (void)old;
+    (void)made;
+    (void)user;
+    return OK;
+}
+
+enum err verb_forward_end(struct verb *v, const char *user, struct account_id account)
+{
+    return verb_alias_change_of(v, user, account.v, forward_end_edit, NULL);
+}
+
+void verb_forward_give(struct verb *v, const struct verb_forward *f)
+{
+    verb_version(v, verb_forward_version(f));
+    VERB_FIELDS(v, {"targets", .texts = f->targets.list, .n = f->targets.n}, {"keep_copy", .flag = f->keep_copy});
+}

@@ -1,0 +1,44 @@
+#include "deploy/admin/verbs/calls/outage.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/calls/map_facts.h"
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/text.h"
+#include "storage/apply/restoring.h"
+
+#define RESTORED_MS 1000 /* for the map to say that a restore has ended */
+
+static enum err down_describe(const void *of, struct buf *out)
+{
+    const Pb__ReadMapResult *map = of;
+    for (size_t i = 0; i < map->n_states; i++) {
+        if (map->states[i]->down) {
+            TRY(buf_printf(out, "%s%" PRIu64, out->len > 0 ? ", " : "", map->states[i]->node));
+        }
+    }
+    return OK;
+}
+
+bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struct shard_id shard)
+{
+    if (shard.v >= map->n_leaders || map->leaders[shard.v] != 0 || verb_nodes_down(map) == 0 ||
+        verb_nodes_down(map) * 2 < verb_members(map)) {
+        return false;
+    }
+    const char *down = verb_text_of(&v->arena, down_describe, map);
+    verb_warn_plain(v,
+                    "there is no majority: of %zu nodes %s do not answer node %" PRIu64
+                    ". Start them; if they are lost for good, see `pillarbox ctl cluster recover`",
+                    verb_members(map), down != NULL ? down : "some", map->node);
+    return true;
+}
+
+bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum method method, uint64_t waited_ms)
+{
+    if (waited_ms < RESTORED_MS || restoring_allows(method) || !verb_is_restoring(map)) {
+        return false;
+    }
+    verb_warn_plain(v, "the cluster is being restored, and serves nobody until that has ended");
+    return true;
+}

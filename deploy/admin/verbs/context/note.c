@@ -1,0 +1,174 @@
+#include "deploy/admin/verbs/context/note.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+
+#define SHORT_BYTES 1024
+
+/* Without memory for a long text, its beginning is sent. */
+__attribute__((format(printf, 3, 0))) static void note_send(struct verb *v, struct verb_note note, const char *format,
+                                                            va_list values)
+{
+    char start[SHORT_BYTES];
+    char *whole = NULL;
+    va_list again;
+    va_copy(again, values);
+    int n = vsnprintf(start, sizeof(start), format, values);
+    if (n >= SHORT_BYTES) {
+        whole = mem_alloc((size_t)n + 1);
+    }
+    note.text = slice_str(start);
+    if (whole != NULL) {
+        vsnprintf(whole, (size_t)n + 1, format, again);
+        note.text = slice_str(whole);
+    }
+    va_end(again);
+    v->caller->sink->note(v, &note);
+    mem_free(whole);
+}
+
+/* The body of a function whose last parameters are `format` and its values. */
+#define NOTE_SEND(...)                                                                                                 \
+    va_list values;                                                                                                    \
+    va_start(values, format);                                                                                          \
+    note_send(v, (struct verb_note){__VA_ARGS__}, format, values);                                                     \
+    va_end(values)
+
+void verb_say(struct verb *v, const char *format, ...)
+{
+    NOTE_SEND(NOTE_SENTENCE);
+}
+
+void verb_advise(struct verb *v, const char *format, ...)
+{
+    NOTE_SEND(NOTE_ADVICE);
+}
+
+void verb_warn(struct verb *v, const char *format, ...)
+{
+    NOTE_SEND(NOTE_WARNING, .verb = v->name);
+}
+
+void verb_warn_on(struct verb *v, const char *subject, const char *format, ...)
+{
+    NOTE_SEND(NOTE_WARNING, .verb = v->name, .subject = subject);
+}
+
+void verb_warn_plain(struct verb *v, const char *format, ...)
+{
+    NOTE_SEND(NOTE_WARNING);
+}
+
+/* --- failures --- */
+
+void verb_code(struct verb *v, const char *code)
+{
+    v->code = code;
+}
+
+enum err verb_fail_as(struct verb *v, enum verb_outcome outcome, enum err e)
+{
+    v->reported = e;
+    v->outcome = outcome;
+    return e;
+}
+
+enum err verb_fail(struct verb *v, enum err e, const char *param, const char *format, ...)
+{
+    NOTE_SEND(NOTE_FAILURE, e, param, v->name);
+    return verb_fail_as(v, VERB_FAILED, e);
+}
+
+enum err verb_fail_on(struct verb *v, enum err e, const char *param, const char *subject, const char *format, ...)
+{
+    NOTE_SEND(NOTE_FAILURE, e, param, v->name, subject);
+    return verb_fail_as(v, VERB_FAILED, e);
+}
+
+enum err verb_fail_plain(struct verb *v, enum err e, const char *param, const char *format, ...)
+{
+    NOTE_SEND(NOTE_FAILURE, e, param);
+    return verb_fail_as(v, VERB_FAILED, e);
+}
+
+enum err verb_refuse(struct verb *v, const char *param, const char *format, ...)
+{
+    NOTE_SEND(NOTE_REFUSAL, ERR_INVAL, param, v->name);
+    return verb_fail_as(v, VERB_REFUSED, ERR_INVAL);
+}
+
+enum err verb_misuse(struct verb *v, const char *param, const char *format, ...)
+{
+    NOTE_SEND(NOTE_MISUSE, ERR_INVAL, param, v->name);
+    return verb_fail_as(v, VERB_REFUSED, ERR_INVAL);
+}
+
+static bool needs_report(const struct verb *v, enum err e)
+{
+    return e != OK && e != v->reported;
+}
+
+/* The parameter that has this very text as its value. */
+static const char *param_of(const struct verb *v, const char *text)
+{
+    for (size_t i = 0; text != NULL && i < v->n_args; i++) {
+        if (v->args[i].text == text) {
+            return v->args[i].name;
+        }
+    }
+    return NULL;
+}
+
+static const char *error_text(const struct verb_def *def, enum err e)
+{
+    for (size_t i = 0; def != NULL && i < VERB_ERRORS_MAX; i++) {
+        if (def->errors[i].err == e) {
+            return def->errors[i].text;
+        }
+    }
+    return NULL;
+}
+
+enum err verb_missing(struct verb *v, enum err e, const char *subject, const char *missing)
+{
+    if (!needs_report(v, e)) {
+        return e;
+    }
+    if (e == ERR_NOTFOUND && missing != NULL) {
+        return verb_fail_on(v, e, param_of(v, subject), subject, "not found: %s", missing);
+    }
+    if (subject != NULL && subject[0] == '\0') {
+        subject = NULL;
+    }
+    if (error_text(v->def, e) != NULL) {
+        return verb_fail_on(v, e, param_of(v, subject), subject, "%s", error_text(v->def, e));
+    }
+    if (e == ERR_UNSUPPORTED) {
+        return verb_fail(v, e, NULL, "not yet: some node runs an older version (see `pillarbox ctl cluster status`)");
+    }
+    return verb_fail_on(v, e, NULL, subject, "%s", err_text(e));
+}
+
+enum err verb_report(struct verb *v, enum err e, const char *subject)
+{
+    return verb_missing(v, e, subject, v->def != NULL ? v->def->missing : NULL);
+}
+
+enum err verb_fail_why(struct verb *v, enum err e, const struct buf *why)
+{
+    struct slice text = slice_trim(buf_slice(why));
+    if (!needs_report(v, e) || text.n == 0) {
+        return verb_missing(v, e, NULL, NULL);
+    }
+    return verb_fail(v, e, NULL, "%.*s", (int)text.n, (const char *)text.p);
+}
+
+enum err verb_fail_quietly(struct verb *v, enum err e)
+{
+    if (!needs_report(v, e)) {
+        return e;
+    }
+    return verb_fail_as(v, VERB_FAILED, e);
+}

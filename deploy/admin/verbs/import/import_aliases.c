@@ -1,0 +1,239 @@
+/* Compares the aliases and forwards of the file's domains with the entries, and removes those that have ended. */
+#include "deploy/admin/verbs/import/import.h"
+
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/aliases/shorter_name.h"
+#include "deploy/admin/verbs/directory/delimiters.h"
+#include "deploy/admin/verbs/directory/list.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "proto/message/mail_address.h"
+#include "storage/mailbox/key.h"
+
+struct removal {
+    char *name;
+    const char *targets;
+    Pb__AliasOrigin origin; /* that it must still have; ORIGIN_OTHER: any */
+    uint32_t line;
+};
+
+static const char *targets_text(struct verb *v, struct verb_import *job, const Pb__DirectoryItem *item)
+{
+    const char *text = verb_targets_text(v, &(struct verb_targets){item->targets, item->n_targets});
+    return text == NULL ? NULL : arena_strdup(&job->set.arena, text);
+}
+
+static bool targets_have(char *const *targets, size_t n, const char *address)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (slice_ieq_str(slice_str(targets[i]), address)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In any order. */
+static bool targets_same(const struct import_entry *e, const Pb__DirectoryItem *item)
+{
+    bool same = true;
+    for (size_t i = 0; i < item->n_targets && same; i++) {
+        same = targets_have(e->targets, e->n_targets, item->targets[i]);
+    }
+    for (size_t i = 0; i < e->n_targets && same; i++) {
+        same = targets_have(item->targets, item->n_targets, e->targets[i]);
+    }
+    return same;
+}
+
+static bool last_target_is_cut(const struct import_entry *e, const Pb__DirectoryItem *item)
+{
+    const char *last = e->targets[e->n_targets - 1];
+    bool cut = false;
+    for (size_t i = 0; i < item->n_targets && e->unended; i++) {
+        cut = cut || slice_istarts_with(slice_str(item->targets[i]), last);
+    }
+    return cut && !targets_have(item->targets, item->n_targets, last);
+}
+
+/* A forward that no import has written is the user's own, unless it leads where a row that is not active does. */
+static bool is_own_forward(struct verb *v, const struct import_entry *e, const Pb__DirectoryItem *item)
+{
+    bool own = item->account != 0 && item->origin == PB__ALIAS_ORIGIN__ORIGIN_OTHER;
+    for (size_t i = 0; i < item->n_targets && own; i++) {
+        own = !targets_have(e->inactive.items, e->inactive.n, item->targets[i]) ||
+              verb_name_same(v, item->targets[i], item->name);
+    }
+    return own;
+}
+
+/* --- an alias for which the file has targets --- */
+
+static enum err targets_compare(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                                const Pb__DirectoryItem *item)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    /* Panels give each user an alias to itself, which says only that the panel has no forward. */
+    if (job->prune && e->n_targets == 1 && verb_import_names_itself(v, e) && is_own_forward(v, e, item)) {
+        return OK;
+    }
+    if (targets_same(e, item)) {
+        if (job->follows && job->has_ids && item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT) {
+            found->changes |= CHANGE_ORIGIN;
+        }
+        return OK;
+    }
+    found->cut = found->cut || last_target_is_cut(e, item);
+    found->changes |= CHANGE_TARGETS;
+    found->old_targets = targets_text(v, job, item);
+    return found->old_targets == NULL ? ERR_NOMEM : OK;
+}
+
+/* --- one for which it has a user --- */
+
+/* The panel does not know of the rename, and its users would get empty mailboxes beside their own. */
+static bool is_left_by_domain_rename(const Pb__DirectoryItem *item)
+{
+    return item->origin == PB__ALIAS_ORIGIN__ORIGIN_OTHER && item->n_targets == 1 &&
+           slice_ieq(mail_address_split_str(item->name).local, mail_address_split_str(item->targets[0]).local);
+}
+
+static enum err alias_give_way(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                               const Pb__DirectoryItem *item)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    const bool vacated = job->follows && item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED;
+    found->left_by_rename = job->prune && is_left_by_domain_rename(item);
+    if (!vacated && (!job->prune || found->left_by_rename)) {
+        found->alias_stays = true;
+        return OK;
+    }
+    found->replaced = targets_text(v, job, item);
+    return found->replaced == NULL ? ERR_NOMEM : OK;
+}
+
+/* --- one for which it has neither --- */
+
+static enum err removal_add(struct verb *v, struct verb_import *job, const Pb__DirectoryItem *item, struct removal r,
+                            const char *why)
+{
+    r.name = arena_strdup(&job->set.arena, item->name);
+    r.targets = targets_text(v, job, item);
+    if (r.name == NULL || r.targets == NULL) {
+        return ERR_NOMEM;
+    }
+    job->counts.aliases_removed++;
+    TRY(buf_append(&job->removals, &r, sizeof(r)));
+    return import_note(&job->set, r.line, "the %s %s %s, and is removed", item->account != 0 ? "forward of" : "alias",
+                       item->name, why);
+}
+
+static bool is_switched_off(struct verb *v, const struct import_entry *e, const Pb__DirectoryItem *item)
+{
+    if (e->inactive.n > 0) {
+        return !is_own_forward(v, e, item);
+    }
+    return item->account == 0 && verb_import_is_only_inactive(e);
+}
+
+/* e may be NULL. */
+static enum err alias_end(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                          const Pb__DirectoryItem *item)
+{
+    if (!job->follows || (verb_is_scoped(v) && mail_address_is_whole_domain(item->targets[0]))) {
+        return OK; /* an alias domain is a setting of the domain */
+    }
+    if (e != NULL && is_switched_off(v, e, item)) {
+        return removal_add(v, job, item, (struct removal){.origin = item->origin, .line = e->line}, "is not active");
+    }
+    if (item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED) {
+        return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is left from a rename");
+    }
+    if (!job->prune || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
+        (e != NULL && e->named && item->account == 0)) {
+        return OK;
+    }
+    job->counts.aliases_missing++;
+    return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is not in the file");
+}
+
+/* --- all --- */
+
+static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct verb_import *job = user;
+    const char *address;
+    TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
+    const struct verb_import_holder *h = verb_import_holder_find(job, address);
+    const struct import_entry *e = import_entry_find(&job->set, address);
+    job->counts.aliases_imported += item->origin == PB__ALIAS_ORIGIN__ORIGIN_IMPORT;
+    if (h != NULL && h->leaves && h->moves_to == NULL) { /* it goes when its user is displaced */
+        return OK;
+    }
+    if (h != NULL && h->leaves) {
+        e = h->moves_to;
+    } else if (e != NULL && !e->bad && item->account == 0 &&
+               (e->password != NULL || job->found[e->index].comes != NULL)) {
+        return alias_give_way(v, job, e, item);
+    }
+    if (e != NULL && e->bad) {
+        return OK;
+    }
+    if (e != NULL) {
+        job->found[e->index].is_alias = true;
+        job->found[e->index].is_alias_domain = mail_address_is_whole_domain(item->targets[0]);
+    }
+    if (e != NULL && e->n_targets > 0) {
+        return targets_compare(v, job, e, item);
+    }
+    return alias_end(v, job, e, item);
+}
+
+enum err verb_import_aliases_find(struct verb *v, struct verb_import *job)
+{
+    buf_reset(&job->removals);
+    for (size_t i = 0; i < job->set.n_domains; i++) {
+        const char *domain = job->domains[i].stored;
+        arena_reset(&v->arena);
+        if (domain != NULL) {
+            TRY(verb_list_visit_imports(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, domain, alias_visit, job));
+        }
+    }
+    return OK;
+}
+
+/* It stays if somebody has changed it meanwhile. */
+static enum err alias_remove(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    struct removal r;
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    memcpy(&r, job->removals.base + i * sizeof(r), sizeof(r));
+    op.address = r.name;
+    op.remove = true;
+    op.origin = r.origin;
+    verb_progress_add(&job->progress, 1);
+    verb_audit(v, r.name, r.targets, "");
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    return e == ERR_STALE ? OK : store_optional(e);
+}
+
+enum err verb_import_aliases_remove(struct verb *v, struct verb_import *job)
+{
+    job->progress.total = job->removals.len / sizeof(struct removal);
+    return verb_parallel(v, VERB_CALLERS, job->progress.total, alias_remove, job);
+}
+
+void verb_import_removals_warn(struct verb *v, const struct verb_import *job)
+{
+    struct detail_delimiters d;
+    if (job->removals.len == 0 || verb_delimiters(v, &d) != OK) {
+        return;
+    }
+    for (size_t at = 0; at < job->removals.len; at += sizeof(struct removal)) {
+        struct removal r;
+        memcpy(&r, job->removals.base + at, sizeof(r));
+        verb_freed_address_warn_with(v, &d, r.name);
+    }
+}

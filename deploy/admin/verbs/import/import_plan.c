@@ -1,0 +1,390 @@
+/* Compares the entries of a file with the cluster. */
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/directory/delimiters.h"
+#include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+
+#include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "proto/base/minmax.h"
+#include "proto/message/mail_address.h"
+
+uint32_t verb_import_threads(const struct verb_import *job)
+{
+    for (size_t i = 0; job->update && i < job->set.n_entries; i++) {
+        if (import_entry_at(&job->set, i)->clear) {
+            return (uint32_t)u64_max(verb_cores(), 2);
+        }
+    }
+    return VERB_CALLERS;
+}
+
+/* --- accounts and targets, on several threads: a step writes only its own `found` --- */
+
+static bool number_differs(struct import_number wanted, uint64_t has)
+{
+    return wanted.given && wanted.value != has;
+}
+
+/* An account that was switched stays local, also if it is empty: a run of every minute must not undo the switch. */
+static void source_compare(struct verb_import *job, const struct import_entry *e, const Pb__ReadAccountResult *has)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    const Pb__Remote *r = has->remote;
+    if (r != NULL && (r->held || r->switched_ms != 0 || strcmp(r->source, job->source) == 0)) {
+        return;
+    }
+    found->lacks_source = true;
+    found->has_mail = has->used_messages + has->kept_messages > 0;
+    if (!found->has_mail && verb_import_may_get_source(job, e)) {
+        found->changes |= CHANGE_SOURCE;
+    }
+}
+
+static enum err account_compare(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                                const Pb__ReadAccountResult *has)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    found->is_user = true;
+    found->has_source = has->remote != NULL && has->remote->source[0] != '\0';
+    if ((found->changes & CHANGE_HOLDER) != 0) {
+        return OK;
+    }
+    found->renaming = job->follows && job->has_ids && e->id != NULL && (found->changes & CHANGE_ID_NEW) == 0 &&
+                      found->comes == NULL && verb_import_is_renaming(v, e->address, has);
+    if (number_differs(e->quota_bytes, has->quota_bytes) || number_differs(e->quota_messages, has->quota_messages)) {
+        found->changes |= CHANGE_QUOTA;
+    }
+    if (number_differs(e->disabled, has->disabled != 0)) {
+        found->changes |= CHANGE_DISABLED;
+    }
+    if (job->source != NULL && (e->password != NULL || e->named)) {
+        source_compare(job, e, has);
+    }
+    if (e->password != NULL || (found->changes & CHANGE_DISABLED) != 0) {
+        TRY(verb_administrator_guard(v, "file", found->comes != NULL ? found->comes->name : e->address));
+    }
+    if (e->password == NULL) {
+        return OK;
+    }
+    found->version = has->version;
+    return verb_import_password_compare(v, job, e, has->credentials, &found->changes);
+}
+
+static enum err account_visit(struct verb *v, size_t i, const Pb__ReadAccountResult *has, void *user)
+{
+    struct verb_import *job = user;
+    struct import_entry *e = import_entry_at(&job->set, i);
+    struct verb_import_attempt attempt;
+    verb_progress_add(&job->progress, 1);
+    verb_import_attempt_begin(v, job, &attempt);
+    enum err result = account_compare(v, job, e, has);
+    return verb_import_attempt_end(v, &attempt, result, e->line, e->address, &e->bad);
+}
+
+/* A name may have no account: an earlier run was ended after it had reserved the name. */
+static enum err accounts_compare(struct verb *v, struct verb_import *job)
+{
+    const struct verb_batch_reader reader = {
+        .threads = verb_import_threads(job), .credentials = true, .user = job, .visit = account_visit};
+    struct verb_batch_item *items = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*items));
+    size_t n = 0;
+    TRY_ALLOC(items);
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if (!import_entry_at(&job->set, i)->bad && job->found[i].account.v != 0) {
+            items[n++] = (struct verb_batch_item){job->found[i].shard, job->found[i].account, i};
+        }
+    }
+    return verb_batch_read(v, &reader, items, n);
+}
+
+/* The target of an alias domain is ours, or is made by this run. */
+static enum err target_domain_look_up(struct verb *v, const struct verb_import *job, const struct import_domain *d,
+                                      const char *target, struct verb_import_found *found)
+{
+    const char *stored;
+    enum err e = verb_domain_find(v, target + 1, &stored);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (d == NULL || !job->domains[d->index].create) {
+        found->nobody = target;
+    }
+    return OK;
+}
+
+/* A name of ours may have what SMTP cannot carry, such as a comma without quotes. A target elsewhere may not. */
+static enum err target_elsewhere_look_up(struct verb *v, const char *target, struct verb_import_found *found)
+{
+    const Pb__ReadResolveResult *r;
+    if (mail_address_valid(slice_str(target), MAIL_ADDRESS_REMOTE)) {
+        return OK;
+    }
+    if (verb_is_scoped(v)) { /* who must not learn which domains are ours */
+        found->unreachable = true;
+        return OK;
+    }
+    TRY(verb_resolve(v, target, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        found->unreachable = true;
+    }
+    return OK;
+}
+
+/* Whether somebody has the target is asked only in the file's domains, and not with a detail, whose user may be in the
+ * file. */
+static enum err target_look_up(struct verb *v, const struct verb_import *job, const char *target,
+                               struct verb_import_found *found)
+{
+    const char *address;
+    const Pb__ReadResolveResult *r;
+    TRY(import_address_fold(&v->arena, slice_str(target), &address));
+    const struct import_entry *e = import_entry_find(&job->set, address);
+    const struct import_domain *d = import_domain_find(&job->set, mail_address_domain(address));
+    if (mail_address_is_whole_domain(target) && !verb_is_scoped(v)) {
+        return target_domain_look_up(v, job, d, target, found);
+    }
+    if (d == NULL || job->domains[d->index].foreign) {
+        return target_elsewhere_look_up(v, target, found);
+    }
+    if (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0)) {
+        return OK;
+    }
+    TRY(verb_resolve(v, target, &r));
+    if (r->n_aliases > 0 && verb_is_scoped(v)) { /* it may lead through another customer's names */
+        return OK;
+    }
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || job->domains[d->index].create) {
+        const struct slice local = mail_address_split_str(address).local;
+        struct detail_delimiters delimiters;
+        TRY(verb_delimiters(v, &delimiters));
+        if (detail_find_first(&delimiters, local) == local.n) {
+            found->nobody = target;
+        }
+    }
+    return OK;
+}
+
+static enum err targets_look_up(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    struct verb_import_found *found = &job->found[i];
+    for (size_t k = 0; k < e->n_targets && !e->bad && (!found->is_alias || found->old_targets != NULL); k++) {
+        TRY(import_go_on(target_look_up(v, job, e->targets[k], found)));
+    }
+    verb_progress_add(&job->progress, !found->is_user);
+    return OK;
+}
+
+static enum err entries_compare(struct verb *v, struct verb_import *job)
+{
+    TRY(accounts_compare(v, job));
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, targets_look_up, job);
+}
+
+/* --- what follows --- */
+
+#define UNRECOGNISED                                                                                                   \
+    "was missing from the panel, may be another person, and is left alone; rename the user, or import it with the id " \
+    "-"
+
+/* NULL: it can be done. */
+static const char *entry_problem(const struct verb *v, const struct import_entry *e,
+                                 const struct verb_import_found *found, bool to_itself)
+{
+    bool user = e->password != NULL || found->is_user;
+    bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
+                   e->blocked.n + e->allowed.n + e->login_names.n > 0 || e->vacation != NULL;
+    if (found->cut) {
+        return "stands in a last line without a line end, and its id or target looks cut";
+    }
+    if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
+        return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
+    }
+    if (found->is_alias_domain && e->n_targets > 0 && verb_is_scoped(v)) {
+        return "is an alias domain, and has no catch-all of its own";
+    }
+    if (found->unreachable) {
+        return "has a target to which no mail can be sent";
+    }
+    if (found->left_by_rename) {
+        return "is an alias of the same name in another domain, as `domain rename` leaves it, and cannot become a user "
+               "before that is removed";
+    }
+    if (found->alias_stays) {
+        return "is an alias here, and cannot become a user before that is removed";
+    }
+    if (!user && verb_import_is_only_inactive(e)) {
+        return NULL;
+    }
+    if (user && e->only_alias) {
+        return "is a user, and stands among the aliases of another address";
+    }
+    if (!user && to_itself) {
+        return "is its own target, but no user: import the users first";
+    }
+    if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
+        return "has no password, and is no user yet; the password * makes a user who cannot log in";
+    }
+    return NULL;
+}
+
+static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
+{
+    static const struct {
+        unsigned change;
+        const char *what;
+    } kinds[] = {{CHANGE_PASSWORD, "another password"},
+                 {CHANGE_QUOTA, "another quota"},
+                 {CHANGE_DISABLED, "another state (disabled or active)"},
+                 {CHANGE_LOGINS, "other login names"},
+                 {CHANGE_TARGETS, "other targets"}};
+    if (job->found[e->index].unrecognised) {
+        return import_note(&job->set, e->line, "%s " UNRECOGNISED, e->address);
+    }
+    if ((changes & CHANGE_HOLDER) != 0) {
+        return import_note(&job->set, e->line,
+                           "%s has another id here, and is left alone; --update --prune gives it a new mailbox",
+                           e->address);
+    }
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if ((changes & kinds[i].change) != 0) {
+            TRY(import_note(&job->set, e->line, "%s has %s here; %s", e->address, kinds[i].what,
+                            job->update ? "the file's counts" : "only --update changes that"));
+        }
+    }
+    if (job->update && (changes & CHANGE_HASH) != 0) {
+        return import_note(
+            &job->set, e->line,
+            "%s has Argon2id here, and gets the file's hash until the next login; since the password may "
+            "be the same, sessions go on",
+            e->address);
+    }
+    return OK;
+}
+
+static enum err logins_decide(struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    if (found->login_owner != NULL) {
+        e->bad = true;
+        return import_bad(&job->set, e->line, "%s has a login name that belongs to %s", e->address, found->login_owner);
+    }
+    if (e->login_names.n > 0 && !found->has_logins) {
+        found->changes |= CHANGE_LOGINS_NEW;
+    }
+    if (found->has_source && found->login_was_anothers && !job->reused_names &&
+        (verb_import_changes(job, e->index) & (CHANGE_LOGINS_NEW | CHANGE_LOGINS)) != 0) {
+        e->bad = true;
+        return import_bad(&job->set, e->line, "%s has a login name under which its source may have another user's mail",
+                          e->address);
+    }
+    return OK;
+}
+
+static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    bool to_itself = verb_import_names_itself(v, e);
+    const char *problem = entry_problem(v, e, found, to_itself);
+    if (found->unrecognised && job->prune) {
+        problem = UNRECOGNISED;
+    }
+    if (problem != NULL) {
+        e->bad = true;
+        return import_bad(&job->set, e->line, "%s %s", e->address, problem);
+    }
+    if (!found->is_user && verb_import_is_only_inactive(e)) {
+        found->changes = 0;
+        return job->follows
+                   ? OK
+                   : import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
+    }
+    TRY(logins_decide(job, e));
+    if (found->replaced != NULL) {
+        TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
+                        found->replaced));
+    }
+    TRY(verb_import_source_note(job, e));
+    if (e->password != NULL && !found->is_user) {
+        found->changes |= CHANGE_USER_NEW;
+    }
+    if (e->n_targets > (size_t)to_itself && !found->is_alias) { /* panels give each user an alias to itself */
+        found->changes |= CHANGE_ALIAS_NEW;
+    }
+    if (e->blocked.n + e->allowed.n > 0) {
+        found->changes |= CHANGE_SENDERS;
+    }
+    if (e->vacation != NULL) {
+        found->changes |= CHANGE_VACATION;
+    }
+    bool sets_targets = (verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
+    if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {
+        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and no copy is kept", e->address));
+    }
+    if (sets_targets && found->nobody != NULL) {
+        TRY(import_note(&job->set, e->line, "the target %s is nobody's address yet", found->nobody));
+    }
+    return differences_note(job, e, found->changes);
+}
+
+static enum err entries_decide(struct verb *v, struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        struct import_entry *e = import_entry_at(&job->set, i);
+        const struct verb_import_domain *d = &job->domains[e->domain->index];
+        arena_reset(&v->arena);
+        if (!e->bad) {
+            TRY(import_go_on(entry_decide(v, job, e)));
+        }
+        e->bad = e->bad || (d->stored == NULL && !d->create && d->n_wanted > 0);
+    }
+    return OK;
+}
+
+enum err verb_import_compare(struct verb *v, struct verb_import *job)
+{
+    memset(job->found, 0, job->set.n_entries * sizeof(*job->found));
+    job->counts = (struct verb_import_counts){.users = 0};
+    TRY(verb_import_users_find(v, job));
+    TRY(verb_import_aliases_find(v, job));
+    TRY(verb_import_logins_compare(v, job));
+    TRY(verb_import_formers_find(v, job));
+    job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
+    enum err e = entries_compare(v, job);
+    verb_progress_end(&job->progress);
+    TRY(e);
+    TRY(entries_decide(v, job));
+    return verb_import_holders_decide(job);
+}
+
+static enum err ids_check(struct verb *v, struct verb_import *job)
+{
+    enum err e = verb_require(v, FEATURE_PRUNE);
+    job->has_ids = e == OK;
+    if (e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if (import_entry_at(&job->set, i)->id != NULL) {
+            return import_note(&job->set, 0, "the column id is ignored as long as some node runs an older version");
+        }
+    }
+    return OK;
+}
+
+enum err verb_import_plan(struct verb *v, struct verb_import *job)
+{
+    job->found = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*job->found));
+    job->domains = arena_calloc(&job->set.arena, job->set.n_domains + 1, sizeof(*job->domains));
+    if (job->found == NULL || job->domains == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_import_plan_domains(v, job));
+    TRY(verb_import_scope_check(v, job));
+    TRY(ids_check(v, job));
+    TRY(verb_import_key(v, job));
+    TRY(verb_import_compare(v, job));
+    return verb_import_local_note(v, job);
+}
