@@ -11,6 +11,30 @@ NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "stora
         "storage/node/gossip/gossip.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h",
         "storage/node/stop_mark.h"]
 
+VERBS = "deploy/admin/verbs/"
+READERS = "deploy/admin/readers/"
+MIGRATION = "deploy/admin/migration/"
+# The layers of the verbs, from the bottom, as their README draws them. The folders of one layer do not include each other.
+VERB_LAYERS = [["context/"], ["calls/", "json/"], ["directory/"], ["access/"], ["verb.", "parallel.", "quiet."],
+               ["accounts/", "aliases/", "sending/", "health/"], ["logins/", "sieve/", "cluster/"], ["tokens/"], ["users/"], ["domains/"],
+               ["tenants/"], ["import/", "apply/"], ["cmd/"]]
+BELOW_VERBS = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/account_files/", "deploy/admin/zone/", READERS]
+BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS, VERBS]
+MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap/", READERS + "maildir/format/"]
+
+
+def verb_edges():
+    """A row of EDGES for each part of VERB_LAYERS. A folder that is missing there may include nothing."""
+    rows = {VERBS: []}
+    below = BELOW_VERBS
+    for layer in VERB_LAYERS:
+        parts = [VERBS + name for name in layer]
+        files = [part for part in parts if not part.endswith("/")]
+        rows.update({part: below + (files or [part]) for part in parts})
+        below = below + parts
+    return rows
+
+
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.
 EDGES = {
@@ -90,10 +114,19 @@ EDGES = {
     "frontend/": ["proto/", "frontend/"],
     "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
                                "frontend/auth/credentials_hash.h", "deploy/admin/account_files/"],
+    READERS: ["proto/", READERS + "mail_reader.h", READERS + "lists.h"],
+    READERS + "protocols/": ["proto/", "frontend/", READERS + "mail_reader.h", READERS + "protocols/"],
+    READERS + "maildir/format/": MAILDIR,
+    READERS + "maildir/files/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/files/"],
+    READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
+    **verb_edges(),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
-    "deploy/admin/migration/count/": ["proto/", "deploy/admin/migration/count/", "deploy/admin/readers/maildir/format/pattern.h",
-                                        "deploy/admin/readers/maildir/format/octets.h",
-                                        "deploy/admin/readers/maildir/files/tree.h", "deploy/admin/readers/protocols/imap_client.h"],
+    MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",
+                           READERS + "maildir/files/tree.h", READERS + "protocols/imap_client.h"],
+    MIGRATION + "job/": BELOW_MIGRATION + [MIGRATION + "job/"],
+    MIGRATION + "import/": BELOW_MIGRATION + [MIGRATION + "job/", MIGRATION + "import/"],
+    MIGRATION: BELOW_MIGRATION + [MIGRATION],
+    "deploy/admin/api/": ["proto/", "frontend/", "deploy/config/", VERBS, "deploy/admin/api/"],
     "deploy/admin/zone/": ["proto/", "frontend/", "deploy/admin/zone/"],
     "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/", "deploy/program/"],
     "deploy/config/": ["proto/base/", "deploy/config/"],
@@ -154,7 +187,6 @@ AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/appl
 LOCAL_PART_LIST = re.compile(r"""strchr\("[^"\n]*(?:<>\[\]:;@|\{\|\}~")""")
 
 # What ties code to a process and its terminal, so that a verb may not use it: pattern -> what it uses instead.
-VERBS = "deploy/admin/verbs/"
 NOT_IN_VERBS = [
     (r"\b(?:argc|argv)\b", "param.h"),
     (r"\b(?:FILE|std(?:in|out|err)|STD(?:IN|OUT|ERR)_FILENO)\b", "result.h or note.h"),
@@ -254,13 +286,10 @@ def verbs(tree):
     """A verb knows no command line, terminal, path or environment, and has no state outside of its run."""
     for path in tree.program_code():
         if path.startswith(VERBS):
-            code, text = tree.code(path), tree.text(path)
+            code = tree.code(path)
             for pattern, instead in NOT_IN_VERBS:
                 for m in re.finditer(pattern, code, re.M):
                     yield f"{path}:{line_of(code, m.start())}: {m.group(0).strip(' (=;')}: a verb uses {instead}"
-            for m in INCLUDE.finditer(text):
-                if (m.group(1) or "").startswith("deploy/admin/ctl/"):
-                    yield f"{path}:{line_of(text, m.start())}: a verb does not know its caller"
 
 
 def hand_made(tree):

@@ -127,12 +127,19 @@ class Rules(Case):
     def test_a_verb_that_knows_the_process_or_its_caller_is_found(self):
         path = "deploy/admin/verbs/cmd/a.c"
         for code in ["int f(char **argv);", "fflush(stdout);", 'printf("x");', 'fd = open(name, 0);', "file_read(name, b, why);",
-                     'getenv("HOME");', "exit(1);", "static int runs;", "    static char none[] = {0};", '#include "deploy/admin/ctl/ctl.h"']:
+                     'getenv("HOME");', "exit(1);", "static int runs;", "    static char none[] = {0};"]:
             with self.subTest(code=code):
                 self.fails(rules.verbs, path, code + "\n", "a verb")
+        self.fails(rules.edges, path, '#include "deploy/admin/ctl/ctl.h"\n', "may not include")
         self.put(path, 'static const int n = 1;\nstatic int f(void);\nsnprintf(b, n, "stdin"); sink->open(v); /* argv */\n')
         self.put("deploy/admin/ctl/a.c", 'printf("x");\n')
         self.assertEqual(self.found(rules.verbs), [])
+
+    def test_a_folder_of_the_verbs_includes_only_lower_layers(self):
+        for folder, other in [("directory", "verb.h"), ("users", "tenants/a.h"), ("aliases", "accounts/a.h"), ("unlisted", "verb.h")]:
+            with self.subTest(folder=folder):
+                self.fails(rules.edges, f"{rules.VERBS}{folder}/a.c", f'#include "{rules.VERBS}{other}"\n', "may not include")
+                self.put(f"{rules.VERBS}{folder}/a.c", "")
 
     def test_mail_that_is_signed_or_queued_outside_of_frontend_mail_is_found(self):
         for call in ["srs_forward", "dkim_message_sign", "send_limits_begin"]:

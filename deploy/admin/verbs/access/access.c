@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "proto/message/mail_address.h"

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit_scope.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"

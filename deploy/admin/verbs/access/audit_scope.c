@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/access/audit_scope.h"
 
-#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"

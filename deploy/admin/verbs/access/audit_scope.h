@@ -1,17 +1,10 @@
 /* Whose an audit line is (audit.h), and who sees it. */
 #pragma once
 
-#include "deploy/admin/verbs/context/context.h"
-#include "proto/schema/audit.pb-c.h"
+#include "deploy/admin/verbs/calls/audit_words.h"
 
 /* Whether the lines of the running verb are about how the cluster is run, which customers do not see. */
 bool verb_audit_is_internal(const struct verb *v);
-
-/* What a verb has said of a line's owner. Both may be NULL. */
-struct verb_audit_owner {
-    const char *tenant;
-    const char *name; /* a domain, or an address */
-};
 
 /* The owner that a line has by its subject, or else by the caller's scope. */
 struct verb_audit_owner verb_audit_owner_of(const struct verb *v, const char *subject);

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/result.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "proto/base/minmax.h"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/verb.h"
 
 /* As verb_in_scope, but a user may also be told of the names of its own domain. */
 MUST_CHECK enum err verb_in_view(struct verb *v, const char *name, bool *out);

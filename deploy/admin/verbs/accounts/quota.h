@@ -1,4 +1,4 @@
-/* The quota that the new users of a domain get. */
+/* The quota that the new users of a domain get, and the change of a user's quota. */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
@@ -13,3 +13,15 @@ struct verb_quota {
 MUST_CHECK enum err verb_quota_default(struct verb *v, const char *domain, struct verb_quota *out);
 /* For the audit log; NULL without memory. */
 const char *verb_quota_words(struct verb *v, uint64_t bytes, uint64_t messages);
+
+struct verb_quota_change {
+    const char *name;
+    struct shard_id shard;
+    struct account_id account;
+    struct verb_quota before; /* as the account has it */
+    struct verb_quota after;
+};
+/* The only way to change a quota: it writes the reservation and the account, with the audit log's words. It writes
+ * nothing that is right already, so call it also if before equals after. Reports a tenant's limit
+ * (directory/limits.h). */
+MUST_CHECK enum err verb_quota_store(struct verb *v, const struct verb_quota_change *change);

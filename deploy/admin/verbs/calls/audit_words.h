@@ -1,10 +1,17 @@
 /* The words that a verb has described (audit.h), until they travel with a request. */
 #pragma once
 
-#include "deploy/admin/verbs/access/audit_scope.h"
+#include "deploy/admin/verbs/context/context.h"
 #include "frontend/backend/backend.h"
+#include "proto/schema/audit.pb-c.h"
 
 #define VERB_AUDIT_CHANGES_MAX 1000
+
+/* What a verb has said of a line's owner. Both may be NULL. */
+struct verb_audit_owner {
+    const char *tenant;
+    const char *name; /* a domain, or an address */
+};
 
 struct verb_audit {
     Pb__Audit words;

@@ -1,9 +1,9 @@
 #include "deploy/admin/verbs/calls/call.h"
 
-#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
 #include "deploy/admin/verbs/calls/outage.h"
 #include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "frontend/backend/gateway.h"
 #include "proto/base/fault.h"
 #include "proto/base/scope.h"

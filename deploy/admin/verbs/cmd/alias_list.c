@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     VERB_LIST_PARAMS,

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tenants/claims.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that was claimed"},

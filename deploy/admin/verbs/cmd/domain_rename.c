@@ -206,7 +206,7 @@ static enum err names_check(struct verb *v, struct renaming *r)
     const Pb__Tenant *owner;
     bool limited;
     TRY(arrival_plan(v, r, &limited));
-    TRY(verb_rename_check_alias(v, &r->names, &r->arrival));
+    TRY(verb_transfer_check_rename(v, &r->arrival, &r->names));
     TRY(verb_addresses_free_guard(v, r->old_domain));
     /* A customer's rename changes no other owner's alias domain, and none comes to lead to another customer. */
     if ((verb_is_scoped(v) && !r->names.keep_old) || leaves_tenant(r)) {

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "who sends", .label = "USER"},

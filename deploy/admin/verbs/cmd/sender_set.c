@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/senders.h"
+#include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
 #define LIST_USE (PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED)

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/senders.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/source.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell rows[] = {
     {"name", CELL_TEXT, "the source's name"},

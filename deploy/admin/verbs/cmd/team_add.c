@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/dot_levels.h"

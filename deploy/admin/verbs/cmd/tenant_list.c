@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/tenants/cells.h"
+#include "deploy/admin/verbs/verb.h"
 #include "proto/base/minmax.h"
 
 static const struct verb_param params[] = {

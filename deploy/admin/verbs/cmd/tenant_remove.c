@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/domains/remove.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tenants/write.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/tenants/cells.h"
 #include "deploy/admin/verbs/tenants/write.h"
+#include "deploy/admin/verbs/verb.h"
 #include "proto/message/utf8.h"
 #include "storage/directory/tenants.h"
 

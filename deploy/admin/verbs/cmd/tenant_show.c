@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/tenants/cells.h"
+#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/config/config.h"

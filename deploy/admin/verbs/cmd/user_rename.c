@@ -1,13 +1,14 @@
-#include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/limits.h"
-#include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/accounts/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
@@ -59,7 +60,7 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
     struct verb_transfer arrival;
     TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));
-    TRY(verb_rename_check_alias(v, &r->names, &arrival));
+    TRY(verb_transfer_check_rename(v, &arrival, &r->names));
     e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
     if (e == ERR_PERM) {
         r->refused = true;

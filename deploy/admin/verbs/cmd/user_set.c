@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "proto/message/mail_address.h"

@@ -27,6 +27,12 @@ static inline bool verb_param_is_flag(const struct verb_param *p)
     return p->type == PARAM_FLAG || p->type == PARAM_SECRET;
 }
 
+/* A parameter's name in JSON. */
+static inline const char *verb_member_name(const struct verb_param *p)
+{
+    return p->member != NULL ? p->member : p->name;
+}
+
 /* These ask the caller, so a prompt comes only when the verb has got that far. */
 
 /* The secret lies in the arena. Reports its failure. */

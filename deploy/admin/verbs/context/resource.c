@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "proto/base/hash.h"
 
 enum verb_write_mode verb_write_mode(const struct verb *v)

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/role.h"
 
 const struct verb_principal *verb_principal(const struct verb *v)
 {

@@ -2,8 +2,9 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/json/binding.h"
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/context/result.h"
+#include "deploy/admin/verbs/context/text.h"
 
 const char *verb_size_text(uint64_t bytes, char out[VERB_SIZE_TEXT_BYTES])
 {

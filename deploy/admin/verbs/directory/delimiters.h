@@ -1,7 +1,7 @@
 /* The delimiters of addresses' details, as the cluster has them (proto/message/detail.h). */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
 #include "proto/message/detail.h"
 
 /* One call to the directory. The key smtp.recipient_delimiter of the frontends sets them. */

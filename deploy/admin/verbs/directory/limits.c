@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/wording.h"
 #include "proto/base/minmax.h"
 

@@ -3,7 +3,6 @@
  * Addresses are as they are stored (verb_name). */
 #pragma once
 
-#include "deploy/admin/verbs/accounts/quota.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "storage/directory/tenants.h"
 
@@ -32,14 +31,3 @@ MUST_CHECK enum err verb_reservation_read(struct verb *v, const char *name, stru
  * reserved for it, if there is one. */
 MUST_CHECK enum err verb_quota_reserved(struct verb *v, const char *name, struct account_id account,
                                         uint64_t *io_bytes);
-
-struct verb_quota_change {
-    const char *name;
-    struct shard_id shard;
-    struct account_id account;
-    struct verb_quota before; /* as the account has it */
-    struct verb_quota after;
-};
-/* The only way to change a quota: it writes the reservation and the account, with the audit log's words. It writes
- * nothing that is right already, so call it also if before equals after. Reports a tenant's limit as above. */
-MUST_CHECK enum err verb_quota_store(struct verb *v, const struct verb_quota_change *change);

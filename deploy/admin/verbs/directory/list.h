@@ -1,7 +1,7 @@
 /* The directory's lists: domains, accounts and aliases. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
 
 typedef enum err (*verb_item_visit)(struct verb *v, const Pb__DirectoryItem *item, void *user);
 

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"

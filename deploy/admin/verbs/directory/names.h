@@ -2,7 +2,7 @@
  * whichever is stored. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
 
 /* The spelling in which the directory has the domain, or ERR_NOTFOUND. In the arena, as all that comes from here. */
 MUST_CHECK enum err verb_domain_find(struct verb *v, const char *domain, const char **out);

@@ -1,7 +1,7 @@
 /* Sets of texts: sorted arrays without doubles. Results lie in the arena, and share the texts. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/context/context.h"
 
 struct verb_set {
     char **list;

@@ -2,7 +2,8 @@
  * (verb_name, verb_domain_find). Results lie in the arena. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
+#include "deploy/admin/verbs/context/param.h"
 #include "proto/schema/setting.pb-c.h"
 
 /* *out is NULL when there is none. */

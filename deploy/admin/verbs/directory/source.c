@@ -1,5 +1,7 @@
 #include "deploy/admin/verbs/directory/source.h"
 
+#include "deploy/admin/verbs/context/note.h"
+#include "deploy/admin/verbs/context/text.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "frontend/backend/folders.h"
 #include "proto/base/piece.h"

@@ -1,7 +1,7 @@
 /* Sources, the old servers from which accounts move in, for verbs. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
 #include "frontend/source/source.h"
 
 #define VERB_NO_SOURCE "there is no such source (see `pillarbox ctl source list`)"

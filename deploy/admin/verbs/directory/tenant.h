@@ -3,8 +3,9 @@
  * has no tenants, and its domains have no owner. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/calls/call.h"
 #include "proto/schema/tenant.pb-c.h"
+#include "storage/directory/pending.h"
 
 #define VERB_NO_TENANT "there is no such tenant (see `pillarbox ctl tenant list`)"
 
@@ -29,3 +30,9 @@ MUST_CHECK enum err verb_tenant_domains_visit(struct verb *v, uint64_t tenant, v
 
 /* Whether something that was made under that tenant and generation of a domain is still its owner's. */
 bool verb_domain_inherits(const Pb__HostedDomain *domain, uint64_t tenant, uint64_t generation);
+
+/* As users are told: one that yields, or is aside, is pending too. */
+static inline bool verb_domain_is_pending(const Pb__HostedDomain *d)
+{
+    return dir_state_is_unproven(d->state);
+}

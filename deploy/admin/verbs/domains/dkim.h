@@ -2,6 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/verb.h"
 #include "frontend/sign/dkim_key.h"
 #include "frontend/sign/dkim_ring.h"
 

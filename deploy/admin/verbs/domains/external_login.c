@@ -1,9 +1,10 @@
 #include "deploy/admin/verbs/domains/external_login.h"
 
-#include "frontend/route/smarthost.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/verb.h"
 #include "frontend/external/external_url.h"
 #include "frontend/net/tls_client.h"
+#include "frontend/route/smarthost.h"
 #include "proto/base/scope.h"
 
 #define AUTHORITIES_BYTES_MAX (24 * 1024)

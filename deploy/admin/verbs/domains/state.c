@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/tenants/pending.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/zone/zone.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"

@@ -3,19 +3,10 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/context/note.h"
-#include "deploy/admin/verbs/context/param.h"
 #include "proto/base/minmax.h"
 
 #define NUMBER_BYTES 32
 #define SECONDS_MAX 1e12
-
-const char *verb_member_name(const struct verb_param *p)
-{
-    if (p->member != NULL) {
-        return p->member;
-    }
-    return p->name;
-}
 
 const struct verb_param *verb_member_find(const struct verb_def *def, const char *member)
 {

@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "deploy/admin/verbs/context/context.h"
+#include "deploy/admin/verbs/context/param.h"
 
 /* As the `member` of a PARAM_INPUT: it is the whole body of a request, whose query has the other parameters. */
 #define VERB_WHOLE_BODY "."
@@ -28,9 +29,7 @@ struct verb_binding {
     bool unknown;        /* the verb has no such member */
 };
 
-/* A parameter's name in JSON. */
-const char *verb_member_name(const struct verb_param *p);
-/* NULL: there is none that a request may give. */
+/* The parameter with this name in JSON. NULL: there is none that a request may give. */
 const struct verb_param *verb_member_find(const struct verb_def *def, const char *member);
 
 /* These fail with ERR_INVAL, or with ERR_NOMEM if the arena is full. */

@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
 const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/verb.h"
 #include "deploy/config/config.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"

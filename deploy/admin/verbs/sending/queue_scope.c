@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue.h"
-#include "deploy/admin/verbs/tenants/pending.h"
 #include "storage/directory/directory.h"
 
 #define SCOPE_NAMES_MAX 8000

@@ -1,5 +1,7 @@
 #include "deploy/admin/verbs/tenants/cells.h"
 
+#include "deploy/admin/verbs/verb.h"
+
 const struct verb_cell verb_tenant_cells[] = {
     {"tenant", CELL_TEXT, "its name"},
     {"suspended", CELL_BOOL, "whether its logins and changes are refused"},

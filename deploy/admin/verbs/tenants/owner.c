@@ -12,6 +12,7 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "proto/message/mail_address.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)
 {
@@ -323,4 +324,23 @@ enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t)
         return OK;
     }
     return unlimited_warn(v, t);
+}
+
+enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *arrival, const struct verb_rename *r)
+{
+    const Pb__HostedDomain *old;
+    const bool whole = mail_address_is_whole_domain(r->from);
+    const bool same_domain = strcmp(mail_address_domain(r->from), mail_address_domain(r->to)) == 0;
+    if ((whole && !r->keep_old) || !arrival->pending || same_domain) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, r->from, &old));
+    if (old->tenant == arrival->to ? old->tenant != 0 : !verb_may_move(v)) { /* the second is refused as a move */
+        return OK;
+    }
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "mail for the old address would follow the MX records of the pending domain %s; give both domains "
+                     "to one tenant%s",
+                     arrival->domain,
+                     whole ? ", prove that one first, or use --no-alias" : ", or prove that one first");
 }

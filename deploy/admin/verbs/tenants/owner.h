@@ -2,6 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/users/rename.h"
 #include "storage/directory/tenants.h"
 
 /* A change of owner. It holds its names itself. */
@@ -27,3 +28,9 @@ MUST_CHECK enum err verb_transfer_plan(struct verb *v, const char *tenant, struc
 MUST_CHECK enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t);
 /* Reserves the quotas that the users had before the domain's first owner. It writes nothing if that is done. */
 MUST_CHECK enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t);
+
+/* Refuses, with ERR_LOCKED, old addresses that would be aliases into another customer's pending domain, since their
+ * mail would leave for its MX records. A single user's is such an alias for a while even if it is not kept, and no
+ * record of a rename keeps that mail here. arrival: of the new domain. */
+MUST_CHECK enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *arrival,
+                                               const struct verb_rename *r);

@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/ties.h"
+#include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/zone/zone.h"
 
 Pb__DomainClaim verb_pending_claim(const Pb__HostedDomain *d)

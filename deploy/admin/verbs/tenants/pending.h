@@ -5,12 +5,6 @@
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "storage/directory/pending.h"
 
-/* As users are told: one that yields, or is aside, is pending too. */
-static inline bool verb_domain_is_pending(const Pb__HostedDomain *d)
-{
-    return dir_state_is_unproven(d->state);
-}
-
 /* The owner's claim of a domain that is DOMAIN_PENDING. It points into d. */
 Pb__DomainClaim verb_pending_claim(const Pb__HostedDomain *d);
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/verb.h"
 #include "storage/mailbox/key.h"
 
 enum err verb_move_refuse(struct verb *v, const char *param, const char *subject)

@@ -1,7 +1,7 @@
-/* A new account: its name in the directory, then its row in a shard. */
-#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/account_make.h"
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/default_namespace.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/limits.h"

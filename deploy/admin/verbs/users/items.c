@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
 #define LINE_BYTES_MAX 8192

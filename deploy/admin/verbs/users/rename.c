@@ -5,17 +5,17 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/source.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/tenants/pending.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/accounts/account.h"
-#include "deploy/admin/verbs/accounts/walk.h"
 
 /* --- names --- */
 
@@ -185,24 +185,6 @@ static enum err is_pending(struct verb *v, const char *name, bool *out)
 static bool share_domain(const char *a, const char *b)
 {
     return strcmp(mail_address_domain(a), mail_address_domain(b)) == 0;
-}
-
-enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r, const struct verb_transfer *arrival)
-{
-    const Pb__HostedDomain *old;
-    const bool whole = mail_address_is_whole_domain(r->from);
-    if ((whole && !r->keep_old) || !arrival->pending || share_domain(r->from, r->to)) {
-        return OK;
-    }
-    TRY(verb_domain_owner(v, r->from, &old));
-    if (old->tenant == arrival->to ? old->tenant != 0 : !verb_may_move(v)) { /* the second is refused as a move */
-        return OK;
-    }
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "mail for the old address would follow the MX records of the pending domain %s; give both domains "
-                     "to one tenant%s",
-                     arrival->domain,
-                     whole ? ", prove that one first, or use --no-alias" : ", or prove that one first");
 }
 
 /* To another customer an address in a pending domain is one elsewhere. So its alias or grant does not follow from

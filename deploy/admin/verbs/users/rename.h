@@ -4,7 +4,6 @@
 
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/aliases/alias.h"
-#include "deploy/admin/verbs/tenants/owner.h"
 #include "storage/directory/directory.h"
 
 /* Holds its names itself, since walks over the directory reset the arena. */
@@ -29,11 +28,6 @@ bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, cons
 MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_id shard,
                                            struct account_id account);
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);
-/* Refuses, with ERR_LOCKED, old addresses that would be aliases into another customer's pending domain, since their
- * mail would leave for its MX records. A single user's is such an alias for a while even if it is not kept, and no
- * record of a rename keeps that mail here. arrival: of the new domain. */
-MUST_CHECK enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r,
-                                            const struct verb_transfer *arrival);
 
 /* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. ERR_QUOTA: a
  * tenant's limit, for verb_tenant_refusal. ERR_PERM: the caller may not give the user to another owner. ERR_STALE: the

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/users/items.h"
+#include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 #include "storage/directory/settings.h"
 
