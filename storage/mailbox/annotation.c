@@ -195,7 +195,7 @@ enum err annotation_copy_all(struct annotation_place from, uint32_t to_node)
 {
     struct annotation_place to = {.store = from.store, .account = from.account, .node = to_node};
     struct annotation_use totals;
-    uint8_t scratch[METADATA_NAME_BYTES_MAX]; /* a put may move what lies in the store */
+    uint8_t scratch[METADATA_NAME_BYTES_MAX] = {0}; /* a put may move what lies in the store */
     struct slice name = slice_make(scratch, 0);
     struct slice next;
     enum err e;
