@@ -4,7 +4,7 @@
     imaptest.py DIR one|cluster scripted [ARG...]
     imaptest.py DIR one|cluster stress [SECONDS] [ARG...]
 
-DIR is ImapTest's folder src, with the built program `imaptest` and its scripts in `tests`. Each ARG goes to ImapTest, after ours.
+DIR is ImapTest's folder src, with the program `imaptest` and its scripts in `tests`. Each ARG goes to ImapTest, after ours.
 The exit status is 0 if ImapTest found no fault and no server crashed."""
 
 import contextlib
@@ -89,7 +89,7 @@ def main(source: str = "", where: str = "", mode: str = "", *words: str) -> bool
         return __doc__
     source = os.path.abspath(source)
     if not os.access(f"{source}/imaptest", os.X_OK):
-        return f"{source} has no program imaptest; tests/README.md says how to build it"
+        return f"{source} has no program imaptest"
     failed = []
     if where == "cluster":
         cluster = Cluster(pillarbox.binary())
