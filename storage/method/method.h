@@ -42,7 +42,7 @@ struct read_context {
     const struct node_info *node;    /* storage/method/node_info.h */
     struct arena *arena;             /* the call's */
     const struct guest *guest;       /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
-    struct text_use *text;           /* the call's; storage/text/text_index.h */
+    struct text_use *text;           /* the call's; storage/text/text_query.h */
     struct search_cache *searched;   /* storage/search/search_cache.h */
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "storage/mailbox/email.h"
+#include "storage/text/text_index.h"
 #include "storage/text/text_segment.h"
 
 /* A builder takes no more emails from here on, and no merge goes beyond. A posting takes 8 bytes while it is encoded.

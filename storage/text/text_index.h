@@ -77,11 +77,3 @@ MUST_CHECK enum err text_index_next(struct kv *index, const struct text_owner *a
 /* Each deletes up to 4,096 rows in one transaction. out_done: none is left. */
 MUST_CHECK enum err text_index_drop_account(struct kv *index, const struct text_owner *owner, bool *out_done);
 MUST_CHECK enum err text_index_drop_replica(struct kv *index, const uint8_t prefix[STORE_PREFIX_BYTES], bool *out_done);
-
-/* What a search is given (read_context.text), and what it tells. The search takes a read transaction of its own. */
-struct text_use {
-    struct kv *index;   /* NULL: there is none, and the search only counts */
-    uint64_t uncovered; /* messages that the index was asked about and does not cover */
-    uint64_t excluded;  /* answers of the index that a message cannot have a key's text */
-    bool unsound;       /* a segment was damaged or of other mail: the account needs text_index_check */
-};

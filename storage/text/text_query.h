@@ -5,11 +5,19 @@
  * continues in a further call pays for the segments ahead of it only. Memory: 12 bytes for each email of those. */
 #pragma once
 
-#include "storage/text/text_index.h"
+#include "storage/mailbox/key.h"
 #include "storage/text/text_zone.h"
 
 #define TEXT_NEEDLES_MAX 32
 #define TEXT_ANYWHERE UINT64_MAX
+
+/* What a search is given (read_context.text), and what it tells. The search takes a read transaction of its own. */
+struct text_use {
+    struct kv *index;   /* NULL: there is none, and the search only counts */
+    uint64_t uncovered; /* messages that the index was asked about and does not cover */
+    uint64_t excluded;  /* answers of the index that a message cannot have a key's text */
+    bool unsound;       /* a segment was damaged or of other mail: the account needs text_index_check */
+};
 
 struct text_needle {
     struct slice text; /* casemapped */

@@ -2,7 +2,7 @@
  * segment is ERR_CORRUPT. */
 #pragma once
 
-#include "storage/text/text_index.h"
+#include "storage/mailbox/key.h"
 #include "storage/text/text_zone.h"
 
 /* An email's place is its position among those of the segment. */

@@ -5,6 +5,7 @@
 
 extern "C" {
 #include "storage/text/text_index.h"
+#include "storage/text/text_query.h"
 }
 
 #include "tests/unit/storage/search/search_fixture.h"
