@@ -11,7 +11,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_verify.h"
 
 #define NAME_FORMAT "%Y%m%dT%H%M%SZ"
 #define NAME_BYTES 32

@@ -1,9 +1,10 @@
+#include "storage/backup/backup_receive.h"
+
 #include <unistd.h>
 
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_restore.h"
 
 #define STREAM "the stream"
 

@@ -1,6 +1,5 @@
-/* Restores shards from a backup's directory into a store (replication/offline/restore.h), and verifies a directory
- * without a store. Offline: no other process has the store open. All functions block. why names the file, the offset
- * and the reason. */
+/* Restores shards from a backup's directory into a store (replication/offline/restore.h). Offline: no other process has
+ * the store open. All functions block. why names the file, the offset and the reason. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -50,19 +49,3 @@ MUST_CHECK enum err backup_restore_shard(const struct backup_restore_config *cfg
  * as above. */
 MUST_CHECK enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct backup_restored *out_totals,
                                            struct buf *why);
-
-/* Writes a backup that comes as a stream (`ctl backup -`) into an empty directory. Files are checked while they are
- * written; the manifest ends the stream and is written last. ERR_CORRUPT: the stream is damaged or incomplete. */
-MUST_CHECK enum err backup_receive(const char *dir, backup_read_fn read, void *ctx, struct backup_set *out,
-                                   struct buf *why);
-
-struct backup_verified {
-    uint64_t records; /* rows or entries */
-    uint64_t broken;  /* rows of bodies with wrong checksums. A restore leaves them out, so they are no error */
-};
-/* Reads a file of the backup, and checks whatever does not need a restore. It adds to *io. */
-MUST_CHECK enum err backup_verify_file(const char *dir, const struct backup_set *set, const struct backup_entry *file,
-                                       struct backup_verified *io, struct buf *why);
-/* The same for set->files[first] and all later ones, up to the first that is damaged. */
-MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first,
-                                       struct backup_verified *io, struct buf *why);

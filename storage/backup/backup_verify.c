@@ -1,9 +1,10 @@
-#include "replication/offline/restore.h"
+#include "storage/backup/backup_verify.h"
+
 #include "proto/base/explain.h"
+#include "replication/offline/restore.h"
 #include "storage/apply/entry.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_restore.h"
 #include "storage/backup/backup_rows.h"
 
 /* A file, as far as it has been read. */

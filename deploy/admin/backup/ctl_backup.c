@@ -10,7 +10,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_verify.h"
 
 enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {

@@ -4,7 +4,7 @@
 #include "deploy/admin/ctl/ctl.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_receive.h"
 
 static const struct verb_param params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG, "that gets the backup"},

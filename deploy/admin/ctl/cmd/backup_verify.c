@@ -2,7 +2,7 @@
 #include "deploy/admin/backup/ctl_lacks.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_verify.h"
 
 static const struct verb_param params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG, "with the backup"},

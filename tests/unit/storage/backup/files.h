@@ -14,7 +14,9 @@ extern "C" {
 #include "proto/base/bytes.h"
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_io.h"
+#include "storage/backup/backup_receive.h"
 #include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_verify.h"
 }
 
 namespace backup_test
