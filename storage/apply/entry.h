@@ -17,6 +17,10 @@
 
 #define ENTRY_HEAD_BYTES 80
 
+/* What apply answers a proposer: u32 status (enum err), then the op's result message bytes. This is also the dedupe
+ * record. */
+#define APPLY_RESULT_HEAD_BYTES 4
+
 /* What users are warned of (storage/apply/warning.h). It is the leader's configuration, so apply gets it with the
  * entry. */
 struct entry_warnings {

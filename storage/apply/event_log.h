@@ -1,10 +1,19 @@
 /* Changes to announce, kept until the transaction they belong to is durable. The volume's thread only. */
 #pragma once
 
-#include "storage/apply/fsm.h"
+#include "proto/rpc/transport/frame.h"
+#include "storage/queue/queue_event.h"
 
 /* Beyond this many unread events the oldest go: a replica that does not lead has no reader. */
 #define EVENT_LOG_MAX 65536
+
+struct storage_event { /* a change to publish after the commit */
+    struct shard_id shard;
+    struct account_id account;
+    struct mailbox_id mailbox;
+    uint64_t modseq;
+    struct rpc_change change;
+};
 
 struct event_log {
     struct storage_event *events;

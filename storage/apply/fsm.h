@@ -2,24 +2,11 @@
  * volume's. */
 #pragma once
 
-#include "proto/rpc/transport/frame.h"
 #include "replication/group.h"
 #include "storage/apply/entry.h"
-#include "storage/queue/queue_event.h"
-
-/* What apply answers a proposer: u32 status (enum err), then the op's result message bytes. This is also the dedupe
- * record. */
-#define APPLY_RESULT_HEAD_BYTES 4
+#include "storage/apply/event_log.h"
 
 struct storage_fsm;
-
-struct storage_event { /* a change to publish after the commit */
-    struct shard_id shard;
-    struct account_id account;
-    struct mailbox_id mailbox;
-    uint64_t modseq;
-    struct rpc_change change;
-};
 
 struct storage_fsm_config {
     struct shard_id shard;

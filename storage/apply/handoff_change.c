@@ -3,8 +3,8 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/apply/handoff_receipt.h"
-#include "storage/apply/housekeeping.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/sending.h"
 
@@ -172,7 +172,7 @@ static enum err handoff_change(const struct change *c, uint64_t index, uint32_t 
 static enum err message_change(const struct change *c, uint64_t index)
 {
     for (struct handoff_due at = {.index = index};;) {
-        const enum err e = housekeeping_handoff_find(c->q->store, at.index, at.slot, &at);
+        const enum err e = handoff_due_find(c->q->store, at.index, at.slot, &at);
         if (e != OK || at.index != index) {
             return store_optional(e);
         }

@@ -1,27 +1,18 @@
 #include "storage/apply/handoff_driver.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/handoff_receipt.h"
 #include "storage/mailbox/moving.h"
-
-Pb__HandoffAttempt handoff_driver_attempt(struct shard_id from, const struct handoff_due *due)
-{
-    Pb__HandoffAttempt attempt = PB__HANDOFF_ATTEMPT__INIT;
-    attempt.from = from.v;
-    attempt.index = due->index;
-    attempt.slot = due->slot;
-    attempt.older = due->older;
-    return attempt;
-}
 
 /* Protobuf merges messages that are packed one after the other. A handoff that is not older has no dedupe record, so it
  * needs its receipt even if this node has not heard of the level yet: the proposal is refused until it has. */
 enum err handoff_driver_attempt_add(const struct store *source, struct shard_id from, const struct handoff_due *due,
                                     uint8_t level, struct buf *op)
 {
-    Pb__HandoffAttempt attempt = handoff_driver_attempt(from, due);
+    Pb__HandoffAttempt attempt = handoff_due_attempt(from, due);
     Pb__OpDeliver deliver = PB__OP_DELIVER__INIT;
     Pb__OpSend send = PB__OP_SEND__INIT;
     if (due->older && level < LEVEL_HANDOFF_RECEIPTS) {
@@ -31,6 +22,31 @@ enum err handoff_driver_attempt_add(const struct store *source, struct shard_id 
     deliver.attempt = &attempt;
     send.attempt = &attempt;
     return pb_pack(due->method == METHOD_SEND ? &send.base : &deliver.base, op);
+}
+
+enum err handoff_driver_done(const struct handoff_due *due, enum err status, struct slice result, struct buf *out)
+{
+    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    done.index = due->index;
+    done.shard = due->slot;
+    TRY(pb_unpack(method_info(due->method)->reply, status == OK ? result : slice_str(""), &arena, &m));
+    if (due->method == METHOD_SEND) { /* its target has made the notices */
+        done.taken_at = ((const Pb__OpSendResult *)m)->taken_at;
+        return pb_pack(&done.base, out);
+    }
+    const Pb__OpDeliverResult *answer = (const Pb__OpDeliverResult *)m;
+    done.taken_at = answer->taken_at;
+    done.statuses = arena_calloc(&arena, due->recipients + 1, sizeof(*done.statuses));
+    TRY_ALLOC(done.statuses);
+    for (size_t i = 0; i < due->recipients; i++) {
+        done.statuses[i] = i < answer->n_recipients ? answer->recipients[i]->err : (uint32_t)status;
+        if (done.statuses[i] != OK) {
+            done.n_statuses = due->recipients;
+        }
+    }
+    return pb_pack(&done.base, out);
 }
 
 /* ERR_UNSUPPORTED: the target's leader has not heard yet of the level at which the mail was accepted. ERR_CORRUPT: the

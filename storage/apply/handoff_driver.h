@@ -1,15 +1,16 @@
-/* What the leader of a handoff's source decides, without threads, sockets and clocks. It finds handoffs and ends them
- * by housekeeping.h. now_ms is its wall clock, and level the cluster's. */
+/* What the leader of a handoff's source decides, without threads, sockets and clocks. It finds handoffs by
+ * storage/apply/handoff_due.h. now_ms is its wall clock, and level the cluster's. */
 #pragma once
 
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 
-/* How the target knows the handoff (handoff_receipt.h). Its last_end is 0. */
-Pb__HandoffAttempt handoff_driver_attempt(struct shard_id from, const struct handoff_due *due);
-/* Makes the request of housekeeping_handoff_next an attempt that gets a receipt, if the level allows it. source: the
+/* Makes the request of handoff_due_next an attempt that gets a receipt, if the level allows it. source: the
  * snapshot in which the handoff was found. Each try needs a new one. */
 MUST_CHECK enum err handoff_driver_attempt_add(const struct store *source, struct shard_id from,
                                                const struct handoff_due *due, uint8_t level, struct buf *op);
+/* Appends the packed OpHandoffDone for a handoff whose target has delivered it or has finally refused it. */
+MUST_CHECK enum err handoff_driver_done(const struct handoff_due *due, enum err status, struct slice result,
+                                        struct buf *out);
 
 /* Whether another try may bring another answer. */
 bool handoff_driver_is_temporary(enum err e);

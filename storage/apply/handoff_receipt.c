@@ -5,8 +5,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/dedupe.h"
-#include "storage/apply/fsm.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 
 #define FENCE_REST_BYTES 4
 #define PASSED_ON_SOURCE 0 /* the directory makes no handoffs, so the key of its fence is free */
@@ -105,7 +104,7 @@ enum err handoff_receipt_find(const struct store *s, const Pb__HandoffAttempt *a
     receipt_key(&k, s, a->from, a->index, a->slot);
     enum err e = store_get_long(s, &k, answer);
     if (e == ERR_NOTFOUND && a->older) {
-        const struct u128 id = housekeeping_handoff_id((struct shard_id){a->from}, a->index, a->slot);
+        const struct u128 id = handoff_request_id((struct shard_id){a->from}, a->index, a->slot);
         e = dedupe_find_any(s, (struct account_id){0}, &id, answer);
     }
     *out_found = e == OK;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "proto/schema/queue_admin.pb-c.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 
 /* from: the shard that holds it. */
 static inline Pb__QueueItem__State handoff_state(const struct handoff_due *due, struct shard_id from, uint64_t wall_ms)

@@ -1,13 +1,11 @@
 #include "storage/apply/housekeeping.h"
 
-#include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_receipt.h"
 #include "storage/apply/dedupe.h"
-#include "storage/apply/handoff.h"
 #include "storage/apply/pending.h"
 #include "storage/apply/staging.h"
 #include "storage/mailbox/dup_records.h"
@@ -34,107 +32,6 @@ static void set_due(struct due *d, uint64_t account, uint64_t mailbox)
     d->step->op.account = account;
     d->step->op.mailbox = mailbox;
     d->step->due = true;
-}
-
-/* --- handoffs --- */
-
-struct u128 housekeeping_handoff_id(struct shard_id from, uint64_t index, uint32_t slot)
-{
-    static const uint8_t key[16] = "pillarbox hand";
-    uint8_t text[17];
-    struct u128 id;
-    put_le32(text, from.v);
-    put_le64(text + 4, index);
-    put_le32(text + 12, slot);
-    for (uint8_t half = 0; half < 2; half++) {
-        text[16] = half;
-        put_be64(id.b + 8 * half, siphash24(key, text, sizeof(text)));
-    }
-    return id;
-}
-
-enum err housekeeping_handoff_find(const struct store *s, uint64_t index, uint32_t slot, struct handoff_due *out)
-{
-    struct key prefix;
-    struct key at;
-    struct slice rest;
-    struct slice value;
-    SCOPED(scan_close) struct scan sc = {.c = NULL};
-    key_shard(&prefix, s, SHARD_HANDOFFS);
-    handoff_key(&at, s, index, slot);
-    key_u16(&at, UINT16_MAX); /* behind all its chunks */
-    TRY(scan_open(&sc, s, &prefix));
-    TRY(scan_seek(&sc, &at, &rest, &value));
-    if (rest.n != 14) {
-        return ERR_CORRUPT;
-    }
-    out->index = get_be64(rest.p);
-    out->slot = get_be32(rest.p + 8);
-    return OK;
-}
-
-static enum err load_handoff(const struct store *s, struct handoff_due *io, struct buf *op)
-{
-    struct key k;
-    struct slice packed;
-    struct handoff_head head;
-    SCOPED_BUF(value, SIZE_MAX / 2);
-    handoff_key(&k, s, io->index, io->slot);
-    TRY(store_get_long(s, &k, &value));
-    TRY(handoff_decode(buf_slice(&value), &head, &packed));
-    TRY(buf_append_slice(op, packed));
-    io->entry_ms = head.entry_ms;
-    io->body = handoff_body(&head);
-    io->recipients = head.recipients;
-    io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
-    io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
-    io->held = (head.flags & HANDOFF_HELD) != 0;
-    io->activated = (head.flags & HANDOFF_ACTIVATED) != 0;
-    io->older = (head.flags & HANDOFF_RECEIPT) == 0;
-    io->restored = (head.flags & HANDOFF_RESTORED) != 0;
-    io->to.v = io->slot;
-    if (io->activated) {
-        io->to.v &= HANDOFF_SHARD_MAX;
-    }
-    return OK;
-}
-
-enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint32_t slot,
-                                   struct handoff_due *out, struct buf *op)
-{
-    struct store s = {.t = t};
-    struct handoff_due found;
-    memcpy(s.prefix, prefix, sizeof(s.prefix));
-    memset(&found, 0, sizeof(found));
-    TRY(housekeeping_handoff_find(&s, index, slot, &found));
-    TRY(load_handoff(&s, &found, op));
-    *out = found;
-    return OK;
-}
-
-enum err housekeeping_handoff_done(const struct handoff_due *due, enum err status, struct slice result, struct buf *out)
-{
-    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-    ProtobufCMessage *m;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    done.index = due->index;
-    done.shard = due->slot;
-    TRY(pb_unpack(method_info(due->method)->reply, status == OK ? result : slice_str(""), &arena, &m));
-    if (due->method == METHOD_SEND) { /* its target has made the notices */
-        done.taken_at = ((const Pb__OpSendResult *)m)->taken_at;
-        return pb_pack(&done.base, out);
-    }
-    const Pb__OpDeliverResult *answer = (const Pb__OpDeliverResult *)m;
-    done.taken_at = answer->taken_at;
-    done.statuses = arena_calloc(&arena, due->recipients + 1, sizeof(*done.statuses));
-    TRY_ALLOC(done.statuses);
-    for (size_t i = 0; i < due->recipients; i++) {
-        done.statuses[i] = i < answer->n_recipients ? answer->recipients[i]->err : (uint32_t)status;
-        if (done.statuses[i] != OK) {
-            done.n_statuses = due->recipients;
-        }
-    }
-    return pb_pack(&done.base, out);
 }
 
 /* --- purge --- */

@@ -1,9 +1,8 @@
 #include "storage/apply/restoring_settle.h"
 
 #include "proto/base/scope.h"
-#include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/apply/handoff_receipt.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/account_next.h"
@@ -167,7 +166,7 @@ static enum err handoffs_list(const struct store *s, struct shard_id shard, stru
     for (size_t i = 0; i < RESTORING_PAGE_ITEMS; i++) {
         struct handoff_due due;
         buf_reset(&op);
-        enum err e = housekeeping_handoff_next(s->t, s->prefix, item.index, item.slot, &due, &op);
+        enum err e = handoff_due_next(s->t, s->prefix, item.index, item.slot, &due, &op);
         if (e != OK) {
             return store_optional(e);
         }
@@ -215,7 +214,7 @@ static enum err delivered_list(const struct store *s, struct slice handoffs, str
         bool refuses = false;
         memcpy(&h, handoffs.p + at, sizeof(h));
         const struct handoff_due due = {.index = h.index, .slot = h.slot, .older = true};
-        const Pb__HandoffAttempt attempt = handoff_driver_attempt((struct shard_id){h.from}, &due);
+        const Pb__HandoffAttempt attempt = handoff_due_attempt((struct shard_id){h.from}, &due);
         buf_reset(&answer);
         TRY(handoff_receipt_find(s, &attempt, &answer, &delivered));
         if (delivered && h.notifies != 0) {

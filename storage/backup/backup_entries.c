@@ -7,7 +7,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/pb.h"
 
@@ -41,7 +41,7 @@ static struct backup_move_step account_step(enum backup_move_kind kind, bool is,
 
 uint64_t backup_handoff_move(struct shard_id from, uint64_t index, uint32_t slot)
 {
-    const struct u128 id = housekeeping_handoff_id(from, index, slot);
+    const struct u128 id = handoff_request_id(from, index, slot);
     return get_le64(id.b);
 }
 

@@ -279,7 +279,7 @@ static enum err page_fill(struct page *p)
     }
     for (unsigned i = 0; i < LOOK_MAX && p->items < items_max && p->meta->len < PAGE_BYTES; i++) {
         buf_reset(&op);
-        TRY(housekeeping_handoff_next(p->rc->txn, p->rc->prefix, p->last.index, p->last.slot, &p->last, &op));
+        TRY(handoff_due_next(p->rc->txn, p->rc->prefix, p->last.index, p->last.slot, &p->last, &op));
         TRY(handoff_check(p, buf_slice(&op)));
     }
     return OK;

@@ -5,9 +5,8 @@
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/apply/dedupe.h"
-#include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/apply/handoff_receipt.h"
 #include "storage/apply/sending.h"
 
@@ -75,9 +74,9 @@ static enum err answer_differs(struct op_context *ox, struct slice answer, bool 
 static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p,
                                bool *io_overtaken)
 {
-    const struct u128 id = housekeeping_handoff_id(ox->head.shard, req->index, req->shard);
+    const struct u128 id = handoff_request_id(ox->head.shard, req->index, req->shard);
     const struct handoff_due due = {.index = req->index, .slot = req->shard};
-    const Pb__HandoffAttempt attempt = handoff_driver_attempt(ox->head.shard, &due);
+    const Pb__HandoffAttempt attempt = handoff_due_attempt(ox->head.shard, &due);
     struct op_account *owner;
     uint8_t refusal[APPLY_RESULT_HEAD_BYTES];
     bool found;

@@ -2,7 +2,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/cross_receipt.h"
 #include "storage/apply/dedupe.h"
-#include "storage/apply/fsm.h"
+#include "storage/apply/entry.h"
 #include "storage/method/read.h"
 
 /* The decision outlasts the source's row in the dedupe record of OpCrossCopyFinish. */

@@ -282,7 +282,7 @@ static enum err body_stage(struct handoff_delivery *d, bool *out_refused)
  * step has its status, and d->result is the answer. */
 static enum err answered_before(struct handoff_delivery *d, bool *out_known)
 {
-    const Pb__HandoffAttempt attempt = handoff_driver_attempt(d->from, &d->due);
+    const Pb__HandoffAttempt attempt = handoff_due_attempt(d->from, &d->due);
     struct store s;
     bool found = false;
     SCOPED_TXN(t);

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/base/buf.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/node/jobs/propose_wait.h"
 
 struct handoff_delivery {

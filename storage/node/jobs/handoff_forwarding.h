@@ -3,7 +3,7 @@
  * directory is asked and the forwarding row is put back. The maintenance thread only; blocks. */
 #pragma once
 
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/node/jobs/worker.h"
 
 /* op: the handoff's packed request. After an error the handoff has to wait. ERR_UNSUPPORTED: a row is missing, and the

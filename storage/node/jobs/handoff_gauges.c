@@ -40,7 +40,7 @@ static enum err snapshot_count(const struct worker *by, struct shard_id shard, s
     TRY(kv_begin(by->node->kv, false, &txn));
     for (unsigned i = 0; i < SNAPSHOT_HANDOFFS; i++) {
         buf_reset(&op);
-        TRY(housekeeping_handoff_next(txn, prefix, io_last->index, io_last->slot, io_last, &op));
+        TRY(handoff_due_next(txn, prefix, io_last->index, io_last->slot, io_last, &op));
         const Pb__QueueItem__State state = handoff_state(io_last, shard, t->wall_ms);
         t->handoffs[state]++;
         t->age_ms[state] = u64_max(t->age_ms[state], u64_minus(t->wall_ms, io_last->entry_ms));

@@ -98,7 +98,7 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
     while (b->n < BATCH && bytes < BATCH_BODY_BYTES) {
         struct handoff_delivery *d = &b->at[b->n];
         handoff_delivery_reset(d);
-        enum err e = housekeeping_handoff_next(t, d->prefix, last->index, last->slot, &d->due, &d->op);
+        enum err e = handoff_due_next(t, d->prefix, last->index, last->slot, &d->due, &d->op);
         if (e != OK) {
             return b->n > 0 ? OK : e;
         }
@@ -117,7 +117,7 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
 
 static enum err deliver_propose(struct batch *b, struct handoff_delivery *d)
 {
-    struct u128 id = housekeeping_handoff_id(d->from, d->due.index, d->due.slot);
+    struct u128 id = handoff_request_id(d->from, d->due.index, d->due.slot);
     bool known = false;
     TRY(handoff_delivery_prepare(d, &known));
     if (!known) {
@@ -176,7 +176,7 @@ static enum err batch_deliver(struct batch *b)
 static enum err row_remove_propose(struct batch *b, struct handoff_delivery *d)
 {
     buf_reset(&d->op);
-    TRY(housekeeping_handoff_done(&d->due, d->step.status, buf_slice(&d->result), &d->op));
+    TRY(handoff_driver_done(&d->due, d->step.status, buf_slice(&d->result), &d->op));
     struct proposal_spec spec = {.shard = d->from, .method = METHOD_HANDOFF_DONE, .op = buf_slice(&d->op)};
     propose_wait_add(d->by, &spec, &b->wait, &d->step, NULL);
     return OK;

@@ -3,7 +3,7 @@
  * only; blocks. */
 #pragma once
 
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/node/jobs/worker.h"
 
 /* One walk over a shard's handoffs. */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "proto/schema/op.pb-c.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_due.h"
 
 struct handoff_outcome {
     struct shard_id from;

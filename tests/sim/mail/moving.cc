@@ -164,7 +164,7 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
     struct handoff_due due = {};
     struct buf op;
     buf_init(&op, SIZE_MAX / 2);
-    while (housekeeping_handoff_next(s->t, s->prefix, due.index, due.slot, &due, &op) == OK) {
+    while (handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op) == OK) {
         std::pair<uint64_t, uint32_t> key = {due.index, due.slot};
         EXPECT_EQ(handoff_driver_attempt_add(s, {shard}, &due, level(), &op), OK);
         std::string packed(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
@@ -184,7 +184,7 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
         EXPECT_TRUE(attached) << "devices stage only what they append";
         happened["blobs carried by a handoff"] += due.body.blob;
         CallRef c = own_call(n, due.to.v, due.method, 0, packed);
-        struct u128 id = housekeeping_handoff_id({shard}, due.index, due.slot);
+        struct u128 id = handoff_request_id({shard}, due.index, due.slot);
         c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));
         c->body.assign(reinterpret_cast<const char *>(buf_slice(&body).p), body.len);
         buf_fini(&body);
@@ -211,7 +211,7 @@ void Post::carried(cluster::Node *n, uint32_t shard, const struct handoff_due &d
     }
     happened["handoffs carried"]++;
     packed_mail::Buffer done;
-    ASSERT_EQ(housekeeping_handoff_done(&due, a.status, packed_mail::view(a.meta), &done.b), OK);
+    ASSERT_EQ(handoff_driver_done(&due, a.status, packed_mail::view(a.meta), &done.b), OK);
     send_own(own_call(n, shard, METHOD_HANDOFF_DONE, 0, done.str()), [](const Answer &) {});
 }
 

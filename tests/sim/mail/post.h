@@ -6,6 +6,7 @@
 extern "C" {
 #include "proto/rpc/method.h"
 #include "storage/apply/fsm.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/splitter.h"

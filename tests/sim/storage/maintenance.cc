@@ -21,7 +21,7 @@ constexpr uint32_t INLINE_MAX = 6000; /* larger ones are staged in the other sha
 
 static std::string step_id(uint32_t from, const Carry &c)
 {
-    struct u128 id = housekeeping_handoff_id({from}, c.due.index, c.due.slot);
+    struct u128 id = handoff_request_id({from}, c.due.index, c.due.slot);
     return std::string(reinterpret_cast<const char *>(id.b), sizeof(id.b));
 }
 
@@ -33,7 +33,7 @@ static void each_handoff(struct kv_txn *t, const uint8_t prefix[5],
     struct buf op;
     enum err e;
     buf_init(&op, SIZE_MAX / 2);
-    while ((e = housekeeping_handoff_next(t, prefix, due.index, due.slot, &due, &op)) == OK) {
+    while ((e = handoff_due_next(t, prefix, due.index, due.slot, &due, &op)) == OK) {
         f(due, std::string(reinterpret_cast<const char *>(buf_slice(&op).p), op.len));
         buf_reset(&op);
     }

@@ -9,8 +9,9 @@
 
 extern "C" {
 #include "storage/apply/fsm.h"
-#include "storage/apply/precheck.h"
+#include "storage/apply/handoff_due.h"
 #include "storage/apply/housekeeping.h"
+#include "storage/apply/precheck.h"
 #include "storage/mailbox/row.h"
 }
 

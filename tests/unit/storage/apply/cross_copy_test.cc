@@ -494,7 +494,7 @@ TEST_F(Posts, one_that_is_refused_is_handed_back_to_another_shard)
     struct handoff_due due;
     packed_mail::Buffer op;
     ASSERT_EQ(OK, kv_begin(two.kv, false, &t));
-    EXPECT_EQ(OK, housekeeping_handoff_next(t, two.prefix, 0, 0, &due, &op.b));
+    EXPECT_EQ(OK, handoff_due_next(t, two.prefix, 0, 0, &due, &op.b));
     kv_abort(t);
     EXPECT_EQ(1u, due.to.v);
     ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_DELIVER, 0, {}), op.str(), simple_mail(7).raw).status);

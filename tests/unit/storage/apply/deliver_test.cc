@@ -245,11 +245,11 @@ TEST_F(Deliver, hands_off_to_other_shards_with_a_reference_of_their_own)
     struct buf packed_op;
     buf_init(&packed_op, 1 << 20);
     ASSERT_EQ(OK, kv_begin(s.kv, false, &t));
-    ASSERT_EQ(OK, housekeeping_handoff_next(t, s.prefix, 0, 0, &due, &packed_op));
+    ASSERT_EQ(OK, handoff_due_next(t, s.prefix, 0, 0, &due, &packed_op));
     EXPECT_EQ(at, due.index);
     EXPECT_EQ(5u, due.to.v);
     EXPECT_EQ(m.raw.size(), due.body.bytes);
-    EXPECT_EQ(ERR_NOTFOUND, housekeeping_handoff_next(t, s.prefix, due.index, due.slot, &due, &packed_op));
+    EXPECT_EQ(ERR_NOTFOUND, handoff_due_next(t, s.prefix, due.index, due.slot, &due, &packed_op));
     kv_abort(t);
     Pb__OpDeliver *forward = pb__op_deliver__unpack(nullptr, packed_op.len, buf_slice(&packed_op).p);
     ASSERT_NE(nullptr, forward);
@@ -259,8 +259,8 @@ TEST_F(Deliver, hands_off_to_other_shards_with_a_reference_of_their_own)
     EXPECT_STREQ("sender@example.org", forward->reverse_path);
     pb__op_deliver__free_unpacked(forward, nullptr);
     buf_fini(&packed_op);
-    struct u128 id1 = housekeeping_handoff_id({1}, at, 5);
-    struct u128 id2 = housekeeping_handoff_id({1}, at, 6);
+    struct u128 id1 = handoff_request_id({1}, at, 5);
+    struct u128 id2 = handoff_request_id({1}, at, 6);
     EXPECT_FALSE(u128_eq(&id1, &id2));
 
     Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
@@ -271,7 +271,7 @@ TEST_F(Deliver, hands_off_to_other_shards_with_a_reference_of_their_own)
     ASSERT_EQ(OK, s.apply(METHOD_HANDOFF_DONE, &done.base, 0).status);
     ASSERT_EQ(OK, kv_begin(s.kv, false, &t));
     buf_init(&packed_op, 1 << 20);
-    EXPECT_EQ(ERR_NOTFOUND, housekeeping_handoff_next(t, s.prefix, 0, 0, &due, &packed_op));
+    EXPECT_EQ(ERR_NOTFOUND, handoff_due_next(t, s.prefix, 0, 0, &due, &packed_op));
     buf_fini(&packed_op);
     kv_abort(t);
 }
@@ -341,11 +341,11 @@ class Waiting : public Deliver
         struct buf op;
         buf_init(&op, 1 << 20);
         EXPECT_EQ(OK, kv_begin(s.kv, false, &t));
-        err e = housekeeping_handoff_next(t, s.prefix, 0, 0, &due, &op);
+        err e = handoff_due_next(t, s.prefix, 0, 0, &due, &op);
         kv_abort(t);
         if (e == OK) {
             struct entry_head h = s.head_of(METHOD_DELIVER, 0, {});
-            h.request_id = housekeeping_handoff_id(s.shard, due.index, due.slot);
+            h.request_id = handoff_request_id(s.shard, due.index, due.slot);
             std::string packed_op(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
             if (out_to != nullptr) {
                 *out_to = due.to.v;

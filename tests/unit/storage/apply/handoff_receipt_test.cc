@@ -74,7 +74,7 @@ class LateHandoff : public ::testing::Test, protected Rig
         Attempt a = {from, {}, ""};
         packed_mail::Buffer op;
         EXPECT_EQ(OK, with(from, [&](const struct store *s) {
-                      TRY(housekeeping_handoff_next(s->t, s->prefix, after, UINT32_MAX, &a.due, &op.b));
+                      TRY(handoff_due_next(s->t, s->prefix, after, UINT32_MAX, &a.due, &op.b));
                       return handoff_driver_attempt_add(s, {from}, &a.due, shard(from).level, &op.b);
                   }));
         a.op = op.str();
@@ -82,7 +82,7 @@ class LateHandoff : public ::testing::Test, protected Rig
     }
     Result send(const Attempt &a, const std::string *body = nullptr)
     {
-        const struct u128 id = housekeeping_handoff_id({a.from}, a.due.index, a.due.slot);
+        const struct u128 id = handoff_request_id({a.from}, a.due.index, a.due.slot);
         Options o;
         o.request_id = reinterpret_cast<const char *>(id.b);
         Shard &to = shard(a.due.to.v);
@@ -92,7 +92,7 @@ class LateHandoff : public ::testing::Test, protected Rig
     {
         packed_mail::Buffer done;
         Shard &from = shard(a.from);
-        ASSERT_EQ(OK, housekeeping_handoff_done(&a.due, r.status, packed_mail::view(r.bytes), &done.b));
+        ASSERT_EQ(OK, handoff_driver_done(&a.due, r.status, packed_mail::view(r.bytes), &done.b));
         ASSERT_EQ(OK, from.apply_head(from.head_of(METHOD_HANDOFF_DONE, 0, {}), done.str()).status);
     }
     void carry(uint32_t from = 2)

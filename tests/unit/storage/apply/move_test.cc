@@ -372,7 +372,7 @@ TEST(Move, mail_for_who_has_moved_is_handed_off_once)
     struct buf op;
     buf_init(&op, 1 << 20);
     r.with(1, [&](const struct store *s) {
-        EXPECT_EQ(OK, housekeeping_handoff_next(s->t, s->prefix, 0, 0, &due, &op));
+        EXPECT_EQ(OK, handoff_due_next(s->t, s->prefix, 0, 0, &due, &op));
         return 0;
     });
     EXPECT_EQ(9000u, due.index);
@@ -380,7 +380,7 @@ TEST(Move, mail_for_who_has_moved_is_handed_off_once)
     EXPECT_EQ(1u, due.recipients);
     std::string bytes(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
     buf_fini(&op);
-    struct u128 id = housekeeping_handoff_id({1}, due.index, due.slot);
+    struct u128 id = handoff_request_id({1}, due.index, due.slot);
     o.request_id = reinterpret_cast<const char *>(id.b);
     struct entry_head h = r.two.head_of(METHOD_DELIVER, 0, o);
     for (int i = 0; i < 2; i++) {

@@ -119,7 +119,7 @@ class OutcomeRig : public QueueRig
                 SCOPED_BUF(op, 1 << 20);
                 SCOPED_BUF(body, 1 << 20);
                 bool attached;
-                if (housekeeping_handoff_next(s->t, s->prefix, due.index, due.slot, &due, &op) != OK) {
+                if (handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op) != OK) {
                     return all;
                 }
                 EXPECT_EQ(OK, content_attachment(s, due.body, &body, &attached));
@@ -131,7 +131,7 @@ class OutcomeRig : public QueueRig
     /* Sends a handoff twice, as a leader does that has lost the answer, and then removes it. */
     enum err carry(const Handed &h)
     {
-        struct u128 id = housekeeping_handoff_id(at->shard, h.due.index, h.due.slot);
+        struct u128 id = handoff_request_id(at->shard, h.due.index, h.due.slot);
         Shard &to = shard(h.due.to.v);
         Options o = {reinterpret_cast<const char *>(id.b)};
         for (int i = 0; i < 2; i++) {

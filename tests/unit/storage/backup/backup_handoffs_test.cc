@@ -91,9 +91,8 @@ TEST_F(Handoffs, TheDirectoryIsAskedForTheAccountsOfARestoredOne)
     auto asks = [](Cluster &c) {
         struct handoff_due due = {};
         packed_mail::Buffer op;
-        EXPECT_EQ(OK, c.look(1, [&](const struct store *s) {
-            return housekeeping_handoff_next(s->t, s->prefix, 0, 0, &due, &op.b);
-        }));
+        EXPECT_EQ(
+            OK, c.look(1, [&](const struct store *s) { return handoff_due_next(s->t, s->prefix, 0, 0, &due, &op.b); }));
         return handoff_driver_may_lack_forwarding(&due, due.entry_ms, LEVEL_NOW);
     };
     accept(1, 2);

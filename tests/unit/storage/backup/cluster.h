@@ -142,21 +142,21 @@ class Cluster
             return send(shard, METHOD_HANDOFF_DONE, 0, handoff_ends.extract(shard).mapped()).status == OK;
         }
         const enum err e = look(shard, [&](const struct store *s) {
-            TRY(housekeeping_handoff_next(s->t, s->prefix, 0, 0, &due, &op.b));
+            TRY(handoff_due_next(s->t, s->prefix, 0, 0, &due, &op.b));
             TRY(handoff_driver_attempt_add(s, {shard}, &due, at(shard).level, &op.b));
             return repl_body_read(s->t, s->prefix, due.body.index, due.body.ordinal, 0, due.body.bytes, &body.b);
         });
         if (e != OK) {
             return false;
         }
-        const struct u128 id = housekeeping_handoff_id({shard}, due.index, due.slot);
+        const struct u128 id = handoff_request_id({shard}, due.index, due.slot);
         attempt_again = [this, due, id, request = op.str(), mail = body.str()] {
             return send(due.to.v, METHOD_DELIVER, 0, request, mail, &id);
         };
         const Result got = attempt_again();
         if (got.status != ERR_UNAVAILABLE) {
             packed_mail::Buffer done;
-            EXPECT_EQ(OK, housekeeping_handoff_done(&due, got.status, slice_of(got.bytes), &done.b));
+            EXPECT_EQ(OK, handoff_driver_done(&due, got.status, slice_of(got.bytes), &done.b));
             handoff_ends[shard] = done.str();
         }
         return true;

@@ -1,5 +1,6 @@
 /* Each place in storage that gives mail up (deploy/docs/NOTICES.md). */
 extern "C" {
+#include "storage/apply/handoff_driver.h"
 #include "storage/apply/short_notice.h"
 }
 
@@ -101,7 +102,7 @@ class GivingUp : public QueueRig
         at = &shard(due.to.v);
         Result r = apply(due.method, {reinterpret_cast<const char *>(buf_slice(&op).p), op.len}, 0, mail.raw);
         at = &one;
-        ASSERT_EQ(OK, housekeeping_handoff_done(&due, r.status, slice_make(r.bytes.data(), r.bytes.size()), &done));
+        ASSERT_EQ(OK, handoff_driver_done(&due, r.status, slice_make(r.bytes.data(), r.bytes.size()), &done));
         for (int twice = 0; twice < 2; twice++) {
             EXPECT_EQ(
                 OK, apply(METHOD_HANDOFF_DONE, {reinterpret_cast<const char *>(buf_slice(&done).p), done.len}).status);
@@ -246,14 +247,14 @@ class LateTry : public GivingUp
 
     enum err try_handoff()
     {
-        const struct u128 id = housekeeping_handoff_id(one.shard, due.index, due.slot);
+        const struct u128 id = handoff_request_id(one.shard, due.index, due.slot);
         return apply(due.method, handoff, 0, mail.raw, {reinterpret_cast<const char *>(id.b)}).status;
     }
 
     void give_up(enum err status)
     {
         SCOPED_BUF(done, 1 << 20);
-        ASSERT_EQ(OK, housekeeping_handoff_done(&due, status, slice_str(""), &done));
+        ASSERT_EQ(OK, handoff_driver_done(&due, status, slice_str(""), &done));
         EXPECT_EQ(OK,
                   apply(METHOD_HANDOFF_DONE, {reinterpret_cast<const char *>(buf_slice(&done).p), done.len}).status);
     }

@@ -218,7 +218,7 @@ class QueueRig : public testing::Test, public Rig
     enum err first_handoff(struct handoff_due *due, struct buf *op)
     {
         return with(at->shard.v,
-                    [&](const struct store *s) { return housekeeping_handoff_next(s->t, s->prefix, 0, 0, due, op); });
+                    [&](const struct store *s) { return handoff_due_next(s->t, s->prefix, 0, 0, due, op); });
     }
 
     /* Delivers the first handoff as a node does, and goes on at its target. */
@@ -229,7 +229,7 @@ class QueueRig : public testing::Test, public Rig
         Options o;
         SCOPED_BUF(op, 1 << 20);
         TRY(first_handoff(&due, &op));
-        struct u128 id = housekeeping_handoff_id(from->shard, due.index, due.slot);
+        struct u128 id = handoff_request_id(from->shard, due.index, due.slot);
         o.request_id = reinterpret_cast<const char *>(id.b);
         at = &shard(due.to.v);
         TRY(apply(due.method, {reinterpret_cast<const char *>(buf_slice(&op).p), op.len}, 0, mail.raw, o).status);
