@@ -29,8 +29,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "replication/copy/pull.h"
-#include "replication/group.h"
-#include "replication/group_prefetch.h"
+#include "replication/group/group.h"
+#include "replication/group/group_prefetch.h"
 #include "replication/log/body.h"
 #include "replication/raft/raft_configuration.h"
 

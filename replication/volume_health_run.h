@@ -1,7 +1,7 @@
 /* What the files of a volume that deal with damage share (volume_run.h has their order). */
 #pragma once
 
-#include "replication/group_run.h"
+#include "replication/group/group_run.h"
 #include "replication/volume_health.h"
 #include "replication/volume_peers.h"
 

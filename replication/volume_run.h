@@ -25,7 +25,7 @@
 #pragma once
 
 #include "replication/copy/copy.h"
-#include "replication/group_run.h"
+#include "replication/group/group_run.h"
 #include "replication/raft/message.h"
 #include "replication/volume.h"
 #include "replication/volume_health_run.h"

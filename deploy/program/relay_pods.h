@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/config/config.h"
-#include "storage/node/node_config.h"
+#include "storage/node/local/node_config.h"
 
 /* The configuration outlives the node. */
 struct node_pods relay_pods_of(const struct config *c);

@@ -1,4 +1,4 @@
-/* Writes the message that a warning in the queue asks for (storage/apply/warning.h), and stores it in the user's INBOX.
+/* Writes the message that a warning in the queue asks for (storage/apply/queue/warning.h), and stores it in the user's INBOX.
  * No script runs on it and no forward is followed, so nothing answers it or passes it on. */
 #pragma once
 

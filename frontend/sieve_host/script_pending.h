@@ -1,4 +1,4 @@
-/* Commits an outcome that has a body of its own as a pending delivery (storage/apply/pending.h). Calls block, and fail
+/* Commits an outcome that has a body of its own as a pending delivery (storage/apply/delivery/pending.h). Calls block, and fail
  * as backend_call does. */
 #pragma once
 

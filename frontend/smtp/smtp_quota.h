@@ -1,4 +1,4 @@
-/* Refuses full mailboxes at RCPT. Storage has the last word, when it delivers (storage/apply/quota.h). */
+/* Refuses full mailboxes at RCPT. Storage has the last word, when it delivers (storage/apply/context/quota.h). */
 #pragma once
 
 #include "frontend/smtp/smtp_lookup.h"

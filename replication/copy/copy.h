@@ -26,7 +26,7 @@
 #include "proto/base/rng.h"
 #include "replication/copy/copy_rate.h"
 #include "replication/copy/pull.h"
-#include "replication/group_run.h"
+#include "replication/group/group_run.h"
 #include "replication/raft/message.h"
 
 /* What copies use of the volume that they run in. */

@@ -2,7 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "replication/copy/copy_row.h"
-#include "replication/group_run.h"
+#include "replication/group/group_run.h"
 #include "replication/log/rows.h"
 
 void load_prefix(uint32_t number, uint8_t out[5])

@@ -6,7 +6,7 @@
  * named. */
 #pragma once
 
-#include "replication/group.h"
+#include "replication/group/group.h"
 
 /* A row of a copy (replication/copy/copy_row.h). */
 struct load_row {

@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "replication/copy/copy_row.h"
-#include "replication/group_run.h"
+#include "replication/group/group_run.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
 #include "replication/offline/load.h"

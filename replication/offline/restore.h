@@ -14,7 +14,7 @@
 #pragma once
 
 #include "proto/base/kv.h"
-#include "replication/group.h"
+#include "replication/group/group.h"
 #include "replication/log/saved.h"
 
 struct restore;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/schema/audit.pb-c.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 /* Takes the packed stamp off the front of a request. False: it has none, and *io_request stays. */
 bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp);

@@ -1,10 +1,10 @@
-/* The state machine of one shard: applies log entries to the store (repl_fsm of replication/group.h). One thread, the
+/* The state machine of one shard: applies log entries to the store (repl_fsm of replication/group/group.h). One thread, the
  * volume's. */
 #pragma once
 
-#include "replication/group.h"
-#include "storage/apply/entry.h"
-#include "storage/apply/event_log.h"
+#include "replication/group/group.h"
+#include "storage/apply/context/entry.h"
+#include "storage/apply/context/event_log.h"
 
 struct storage_fsm;
 

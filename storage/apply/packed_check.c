@@ -5,7 +5,7 @@
 #include "proto/pack/record.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
-#include "storage/apply/op_internal.h"
+#include "storage/apply/context/op_internal.h"
 #include "storage/apply/precheck.h"
 
 static enum err check_blob(struct slice blob, uint32_t octets)

@@ -4,9 +4,9 @@
 #include "proto/base/scope.h"
 #include "proto/cluster/level.h"
 #include "proto/mail/actor.h"
-#include "storage/apply/dedupe.h"
+#include "storage/apply/context/dedupe.h"
+#include "storage/apply/context/op_internal.h"
 #include "storage/apply/fsm.h"
-#include "storage/apply/op_internal.h"
 #include "storage/apply/restoring.h"
 
 #define ISSUE_MS_OFF_MAX 300000u

@@ -3,7 +3,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 
 /* Whether the method's requests are refused above the disk watermark. True for a number that no operation has. */
 bool storage_op_grows(unsigned method);

@@ -2,7 +2,7 @@
  * more, so nothing is recorded for retries. */
 #pragma once
 
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 #define PURGE_ROWS_MAX 4000
 #define PURGE_STAGED_MAX 100

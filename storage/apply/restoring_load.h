@@ -2,7 +2,7 @@
  * read, and refuse with ERR_INVAL; what has passed them fails only when the store does. */
 #pragma once
 
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/apply/restoring.h"
 
 /* Deletes the bodies up to an index, and some other rows. *out_next: the index for the next step. The row goes on to

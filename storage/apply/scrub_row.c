@@ -1,6 +1,6 @@
 #include "storage/apply/scrub_row.h"
 
-#include "storage/apply/handoff.h"
+#include "storage/apply/delivery/handoff.h"
 #include "storage/apply/restoring.h"
 #include "storage/mailbox/content.h"
 

@@ -6,8 +6,8 @@
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_due.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_due.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/pb.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "replication/log/saved.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 
 /* Calls take with each entry, and returns its first error. ERR_PROTOCOL: the block is not whole entries. */
 MUST_CHECK enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, const struct repl_entry *e),

@@ -1,6 +1,6 @@
 /* The rows of cross copies in an account: as their source, and as their target. */
 #include "proto/base/scope.h"
-#include "storage/apply/cross_receipt.h"
+#include "storage/apply/copy/cross_receipt.h"
 #include "storage/check/check_internal.h"
 
 static struct cross_key name_of(const struct check_account *a, struct slice rest)

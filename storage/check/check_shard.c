@@ -1,9 +1,9 @@
 #include "proto/base/scope.h"
-#include "storage/apply/copy_record.h"
-#include "storage/apply/cross_copy.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_receipt.h"
-#include "storage/apply/staging.h"
+#include "storage/apply/context/staging.h"
+#include "storage/apply/copy/copy_record.h"
+#include "storage/apply/copy/cross_copy.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/counts.h"
@@ -144,7 +144,7 @@ static enum err cross_copies_row(void *ctx, const struct key *prefix, struct sli
     struct check_run *r = ctx;
     bool none = true;
     if (rest.n == 12 && get_be64(rest.p) == 0 && get_be32(rest.p + 8) <= SHARDS_MAX && value.n == 8) {
-        return OK; /* storage/apply/cross_cause.h */
+        return OK; /* storage/apply/copy/cross_cause.h */
     }
     if (rest.n == 8) {
         TRY(cross_copy_none(&r->store, (struct account_id){get_be64(rest.p)}, &none));

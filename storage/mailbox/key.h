@@ -29,7 +29,7 @@ enum shard_table {
     SHARD_HANDOFFS = 'h',        /* index(8) slot(4) piece(2) */
     SHARD_HOLDS = 'H',           /* account(8): the account has a hold */
     SHARD_ARRIVALS = 'i',        /* account(8) */
-    SHARD_RECEIPTS = 'j',        /* storage/apply/handoff_receipt.h */
+    SHARD_RECEIPTS = 'j',        /* storage/apply/delivery/handoff_receipt.h */
     SHARD_KEPT = 'k',            /* ms(8) account(8): the account has kept rows of that time */
     SHARD_KEPT_TOTAL = 'K',      /* one row */
     SHARD_RESTORE = 'L',         /* one row */

@@ -228,7 +228,7 @@ static const struct {
     {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
     {ACCOUNT_INDEX_OFF, 0, 0, 0, 0},
-    {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue_transit.c looks into these five */
+    {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue/queue_transit.c looks into these five */
     {ACCOUNT_SCHEDULED, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_SOURCE_QUEUE, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_QUEUED, 10, 10, 1, KV_CHUNK_BYTES},

@@ -1,7 +1,7 @@
 #include "storage/method/account_answer.h"
 
-#include "storage/apply/quota.h"
-#include "storage/apply/warning.h"
+#include "storage/apply/context/quota.h"
+#include "storage/apply/queue/warning.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/remote.h"

@@ -1,7 +1,7 @@
 #include "storage/method/directory_replica.h"
 
 #include "replication/replica_read.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 
 bool directory_replica_asked(const struct rpc_head *h)
 {

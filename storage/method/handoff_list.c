@@ -3,9 +3,9 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_state.h"
-#include "storage/apply/sending.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_state.h"
+#include "storage/apply/delivery/sending.h"
 #include "storage/queue/queue_filter.h"
 #include "storage/queue/queue_scope.h"
 

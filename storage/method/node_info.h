@@ -47,7 +47,7 @@ struct node_facts {
     bool logs_cut;       /* they are trimmed for lack of space */
     uint32_t shards;     /* account shards; numbers 0..shards exist */
     uint8_t level;       /* that its program may be asked to understand (proto/cluster/level.h) */
-    bool self_started;   /* storage/node/node_config.h */
+    bool self_started;   /* storage/node/local/node_config.h */
     uint64_t undelete_retention_ms;
 };
 
@@ -82,7 +82,7 @@ struct node_info {
     /* As volume_is_repairing and volume_damage_get (replication/volume_health.h). Both may be NULL. */
     bool (*is_repairing)(void *ctx, struct shard_id shard);
     bool (*damage)(void *ctx, size_t nth, struct volume_damage *out);
-    /* Whether Kubernetes stops the node's pod (storage/node/stop_mark.h). May be NULL. */
+    /* Whether Kubernetes stops the node's pod (storage/node/local/stop_mark.h). May be NULL. */
     bool (*is_stopping)(void *ctx);
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);

@@ -7,7 +7,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
-#include "storage/node/node_config.h"
+#include "storage/node/local/node_config.h"
 
 struct node;
 struct node_table;

@@ -13,8 +13,8 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
-#include "storage/node/node_config.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_config.h"
+#include "storage/node/local/node_dir.h"
 
 #define LOG_ENTRIES_MAX                                                                                                \
     500000000 /* the library counts a log's entries in 32 bits, and it may hold four times these                       \

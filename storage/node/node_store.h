@@ -1,7 +1,7 @@
 /* Opens the store of a node, and checks that it belongs to this node and is complete. */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct cluster;
 struct node_config;

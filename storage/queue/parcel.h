@@ -79,7 +79,7 @@ static inline bool parcel_is_leased(const struct parcel_row *row, const Pb__Queu
     return row->state == PARCEL_LEASED && row->attempt == ref->attempt;
 }
 
-/* Mail for a remote or held account (apply/source_mail.h). */
+/* Mail for a remote or held account (apply/delivery/source_mail.h). */
 static inline bool parcel_is_source_mail(const struct parcel_row *row)
 {
     return queue_site_is_remote_accounts(row->site);
@@ -98,7 +98,7 @@ MUST_CHECK enum err parcel_next(const struct store *s, struct parcel_id from, st
 /* Recipients, last reply (NULL before the first) and action, with the site of the row. */
 MUST_CHECK enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueueParcel **out);
 
-/* Both write only the parcel's own row: see apply/queue_work.h. */
+/* Both write only the parcel's own row: see apply/queue/queue_work.h. */
 MUST_CHECK enum err parcel_put(const struct store *s, struct parcel_id id, const struct parcel_row *row,
                                const Pb__QueueParcel *content);
 MUST_CHECK enum err parcel_put_head(const struct store *s, const struct parcel *p, const struct parcel_row *row);

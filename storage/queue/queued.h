@@ -18,7 +18,7 @@ struct queued_row {
     uint32_t charged_bytes; /* its share of the account's queued bytes */
 };
 
-/* A warning to a user has an email's number, but no email (storage/apply/warning.h). */
+/* A warning to a user has an email's number, but no email (storage/apply/queue/warning.h). */
 static inline bool queued_is_warning(const struct queued_row *row)
 {
     return (row->flags & QUEUE_FLAG_WARNING) != 0 && row->size == 0;

@@ -4,7 +4,7 @@
 The load of nodes_rig.py works on four accounts, with the ledger that checks everything; the others have devices of their own: a session that appends and flags, one in
 IDLE on the other frontend, mail by SMTP and LMTP, and POP3 sessions that delete. All are moved, one after the other, and a node that leads is killed meanwhile. No
 session may end, nothing may be refused, and what was acknowledged is there once, under the UID that was told."""
-# Covers: storage/apply storage/node/jobs
+# Covers: storage/apply/** storage/driver storage/node/jobs/**
 
 import os
 import random

@@ -2,7 +2,7 @@
 """kill -9 of `pillarbox all` at random moments under load: crash_kill9.py [ROUNDS].
 
 The first rounds run below the level of compression, so that the others copy, move and delete mail of both forms."""
-# Covers: storage/kv storage/apply storage/check storage/node/writer replication replication/log
+# Covers: storage/kv storage/apply/** storage/check storage/node/writer replication replication/group replication/log
 
 import sys
 import time

@@ -2,7 +2,7 @@
 """Faults of one storage node of three under load: nodes_faults.py [ROUNDS [FAULT...]].
 
 Each of FAULTS once, in an order that the seed draws; more ROUNDS are drawn from those that happen often."""
-# Covers: replication replication/raft replication/reads replication/copy
+# Covers: replication replication/group replication/raft replication/reads replication/copy
 
 import os
 import shutil

@@ -3,7 +3,7 @@
 
 Two of five leave a majority: nothing may be refused. Without a majority every command gets a temporary refusal, and no session
 ends. Everything goes on when one of the three returns. That works only if the first two have caught up before."""
-# Covers: replication replication/raft
+# Covers: replication replication/group replication/raft
 
 import sys
 import time

@@ -2,7 +2,7 @@
 """A leader stands still with a handoff in hand, and goes on 21 minutes later: nodes_handoffs.py.
 
 Meanwhile the other two nodes deliver the handoff and end it. They keep its receipt until the third has the end. Nobody gets a message twice."""
-# Covers: storage/node/jobs
+# Covers: storage/node/jobs/**
 
 import os
 import re

@@ -3,7 +3,7 @@
 
 The cluster reports its state correctly within seconds. Healthy nodes accept mail for every account all the time. The last node that
 is left becomes a cluster with all acknowledged mail. libfaketime gives a process another clock."""
-# Covers: storage/node replication/offline
+# Covers: storage/node storage/node/local replication/offline
 
 import errno
 import os

@@ -4,7 +4,7 @@
 The load and the devices of accounts_move.py. Shards are added and the accounts spread over them, and a node is killed during each of the two.
 No session may end, nothing may be refused, and what was acknowledged is there once, under the UID that was told. With `upgrade` the cluster begins
 as the older program (tests/support/older.py), and its frontends stay that."""
-# Covers: storage/apply storage/node/jobs
+# Covers: storage/apply/** storage/driver storage/node/jobs/**
 
 import collections
 import json

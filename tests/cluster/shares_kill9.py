@@ -3,7 +3,7 @@
 
 Members race for the same messages, and the team's account moves between shards. In the end each message must be in one place,
 unchanged. With LARGE, so many messages are then copied and moved between two accounts by one command each."""
-# Covers: storage/apply storage/node/jobs
+# Covers: storage/apply/** storage/driver storage/node/jobs/**
 
 import concurrent.futures
 import hashlib

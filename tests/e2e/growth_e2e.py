@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Shards that are added and split: by hand and by size, in `pillarbox all` and on several nodes."""
-# Covers: storage/apply storage/node/jobs deploy/admin/verbs/cluster
+# Covers: storage/apply/** storage/driver storage/node/jobs/** deploy/admin/verbs/cluster
 
 import base64
 import collections

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail between shards is delivered once and finds its account, however late it is. The server's clock is moved."""
-# Covers: storage/apply storage/apply/op storage/node/jobs storage/method/read
+# Covers: storage/apply/** storage/driver storage/node/jobs/** storage/method/read
 
 import contextlib
 import imaplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Housekeeping never delays an answer, also when the records of all accounts expire in the same second."""
-# Covers: storage/apply storage/node/jobs
+# Covers: storage/apply/** storage/driver storage/node/jobs/**
 
 import base64
 import concurrent.futures

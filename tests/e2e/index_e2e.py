@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The full-text index under the real program: whatever happens to it, searches find the same and the node goes on."""
-# Covers: storage/text storage/node/indexer storage/search
+# Covers: storage/text/** storage/node/indexer storage/search
 
 import json
 import os

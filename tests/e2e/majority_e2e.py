@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Three storage nodes and a frontend, without root: what was acknowledged outlasts its leader, and a single node refuses."""
-# Covers: replication replication/raft replication/reads storage/node/writer frontend/backend
+# Covers: replication replication/group replication/raft replication/reads storage/node/writer frontend/backend
 
 import concurrent.futures
 import itertools

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """How data directories come to be nodes of a cluster: `ctl cluster init`, `ctl node add` and claims, and what is refused."""
-# Covers: replication replication/raft storage/node storage/node/cluster deploy/admin/verbs/cluster
+# Covers: replication replication/group replication/raft storage/node storage/node/local storage/node/cluster deploy/admin/verbs/cluster
 
 import json
 import os

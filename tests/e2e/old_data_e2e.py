@@ -2,7 +2,7 @@
 """Data directories that the programs of older levels wrote open, keep their mail, and learn what is new.
 
 `old_data_e2e.py --write LEVEL PROGRAM` makes a directory (tests/data/levels/README.md)."""
-# Covers: storage/kv storage/mailbox storage/apply replication/log proto/schema
+# Covers: storage/kv storage/mailbox storage/apply/** replication/log proto/schema
 
 import imaplib
 import os

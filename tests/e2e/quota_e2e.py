@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Quotas as senders and users meet them: what a mailbox takes, the replies, IMAP QUOTA, and the warnings."""
-# Covers: storage/apply storage/apply/op
+# Covers: storage/apply/**
 
 import email
 import email.policy

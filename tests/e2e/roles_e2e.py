@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Storage and frontends as processes of their own: started in any order, several frontends, a storage node that is killed."""
-# Covers: deploy/program deploy/config/** frontend/backend proto/rpc/** proto/cluster proto/mail storage/node storage/node/requests
+# Covers: deploy/program deploy/config/** frontend/backend proto/rpc/** proto/cluster proto/mail storage/node storage/node/local storage/node/requests
 
 import contextlib
 import pathlib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Special folders that are missing, made again, renamed or there twice; and those of an account that has moved in."""
-# Covers: storage/apply frontend/sieve_host deploy/admin/migration/**
+# Covers: storage/apply/** frontend/sieve_host deploy/admin/migration/**
 
 import json
 import re

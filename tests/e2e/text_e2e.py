@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """SEARCH and Sieve find a text as its reader sees it, in mail of any charset and size."""
-# Covers: proto/message storage/search storage/text frontend/sieve/match
+# Covers: proto/message storage/search storage/text/** frontend/sieve/match
 
 import base64
 import re

@@ -13,7 +13,7 @@ extern "C" {
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/packed_check.h"
-#include "storage/apply/pending.h"
+#include "storage/apply/delivery/pending.h"
 #include "storage/apply/precheck.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"

@@ -11,7 +11,7 @@ extern "C" {
 #include "replication/log/key.h"
 #include "replication/log/log.h"
 #include "replication/raft/raft_configuration.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 #include "storage/kv/kv_mem.h"
 }
 

@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "storage/search/search.h"
-#include "storage/text/text_builder.h"
+#include "storage/text/indexing/text_builder.h"
 }
 
 #include "tests/fuzz/shard_build.hh"

@@ -8,7 +8,7 @@ extern "C" {
 #include "proto/base/assert.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
-#include "replication/group.h"
+#include "replication/group/group.h"
 #include "replication/log/body.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"

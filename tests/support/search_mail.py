@@ -7,7 +7,7 @@ from email.policy import SMTP
 
 from wire import Imap
 
-ENOUGH = 520  # messages for an account to get an index: TEXT_ACCOUNT_EMAILS_MIN of storage/text/text_index.h
+ENOUGH = 520  # messages for an account to get an index: TEXT_ACCOUNT_EMAILS_MIN of storage/text/indexing/text_index.h
 MOST = ENOUGH - 63  # are indexed without an operator: a step may end anywhere, and fewer than TEXT_BATCH_EMAILS_MIN wait
 # Message n has the text of row n % ROUND, if there is one: (where, text, charset, the search key, what is searched for).
 ROUND = 40

@@ -18,7 +18,7 @@ import sizes
 from tree import C_CODE, Tree
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-APPLY = ("storage/apply/fsm.c", "storage/apply/op/", "replication/group_apply.c")
+APPLY = ("storage/apply/fsm.c", "storage/apply/op/", "replication/group/group_apply.c")
 # These do call one. If the search does not find that, it is broken.
 CONTROLS = ("storage/mailbox/content.c", "storage/method/read/fetch.c", "storage/apply/packed_check.c")
 CODEC = re.compile(r"\b((?:ZSTD|ZDICT|LZ4)_\w+)\(")

@@ -8,8 +8,12 @@ from tree import line_of
 # What the folders of storage/node may include besides each other, which makes no circle: mail's state, and what all parts
 # of a node share.
 NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "storage/mailbox/", "storage/method/",
-        "storage/node/gossip/gossip.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h",
-        "storage/node/stop_mark.h"]
+        "storage/node/gossip/gossip.h", "storage/node/local/"]
+# What all background jobs of a node may include.
+JOBS = NODE + ["storage/driver/", "storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/worker.h",
+               "storage/node/jobs/propose_wait.h", "storage/node/jobs/own_location.h"]
+# What all of apply may include: the rows, and the entry in work.
+APPLY = ["proto/", "replication/", "storage/mailbox/", "storage/directory/", "storage/queue/", "storage/apply/context/"]
 
 VERBS = "deploy/admin/verbs/"
 READERS = "deploy/admin/readers/"
@@ -48,16 +52,31 @@ EDGES = {
     # The floors of replication, from the bottom. A group knows nothing of copies and of the volume that drives it.
     "replication/log/": ["proto/base/", "replication/log/"],
     "replication/raft/": ["proto/base/", "replication/log/entry.h", "replication/raft/"],
-    "replication/group": ["proto/base/", "replication/log/", "replication/raft/", "replication/group"],
-    "replication/copy/": ["proto/base/", "replication/log/", "replication/raft/", "replication/group", "replication/copy/"],
-    "replication/volume": ["proto/base/", "replication/log/", "replication/raft/", "replication/group", "replication/copy/",
+    "replication/group/": ["proto/base/", "replication/log/", "replication/raft/", "replication/group/"],
+    "replication/copy/": ["proto/base/", "replication/log/", "replication/raft/", "replication/group/", "replication/copy/"],
+    "replication/volume": ["proto/base/", "replication/log/", "replication/raft/", "replication/group/", "replication/copy/",
                            "replication/volume"],
     "replication/reads/": ["proto/base/", "replication/volume.h", "replication/reads/"],
-    "replication/offline/": ["proto/base/", "replication/log/", "replication/raft/", "replication/group", "replication/copy/copy_row.h",
+    "replication/offline/": ["proto/base/", "replication/log/", "replication/raft/", "replication/group/", "replication/copy/copy_row.h",
                              "replication/volume_owner.h", "replication/offline/"],
     "replication/": ["proto/base/", "replication/"],
     "storage/kv/": ["proto/", "storage/kv/"],
     "storage/": ["proto/", "replication/", "storage/"],
+    "storage/apply/context/": APPLY,
+    "storage/apply/directory/": APPLY + ["storage/apply/directory/"],
+    "storage/apply/account/": APPLY + ["storage/apply/account/"],
+    "storage/apply/queue/": APPLY + ["storage/apply/queue/"],
+    "storage/apply/copy/": APPLY + ["storage/apply/account/", "storage/apply/copy/"],
+    "storage/apply/delivery/": APPLY + ["storage/apply/account/", "storage/apply/queue/", "storage/apply/delivery/"],
+    "storage/apply/": APPLY + ["storage/abuse/", "storage/audit/", "storage/apply/"],
+    "storage/driver/": APPLY + ["storage/apply/", "storage/driver/"],
+    "storage/text/": ["proto/", "storage/mailbox/", "storage/text/text_"],
+    "storage/search/": ["proto/", "storage/mailbox/", "storage/text/text_", "storage/search/"],
+    "storage/text/indexing/": ["proto/", "storage/mailbox/", "storage/search/search_text.h", "storage/text/"],
+    "storage/backup/": APPLY + ["storage/apply/", "storage/backup/backup_"],
+    "storage/backup/take/": APPLY + ["storage/apply/", "storage/backup/backup_", "storage/backup/take/"],
+    "storage/backup/restore/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/restore/"],
+    "storage/node/local/": ["proto/", "replication/volume.h", "storage/apply/context/entry.h", "storage/node/local/"],
     "storage/node/gossip/": ["proto/", "storage/directory/nodes.h", "storage/node/gossip/"],
     "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/gossip/tables_file.h"],
     "storage/node/writer/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/kv/kv_dry_run.h"],
@@ -67,10 +86,15 @@ EDGES = {
                                       "storage/search/search_cache.h"],
     "storage/node/scrub/": NODE + ["storage/node/scrub/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
-    "storage/node/jobs/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/",
-                                  "storage/node/balance/", "storage/node/writer/placement_source.h",
-                                  "storage/node/writer/store_metrics.h",
-                                  "storage/scheduler/", "storage/queue/hold.h", "storage/audit/"],
+    "storage/node/jobs/": JOBS + ["storage/node/jobs/account_moves.h", "storage/node/jobs/cross_copies.h",
+                                  "storage/node/jobs/idn_duplicates.h"],
+    "storage/node/jobs/handoff/": JOBS + ["storage/node/jobs/handoff/"],
+    "storage/node/jobs/maintenance/": JOBS + ["storage/node/jobs/handoff/", "storage/node/jobs/maintenance/"],
+    "storage/node/jobs/housekeeper/": JOBS + ["storage/audit/", "storage/node/jobs/handoff/", "storage/node/jobs/housekeeper/"],
+    "storage/node/jobs/balancer/": JOBS + ["storage/node/balance/", "storage/node/writer/placement_source.h",
+                                           "storage/node/writer/store_metrics.h", "storage/node/jobs/balancer/"],
+    "storage/node/jobs/growth/": JOBS + ["storage/queue/hold.h", "storage/node/jobs/balancer/balancer.h", "storage/node/jobs/growth/"],
+    "storage/node/jobs/scheduler/": JOBS + ["storage/scheduler/", "storage/node/jobs/scheduler/"],
     "frontend/net/": ["proto/", "frontend/net/"],
     "frontend/backend/": ["proto/", "frontend/net/", "frontend/backend/"],
     "frontend/limits/": ["proto/", "frontend/backend/", "frontend/limits/"],

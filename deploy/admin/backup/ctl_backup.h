@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "storage/backup/backup_take.h"
+#include "storage/backup/take/backup_take.h"
 
 struct ctl_backup {
     struct verb *verb;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "deploy/admin/backup/ctl_restore_side.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/restore/backup_restore.h"
 #include "deploy/admin/ctl/ctl.h"
 
 struct restore_asked {

@@ -7,7 +7,7 @@
 #include "deploy/admin/backup/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_account.h"
+#include "storage/backup/restore/backup_account.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/verbs/accounts/account.h"
 

@@ -17,9 +17,9 @@
 #include "replication/volume_owner.h"
 #include "replication/log/kv_checked.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/restore/backup_restore.h"
 #include "storage/kv/kv_lmdb.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 #include "deploy/admin/ctl/ctl.h"
 
 /* A file with the new cluster's id. It tells the store of a killed restore from one that has lost its node.id. */

@@ -5,7 +5,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_chains.h"
-#include "storage/backup/backup_damaged.h"
+#include "storage/backup/restore/backup_damaged.h"
 #include "storage/mailbox/pb.h"
 
 #define WHY_BYTES_MAX 8192

@@ -1,4 +1,4 @@
-/* Restores a backup into a running, empty cluster (storage/backup/backup_load.h). */
+/* Restores a backup into a running, empty cluster (storage/backup/restore/backup_load.h). */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_load.h"
+#include "storage/backup/restore/backup_load.h"
 #include "deploy/admin/ctl/ctl.h"
 
 #define MIB_SHIFT 20

@@ -8,7 +8,7 @@
 #include "proto/rpc/client.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/method/node_info.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define JOIN_MAP_BYTES ((size_t)4 << 20) /* of an arena for one map */
 

@@ -10,7 +10,7 @@
 #include "proto/rpc/server.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define MESSAGE_BYTES_MAX (16 * 1024)
 

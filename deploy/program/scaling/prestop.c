@@ -18,8 +18,8 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "storage/node/node_dir.h"
-#include "storage/node/stop_mark.h"
+#include "storage/node/local/node_dir.h"
+#include "storage/node/local/stop_mark.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_words.h"
 

@@ -17,9 +17,9 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/local/node_dir.h"
+#include "storage/node/local/stop_mark.h"
 #include "storage/node/node.h"
-#include "storage/node/node_dir.h"
-#include "storage/node/stop_mark.h"
 
 #define POLL_MS 5000
 #define UNDO_MS 1000 /* for one try, and until the next */

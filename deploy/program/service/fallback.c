@@ -11,7 +11,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/metrics_find.h"
 #include "proto/base/scope.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define FOLDER_VARIABLE "PILLARBOX_FALLBACK_DIR"
 #define REASON_VARIABLE "PILLARBOX_FALLBACK_REASON" /* outlives an exec, and not the container */

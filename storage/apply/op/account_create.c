@@ -1,5 +1,5 @@
 /* OpAccountCreate: an account with INBOX and the special-use folders. ERR_EXISTS, ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 
 static enum err account_create_prepare(struct op_context *ox, const void *request, void *plan)
 {

@@ -1,5 +1,5 @@
 /* OpAccountCreateMany: up to 200 accounts; those that exist are left as they are. ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 #include "storage/apply/precheck.h"
 
 #define ACCOUNTS_MAX 200

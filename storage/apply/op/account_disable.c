@@ -1,6 +1,6 @@
 /* OpAccountDisable: refuses an account's logins, or allows them again. Its password and mail stay. The credentials get
  * a new version, so that frontends read them again. ERR_NOTFOUND, ERR_LIMIT. */
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 
 struct plan {
     struct op_account *account;

@@ -1,7 +1,7 @@
 /* OpAccountForward: gives an account that has moved its forwarding row back. Nothing happens if the shard has a row of
  * the account. ERR_INVAL. */
 #include "proto/schema/handoff_receipt.pb-c.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 static enum err account_forward_prepare(struct op_context *ox, const void *request, void *plan)
 {

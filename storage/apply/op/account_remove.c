@@ -1,7 +1,7 @@
 /* OpAccountRemove: hides an account. OpPurge then deletes its rows in steps. If the account is kept, OpPurge deletes
  * only its queued mail and uploads, and the rest waits for OpAccountRestore or OpKeptDrop. ERR_NOTFOUND, ERR_LIMIT. */
-#include "storage/apply/account_op.h"
-#include "storage/apply/purge_queue.h"
+#include "storage/apply/account/account_op.h"
+#include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/restorable.h"
 
 struct plan {

@@ -9,7 +9,7 @@
  *
  * A switched account forgets its source, which may have another customer under the new address. */
 #include "proto/message/mail_address.h"
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 

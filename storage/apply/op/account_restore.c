@@ -3,8 +3,8 @@
  *
  * From LEVEL_PRUNE on, an account that gets another address is local and forgets its source, which may have another
  * customer under that address. */
-#include "storage/apply/account_op.h"
-#include "storage/apply/purge_queue.h"
+#include "storage/apply/account/account_op.h"
+#include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/restorable.h"

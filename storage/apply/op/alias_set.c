@@ -3,7 +3,7 @@
  * "@domain" may have the one target "@other", which makes it an alias domain. ERR_NOTFOUND (domain; or alias, to
  * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare, origin), ERR_INVAL,
  * ERR_LIMIT, ERR_QUOTA. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/alias_origin.h"
 
 struct plan {

@@ -2,7 +2,7 @@
  * them, and the new version makes the leader look at the account's sessions. ERR_INVAL, ERR_NOTFOUND, ERR_EXISTS,
  * ERR_LIMIT. */
 #include "proto/mail/login.h"
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 
 struct plan {
     struct op_account *account;

@@ -2,10 +2,10 @@
  * stages it. ERR_NOTFOUND (mailbox, account, reservation of the body), ERR_EXPIRED (a staged message), ERR_EXPUNGED
  * (the replaced message), ERR_QUOTA, ERR_INVAL, ERR_LIMIT. */
 #include "proto/base/scope.h"
-#include "storage/apply/quota.h"
-#include "storage/apply/remote_op.h"
-#include "storage/apply/rows.h"
-#include "storage/apply/script_event.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/account/rows.h"
+#include "storage/apply/account/script_event.h"
+#include "storage/apply/context/quota.h"
 
 /* What the staged messages of one entry may have together. These bound the time for which it holds up the shard. */
 #define STAGED_REQUEST_BYTES_MAX ((size_t)8 * 1024 * 1024)

@@ -1,8 +1,8 @@
 /* OpArriveBegin: begins to copy an account that moves here from another shard. Sent again with the same id it answers
  * how far the copy is, so that a new leader of the source can go on. An incomplete copy with another id is given up.
  * ERR_EXISTS: the account lives here. ERR_LOCKED: rows of an earlier stay or copy have to be purged first. */
-#include "storage/apply/op.h"
-#include "storage/apply/purge_queue.h"
+#include "storage/apply/account/purge_queue.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/moving.h"
 
 enum arrival_step {

@@ -3,7 +3,7 @@
  * already is accepted and not stored again. The thread index travels as rows. ERR_STALE (no such move, or an earlier
  * email is missing), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation). */
 #include "proto/base/scope.h"
-#include "storage/apply/op_internal.h"
+#include "storage/apply/context/op_internal.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {

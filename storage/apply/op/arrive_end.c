@@ -1,10 +1,10 @@
 /* OpArriveEnd: ends the copy of an account that moves here. READY brings the account's row, and counts and a checksum
  * of what was sent: if they differ from what is here, ERR_STALE. ACTIVATE: the account lives here from now on. CANCEL:
  * the copy is given up and purged. ACTIVATE and CANCEL of an unknown move were done before, and succeed. */
-#include "storage/apply/cross_cause.h"
-#include "storage/apply/op.h"
-#include "storage/apply/purge_queue.h"
-#include "storage/apply/queue_work.h"
+#include "storage/apply/account/purge_queue.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/copy/cross_cause.h"
+#include "storage/apply/queue/queue_work.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {

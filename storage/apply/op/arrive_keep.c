@@ -1,7 +1,7 @@
 /* OpArriveKeep: drops emails that the source has dropped since they were copied. These are the emails of a range that
  * the request does not name. ERR_STALE, ERR_INVAL, ERR_LIMIT (too many). */
 #include "proto/base/scope.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/moving.h"
 

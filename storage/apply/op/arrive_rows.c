@@ -1,9 +1,9 @@
 /* OpArriveRows: stores a page of rows of an account that moves here. Pages come in key order; a page that is here
  * already is accepted. ERR_STALE (no such move, or an earlier page is missing), ERR_INVAL (a row that no account has).
  */
-#include "storage/apply/cross_copy.h"
-#include "storage/apply/op.h"
-#include "storage/apply/queue_transit.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/copy/cross_copy.h"
+#include "storage/apply/queue/queue_transit.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
 

@@ -1,5 +1,5 @@
 /* OpAuditAdd: the directory takes the audit lines of account shards. ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/audit/audit_rows.h"
 
 static enum err audit_add_prepare(struct op_context *ox, const void *request, void *plan)

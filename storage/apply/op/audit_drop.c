@@ -1,5 +1,5 @@
 /* OpAuditDrop, proposed by the leader: one bounded step that drops old audit lines. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/audit/audit_outbox.h"
 
 static enum err audit_drop_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

@@ -1,7 +1,7 @@
 /* OpClusterSet: the cluster's settings. ERR_INVAL: a level below the cluster's, a number of replicas that is not 1, 3
  * or 5. The entry that reaches LEVEL_REFERRERS takes the first step of that index, so a small directory needs no other.
  */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/apply/restoring.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/referrers.h"

@@ -2,9 +2,9 @@
  * `last` completes that, `undo` removes what was copied so far, up to 1,000 messages an entry (dest_uids names them).
  * An undo that names the source and the originals is refused if one of these is deleted. ERR_NOTFOUND (destination),
  * ERR_STALE (source; or the copy is being undone), ERR_QUOTA, ERR_LIMIT, ERR_INVAL. */
-#include "storage/apply/copy_record.h"
-#include "storage/apply/copying.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/copy/copy_record.h"
+#include "storage/apply/copy/copying.h"
 
 struct plan {
     struct op_account *account;

@@ -1,6 +1,6 @@
 /* OpCredentialsSet: stores new verifiers under a new version, so that frontends drop the logins that they have cached.
  * A new password (if_version 0) also ends the user's sessions. ERR_NOTFOUND, ERR_STALE (if_version), ERR_LIMIT. */
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 
 struct plan {
     struct op_account *account;

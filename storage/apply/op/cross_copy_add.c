@@ -1,9 +1,9 @@
 /* OpCrossCopyAdd: stores one email under a receipt (cross_receipt.h). It refuses the whole cross copy as soon as it is
  * clear that the commit would: so the emails of a receipt stay within the quota. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
  * (account, reservation). */
-#include "storage/apply/copy_record.h"
-#include "storage/apply/cross_receipt.h"
-#include "storage/apply/quota.h"
+#include "storage/apply/context/quota.h"
+#include "storage/apply/copy/copy_record.h"
+#include "storage/apply/copy/cross_receipt.h"
 
 struct plan {
     struct receipt_work work;

@@ -1,11 +1,11 @@
 /* OpCrossCopyEnd: decides a cross copy at its target, or releases its receipt (cross_receipt.h). A commit does what
  * OpCopy does, with the receipt's emails in place of a source. ERR_INVAL, ERR_NOTFOUND (account). */
 #include "proto/base/plant.h"
-#include "storage/apply/copy_record.h"
-#include "storage/apply/copying.h"
-#include "storage/apply/cross_cause.h"
-#include "storage/apply/cross_receipt.h"
-#include "storage/apply/quota.h"
+#include "storage/apply/context/quota.h"
+#include "storage/apply/copy/copy_record.h"
+#include "storage/apply/copy/copying.h"
+#include "storage/apply/copy/cross_cause.h"
+#include "storage/apply/copy/cross_receipt.h"
 
 struct plan {
     struct receipt_work work;

@@ -2,7 +2,7 @@
  * what the target has, whatever has become of the rights: else the messages would be in both places. The row goes with
  * a refusal, or with a second request, after the receipt. A step that was taken is fine. ERR_INVAL, ERR_LIMIT. */
 #include "proto/base/plant.h"
-#include "storage/apply/cross_cause.h"
+#include "storage/apply/copy/cross_cause.h"
 
 struct plan {
     struct cross_key name;

@@ -1,7 +1,7 @@
 /* OpCrossCopyOpen: makes the target's receipt of a cross copy (cross_receipt.h). ERR_NOTFOUND (destination),
  * ERR_EXISTS, ERR_INVAL, ERR_UNAVAILABLE (too many are under way). */
-#include "storage/apply/cross_receipt.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/copy/cross_receipt.h"
 
 struct plan {
     struct cross_key name;

@@ -1,8 +1,8 @@
 /* OpCrossCopyStart: writes the source's row of a cross copy (cross_copy.h), from which its leader goes on. ERR_STALE
  * (source), ERR_PERM, ERR_EXISTS, ERR_INVAL, ERR_LIMIT, ERR_UNAVAILABLE (a message is claimed, or too many are under
  * way). */
-#include "storage/apply/cross_copy.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/copy/cross_copy.h"
 
 struct plan {
     struct cross_key name;

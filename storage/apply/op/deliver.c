@@ -1,13 +1,13 @@
-/* OpDeliver: delivers one message to recipients of this shard (apply/delivery.h), and leaves a handoff row for each
+/* OpDeliver: delivers one message to recipients of this shard (apply/delivery/delivery.h), and leaves a handoff row for each
  * other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of the
  * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
- * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/pending.h). */
-#include "storage/apply/alias_members.h"
-#include "storage/apply/delivery.h"
-#include "storage/apply/delivery_trace.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_receipt.h"
-#include "storage/apply/sending.h"
+ * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/delivery/pending.h). */
+#include "storage/apply/delivery/alias_members.h"
+#include "storage/apply/delivery/delivery.h"
+#include "storage/apply/delivery/delivery_trace.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_receipt.h"
+#include "storage/apply/delivery/sending.h"
 
 static enum err deliver_prepare(struct op_context *ox, const void *request, void *plan)
 {

@@ -1,6 +1,6 @@
 /* OpDirAccountAdd: reserves a name and gives account id and shard. ERR_EXISTS, ERR_NOTFOUND (domain), ERR_INVAL,
  * ERR_QUOTA. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 
 struct plan {
     struct dir_name name;

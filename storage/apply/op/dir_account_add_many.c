@@ -1,6 +1,6 @@
 /* OpDirAccountAddMany: up to 500 names; those that exist are reported as they are, aliases among them are refused
  * (ERR_EXISTS) unless they are to be replaced. ERR_QUOTA refuses them all, and so does ERR_LIMIT (an id). */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/settings.h"
 
 #define NAMES_MAX 500

@@ -1,6 +1,6 @@
 /* OpDirAccountMove: an account's name in the directory follows the account to another shard. Nothing happens if the
  * name belongs to another account by now, or names the new shard already. ERR_INVAL (name, shard). */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/renamed.h"
 
 struct plan {

@@ -1,6 +1,6 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
  * shard. ERR_NOTFOUND, also if the entry's head names an account, and the name has passed to another. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 
 struct plan {

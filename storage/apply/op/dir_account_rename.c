@@ -2,7 +2,7 @@
  * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only, or
  * with `replaces_alias` any alias. ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA,
  * ERR_PERM, ERR_STALE. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/alias_origin.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/domain_rename.h"

@@ -1,7 +1,7 @@
 /* OpDirAccountRestore: gives a name to an account that is about to be brought back. The name may be that account's
  * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
  * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA, ERR_PERM. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
 

@@ -2,7 +2,7 @@
  * day whose reports may be on their way goes to today's. ERR_LIMIT: too many counts. ERR_INVAL: a bad count, or a day
  * after tomorrow, whose rows would not age. */
 #include "proto/mail/report.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/reports.h"
 
 static enum err dmarc_count_prepare(struct op_context *ox, const void *request, void *plan)

@@ -1,6 +1,6 @@
 /* OpDomainProve: a pending domain is proven for its owner, or begins to yield to a claimant (directory/pending.h).
  * Either may be repeated. ERR_NOTFOUND, ERR_STALE, ERR_LOCKED, ERR_NOPARENT, ERR_QUOTA, ERR_EXISTS, ERR_INVAL. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"
 #include "storage/directory/revocations.h"

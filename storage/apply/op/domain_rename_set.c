@@ -1,6 +1,6 @@
 /* OpDomainRenameSet: begins or ends the rename of a domain (storage/directory/domain_rename.h). Beginning it again is
  * fine, also in the other direction. ERR_NOTFOUND, ERR_INVAL, ERR_STALE, ERR_LOCKED. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/tenants.h"
 

@@ -2,7 +2,7 @@
  * A domain's first owner has its users and aliases counted, once. The removal of a domain that yields adds it for its
  * claimant (directory/pending.h). ERR_NOTFOUND, ERR_NONEMPTY (it still has accounts or aliases), ERR_NOPARENT (the
  * tenant), ERR_EXISTS, ERR_QUOTA, ERR_LOCKED, ERR_INVAL. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"

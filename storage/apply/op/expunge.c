@@ -1,7 +1,7 @@
 /* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
  * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). */
-#include "storage/apply/remote_op.h"
-#include "storage/apply/rows.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/account/rows.h"
 
 struct plan {
     struct op_mailbox *mailbox;

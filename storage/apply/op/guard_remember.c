@@ -2,7 +2,7 @@
  * different lengths. */
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/abuse/abuse_rows.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 static enum err guard_remember_prepare(struct op_context *ox, const void *request, void *plan)
 {

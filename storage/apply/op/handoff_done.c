@@ -1,14 +1,14 @@
 /* OpHandoffDone: another shard has delivered a handoff, or has refused recipients for good. Queues notices for those,
  * and removes the row and its reference to the body. A row that is gone is fine. `shard` is the handoff's slot
- * (apply/handoff.h). ERR_INVAL: the statuses are not those of this handoff. */
+ * (apply/delivery/handoff.h). ERR_INVAL: the statuses are not those of this handoff. */
 #include "proto/base/bytes.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
-#include "storage/apply/dedupe.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_due.h"
-#include "storage/apply/handoff_receipt.h"
-#include "storage/apply/sending.h"
+#include "storage/apply/context/dedupe.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_due.h"
+#include "storage/apply/delivery/handoff_receipt.h"
+#include "storage/apply/delivery/sending.h"
 
 struct plan {
     bool there;

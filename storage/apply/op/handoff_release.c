@@ -1,8 +1,8 @@
-/* OpHandoffRelease: deletes the receipts of handoffs that their source has ended (apply/handoff_receipt.h). A receipt
+/* OpHandoffRelease: deletes the receipts of handoffs that their source has ended (apply/delivery/handoff_receipt.h). A receipt
  * that is gone is fine. ERR_INVAL. */
 #include "proto/schema/handoff_receipt.pb-c.h"
-#include "storage/apply/cross_cause.h"
-#include "storage/apply/handoff_receipt.h"
+#include "storage/apply/copy/cross_cause.h"
+#include "storage/apply/delivery/handoff_receipt.h"
 
 static enum err handoff_release_prepare(struct op_context *ox, const void *request, void *plan)
 {

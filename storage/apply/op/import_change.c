@@ -1,6 +1,6 @@
 /* OpImportChange: sets the flags, POP3 entries and size estimates of imported messages, or removes them. ERR_INVAL,
  * ERR_LIMIT, ERR_NOTFOUND, and the errors of import_op_account. */
-#include "storage/apply/import_op.h"
+#include "storage/apply/account/import_op.h"
 #include "storage/mailbox/size_estimate.h"
 
 struct plan {

@@ -1,6 +1,6 @@
 /* OpImportFiles: removes and stores entries about the files of an account's source. ERR_INVAL, ERR_LIMIT, and the
  * errors of import_op_account or import_op_switched. */
-#include "storage/apply/import_op.h"
+#include "storage/apply/account/import_op.h"
 #include "storage/mailbox/imported_file.h"
 
 static enum err import_files_prepare(struct op_context *ox, const void *request, void *plan)

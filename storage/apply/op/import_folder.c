@@ -3,9 +3,9 @@
  * errors of import_op_account. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "storage/apply/folder_op.h"
-#include "storage/apply/import_op.h"
-#include "storage/apply/op_internal.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/import_op.h"
+#include "storage/apply/context/op_internal.h"
 
 struct plan {
     struct import_target target; /* its mailbox is the one that has the name, or NULL */

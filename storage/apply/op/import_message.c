@@ -4,9 +4,9 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/special_use.h"
-#include "storage/apply/folder_op.h"
-#include "storage/apply/import_op.h"
-#include "storage/apply/special_folder.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/import_op.h"
+#include "storage/apply/account/special_folder.h"
 #include "storage/mailbox/imported_file.h"
 
 struct plan {

@@ -1,6 +1,6 @@
 /* OpIndexSet: switches the full-text index of an account off or on. Each node's indexer follows by itself.
  * ERR_NOTFOUND. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/index_switch.h"
 
 static enum err index_set_prepare(struct op_context *ox, const void *request, void *plan)

@@ -1,8 +1,8 @@
 /* OpKeptDrop, proposed by the leader: one bounded step over the shard's kept messages and removed accounts, oldest
  * first. A step ends with the first account. */
 #include "proto/base/minmax.h"
-#include "storage/apply/account_op.h"
-#include "storage/apply/lazy_expunge.h"
+#include "storage/apply/account/account_op.h"
+#include "storage/apply/account/lazy_expunge.h"
 #include "storage/mailbox/restorable.h"
 
 static enum err erase_if_oldest(struct op_context *ox, const struct restorable *removed)

@@ -1,7 +1,7 @@
 /* OpMailboxCreate: also for a \NoSelect name, which gets a mailbox again. Missing parents become mailboxes. ERR_EXISTS,
  * ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/folder_op.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/remote_op.h"
 
 struct plan {
     struct op_account *account;

@@ -1,8 +1,8 @@
 /* OpMailboxDelete: hides the mailbox and frees its quota at once; OpPurge deletes its rows in steps. With children the
  * name stays as \NoSelect. ERR_PERM (INBOX), ERR_NOTFOUND, ERR_NONEMPTY (\NoSelect with children: RFC 3501, 6.3.4). */
-#include "storage/apply/folder_event.h"
-#include "storage/apply/folder_op.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/remote_op.h"
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/rights.h"
 

@@ -3,10 +3,10 @@
  * name, a fresh one becomes INBOX, INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and
  * its rights. ERR_NOTFOUND, ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
 #include "proto/base/scope.h"
-#include "storage/apply/folder_event.h"
-#include "storage/apply/folder_op.h"
-#include "storage/apply/folder_use.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/folder_use.h"
+#include "storage/apply/account/remote_op.h"
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/rights.h"

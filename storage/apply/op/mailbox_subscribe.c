@@ -1,8 +1,8 @@
 /* OpMailboxSubscribe: adds a name to the account's subscriptions, or removes it. No mailbox need have the name.
  * ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account). */
 #include "proto/message/mail_address.h"
-#include "storage/apply/folder_event.h"
-#include "storage/apply/op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/subscription.h"
 
 struct plan {

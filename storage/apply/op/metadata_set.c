@@ -2,8 +2,8 @@
  * ERR_LIMIT (too many entries), ERR_QUOTA (too many bytes). */
 #include "proto/base/scope.h"
 #include "proto/schema/metadata.pb-c.h"
-#include "storage/apply/folder_event.h"
-#include "storage/apply/op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/annotation.h"
 
 struct plan {

@@ -1,8 +1,8 @@
 /* OpMove (RFC 6851): one atomic step; quota does not matter. Moving within a mailbox gives new UIDs. ERR_NOTFOUND
  * (destination), ERR_STALE (source), ERR_UNAVAILABLE (a cross copy is moving one of the messages). */
-#include "storage/apply/copying.h"
-#include "storage/apply/cross_copy.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/copy/copying.h"
+#include "storage/apply/copy/cross_copy.h"
 
 static enum err move_prepare(struct op_context *ox, const void *request, void *plan)
 {

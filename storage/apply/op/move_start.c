@@ -1,7 +1,7 @@
 /* OpMoveStart: begins to move an account to another shard. From then on the source's leader drives the move (moving.h).
  * An account that is moving there already is fine. ERR_NOTFOUND, ERR_INVAL (shard), ERR_EXISTS (it moves to another
  * shard), ERR_LIMIT (too many accounts are moving). */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {

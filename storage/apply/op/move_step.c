@@ -2,11 +2,11 @@
  * first two to ABORTING -> over. Other steps are refused, so that one proposed late changes nothing. A step to the
  * state that the move is in succeeds. ERR_NOTFOUND (no such move), ERR_STALE, ERR_INVAL; ERR_LOCKED: the fence has to
  * wait. */
-#include "storage/apply/cross_cause.h"
-#include "storage/apply/event_log.h"
-#include "storage/apply/op.h"
-#include "storage/apply/purge_queue.h"
-#include "storage/apply/queue_work.h"
+#include "storage/apply/account/purge_queue.h"
+#include "storage/apply/context/event_log.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/copy/cross_cause.h"
+#include "storage/apply/queue/queue_work.h"
 #include "storage/mailbox/moving.h"
 
 struct plan {

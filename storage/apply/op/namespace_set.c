@@ -2,7 +2,7 @@
  * happens if it has them already. ERR_NOTFOUND, ERR_NONEMPTY, ERR_LIMIT. */
 #include "proto/base/scope.h"
 #include "proto/mail/namespace.h"
-#include "storage/apply/account_op.h"
+#include "storage/apply/account/account_op.h"
 #include "storage/mailbox/tree.h"
 
 struct plan {

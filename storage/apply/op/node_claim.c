@@ -1,7 +1,7 @@
 /* OpNodeClaim: a data directory claims the row of its peer address with its token. Claiming it again with the same
  * token updates the addresses. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (no such row), ERR_EXISTS (another directory has
  * claimed it), ERR_UNSUPPORTED (the node's program does not know the cluster's level). */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 

@@ -2,7 +2,7 @@
  * ERR_LIMIT (address too long, too many nodes), ERR_NOTFOUND (no live row to change, remove or replace), ERR_EXISTS
  * (another live row has the peer address), ERR_PERM (the last live row can be neither removed nor drained, as no other
  * node could take over its shards). */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/nodes.h"
 
 #define FOUNDER 1

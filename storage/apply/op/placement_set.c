@@ -1,6 +1,6 @@
 /* OpPlacementSet: replaces shards' plans, stops or starts balancing, and sets the number of the directory's replicas.
  * ERR_INVAL; ERR_STALE: the plans only even the cluster out, and an operator has stopped that. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/plans.h"
 
 struct plan {

@@ -4,9 +4,9 @@
 #include "storage/apply/purge_steps.h"
 
 #include "proto/base/minmax.h"
-#include "storage/apply/cross_receipt.h"
-#include "storage/apply/dedupe.h"
-#include "storage/apply/purge_queue.h"
+#include "storage/apply/account/purge_queue.h"
+#include "storage/apply/context/dedupe.h"
+#include "storage/apply/copy/cross_receipt.h"
 #include "storage/mailbox/dup_records.h"
 
 /* rows_max: of each kind. */

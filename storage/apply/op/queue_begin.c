@@ -1,8 +1,8 @@
 /* OpQueueBegin, proposed by the leader: leases parcels to a relay. It leaves out those that are not due, are leased or
  * held, have had another attempt meanwhile, or whose account is moving. ERR_INVAL, ERR_LIMIT. */
 #include "proto/mail/queue_lease.h"
-#include "storage/apply/queue_lifetime.h"
-#include "storage/apply/source_turn.h"
+#include "storage/apply/queue/queue_lifetime.h"
+#include "storage/apply/queue/source_turn.h"
 #include "storage/queue/hold.h"
 
 static enum err queue_begin_prepare(struct op_context *ox, const void *request, void *plan)

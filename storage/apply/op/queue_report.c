@@ -4,10 +4,10 @@
  * open. ERR_LIMIT. */
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
-#include "storage/apply/queue_failure.h"
-#include "storage/apply/queue_lifetime.h"
-#include "storage/apply/queue_limits.h"
-#include "storage/apply/source_turn.h"
+#include "storage/apply/queue/queue_failure.h"
+#include "storage/apply/queue/queue_lifetime.h"
+#include "storage/apply/queue/queue_limits.h"
+#include "storage/apply/queue/source_turn.h"
 #include "storage/queue/hold.h"
 
 #define OVERDUE_RETRY_MS_MIN 5000 /* the expiry scan has to find the parcel between two leases */

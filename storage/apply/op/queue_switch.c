@@ -1,7 +1,7 @@
 /* OpQueueSwitch: holds or releases an account; with account 0 it stops or starts the shard's queue. A further hold only
  * changes the reason. An account that is released has its full allowance again. ERR_NOTFOUND, ERR_INVAL. */
-#include "storage/apply/queue_lifetime.h"
-#include "storage/apply/queue_limits.h"
+#include "storage/apply/queue/queue_lifetime.h"
+#include "storage/apply/queue/queue_limits.h"
 #include "storage/mailbox/secret.h"
 #include "storage/queue/hold.h"
 

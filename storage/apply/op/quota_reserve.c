@@ -1,6 +1,6 @@
 /* OpQuotaReserve: notes users' quotas for the sums of their domains and tenants. ERR_QUOTA, ERR_NOTFOUND, ERR_INVAL,
  * ERR_LIMIT. */
-#include "storage/apply/dir_op.h"
+#include "storage/apply/directory/dir_op.h"
 
 #define RESERVATIONS_MAX 500
 

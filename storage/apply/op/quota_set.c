@@ -1,5 +1,5 @@
 /* OpQuotaSet: 0 = no limit. Mail above a new limit stays. ERR_NOTFOUND. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 struct plan {
     struct op_account *account;

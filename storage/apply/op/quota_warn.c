@@ -1,6 +1,6 @@
-/* OpQuotaWarn: stands in for a delivery that was refused at RCPT, so that its recipient is warned (apply/warning.h).
+/* OpQuotaWarn: stands in for a delivery that was refused at RCPT, so that its recipient is warned (apply/queue/warning.h).
  * ERR_NOTFOUND. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 struct plan {
     struct op_account *account;

@@ -1,6 +1,6 @@
 /* OpRecentClaim: makes the messages that no session has seen as \Recent recent in this one (RFC 3501, 2.3.2). Moves the
  * watermark to UIDNEXT and answers both. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 
 struct plan {
     struct op_mailbox *mailbox;

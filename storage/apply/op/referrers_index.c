@@ -1,6 +1,6 @@
 /* OpReferrersIndex, proposed by the directory's leader: one bounded step that fills the index of referrers. Nothing
  * happens when that is whole. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/referrers.h"
 
 static enum err referrers_index_prepare(struct op_context *ox, const void *request, void *plan)

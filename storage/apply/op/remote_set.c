@@ -4,10 +4,10 @@
 #include "proto/mail/flags.h"
 #include "proto/mail/migration.h"
 #include "proto/message/utf8.h"
-#include "storage/apply/account_op.h"
-#include "storage/apply/remote_op.h"
-#include "storage/apply/source_mail.h"
-#include "storage/apply/special_folder.h"
+#include "storage/apply/account/account_op.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/account/special_folder.h"
+#include "storage/apply/delivery/source_mail.h"
 #include "storage/queue/source_queue.h"
 
 struct plan {

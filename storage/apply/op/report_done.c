@@ -1,7 +1,7 @@
 /* OpReportDone: removes a report that is in the queue now, or that nobody wants. ERR_INVAL: it names no report, or one
  * whose day still takes counts. */
 #include "proto/mail/report.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/reports.h"
 
 static enum err report_done_prepare(struct op_context *ox, const void *request, void *plan)

@@ -5,8 +5,8 @@
  * users the caller has not meant. */
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "storage/apply/folder_event.h"
-#include "storage/apply/op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/rights.h"
 #include "storage/mailbox/secret.h"
 

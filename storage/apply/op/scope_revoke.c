@@ -1,7 +1,7 @@
 /* OpScopeRevoke: refuses a tenant's requests that are under way. The directory gives the serial for the others.
  * If it is sent a serial, all shards have that one. It stores it too, and its departure ends. */
 #include "proto/base/minmax.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/revocations.h"
 #include "storage/directory/tenants.h"

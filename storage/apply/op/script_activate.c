@@ -1,5 +1,5 @@
 /* OpScriptActivate: chooses the Sieve script that runs at deliveries, or none. ERR_NOTFOUND. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
 struct plan {

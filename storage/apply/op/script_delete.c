@@ -1,5 +1,5 @@
 /* OpScriptDelete: removes a Sieve script. ERR_NOTFOUND, ERR_LOCKED (it is active). */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
 struct plan {

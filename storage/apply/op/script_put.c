@@ -3,7 +3,7 @@
  * The quotas are checked at each piece, since other scripts may have come meanwhile. Drafts do not count. One whose
  * writer has gone away stays until a later put finds it too old, or needs its place. */
 #include "proto/base/minmax.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
 #define DRAFT_KEEP_MS (10 * 60 * 1000)

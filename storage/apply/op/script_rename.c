@@ -1,5 +1,5 @@
 /* OpScriptRename: a Sieve script gets another name, and stays active if it was. ERR_INVAL, ERR_NOTFOUND, ERR_EXISTS. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
 struct plan {

@@ -1,4 +1,4 @@
-/* OpSend: accepts a message that has more to it than a delivery (apply/delivery.h). In one entry it stores the local
+/* OpSend: accepts a message that has more to it than a delivery (apply/delivery/delivery.h). In one entry it stores the local
  * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers, or the
  * parcel that has brought it to one of our users.
  *
@@ -9,10 +9,10 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/transport/frame.h"
 #include "proto/base/plant.h"
-#include "storage/apply/alias_members.h"
-#include "storage/apply/handoff_receipt.h"
-#include "storage/apply/queue_lifetime.h"
-#include "storage/apply/sending.h"
+#include "storage/apply/delivery/alias_members.h"
+#include "storage/apply/delivery/handoff_receipt.h"
+#include "storage/apply/queue/queue_lifetime.h"
+#include "storage/apply/delivery/sending.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/queue/future_release.h"
 

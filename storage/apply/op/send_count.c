@@ -3,7 +3,7 @@
 
 #include "proto/mail/queue.h"
 #include "proto/schema/queue_admin.pb-c.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/send_totals.h"
 #include "storage/queue/send_counter.h"
 

@@ -2,7 +2,7 @@
  * domain or user; or the setting, to remove), ERR_STALE, ERR_LIMIT (size, or number of the kind), ERR_EXISTS
  * (a login name). */
 #include "proto/base/scope.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/former_holders.h"
 #include "storage/directory/login_names.h"
 #include "storage/directory/settings.h"

@@ -1,7 +1,7 @@
 /* OpShardAdd: more shards are wanted. The directory's leader then has them founded (OpShardFound). ERR_LIMIT: more than
  * SHARDS_MAX. ERR_INVAL. */
 #include "proto/base/minmax.h"
-#include "storage/apply/growth_op.h"
+#include "storage/apply/directory/growth_op.h"
 
 struct plan {
     struct dir_cluster cluster; /* as it will be */

@@ -4,7 +4,7 @@
  * Voters that are named once are only replaced when all of them have been removed from the cluster. Any one that is
  * left may have founded the group. */
 #include "proto/base/plant.h"
-#include "storage/apply/growth_op.h"
+#include "storage/apply/directory/growth_op.h"
 #include "storage/directory/nodes.h"
 
 static uint32_t members_among(const struct dir_nodes *nodes, const struct dir_founding *f)

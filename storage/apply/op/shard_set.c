@@ -1,6 +1,6 @@
 /* OpShardSet: pins a shard to nodes, and says which of them leads, instead of placing it automatically. ERR_INVAL (no
  * such shard, an even number of nodes, too many, one twice), ERR_NOTFOUND (no live and claimed node of that id). */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 

@@ -2,8 +2,8 @@
  * `anyone` are one setting of the domain, which frontends cache. ERR_NOTFOUND (the guest or the domain), ERR_INVAL,
  * ERR_LIMIT, ERR_LOCKED. */
 #include "proto/base/minmax.h"
-#include "storage/apply/folder_event.h"
-#include "storage/apply/op.h"
+#include "storage/apply/account/folder_event.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/share_pointer.h"

@@ -1,5 +1,5 @@
 /* OpSplitSet: ends splits, marks a shard as large, or changes when shards are split. ERR_INVAL. */
-#include "storage/apply/growth_op.h"
+#include "storage/apply/directory/growth_op.h"
 
 static void splits_keep(struct dir_growth *g, const struct dir_split *ended, bool others)
 {

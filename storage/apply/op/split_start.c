@@ -1,6 +1,6 @@
 /* OpSplitStart: ranges of accounts are to leave their shards, for other shards or added ones. The leaders of the
- * sources move them (storage/apply/splitter.h). ERR_EXISTS, ERR_LOCKED, ERR_LIMIT, ERR_INVAL. */
-#include "storage/apply/growth_op.h"
+ * sources move them (storage/driver/splitter.h). ERR_EXISTS, ERR_LOCKED, ERR_LIMIT, ERR_INVAL. */
+#include "storage/apply/directory/growth_op.h"
 
 static enum err check_by_size(const struct dir_growth *g, const struct dir_split *s)
 {

@@ -1,7 +1,7 @@
 /* OpStageAbort: ends an upload that nothing will use. A reservation that is gone is fine. ERR_NOTFOUND: it belongs to
  * another account. */
-#include "storage/apply/op.h"
-#include "storage/apply/staging.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/context/staging.h"
 
 struct plan {
     bool there;

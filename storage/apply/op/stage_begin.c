@@ -1,8 +1,8 @@
 /* OpStageBegin: reserves this entry's index for a body that will come in chunks. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT
  * (size; too many are open; what is expected does not fit into a budget now), ERR_QUOTA (it would not fit anyway). */
-#include "storage/apply/quota.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/staging.h"
+#include "storage/apply/context/quota.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/context/staging.h"
 #include "storage/mailbox/remote.h"
 
 struct plan {

@@ -2,8 +2,8 @@
  * replication's own (deploy/docs/adr/0004), which asks again when it is applied (stage_charge). ERR_NOTFOUND
  * (reservation), ERR_PERM, ERR_INVAL (order, size), ERR_LIMIT. */
 #include "replication/log/body.h"
-#include "storage/apply/op.h"
-#include "storage/apply/staging.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/context/staging.h"
 
 static enum err stage_chunk_prepare(struct op_context *ox, const void *request, void *plan)
 {

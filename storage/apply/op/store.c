@@ -1,8 +1,8 @@
 /* OpStore: flags and keywords of up to 1,000 messages, with CONDSTORE's UNCHANGEDSINCE (RFC 7162, 3.1.3). Rows that
  * would not change keep their MODSEQ. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/remote_op.h"
-#include "storage/apply/rows.h"
-#include "storage/apply/script_event.h"
+#include "storage/apply/account/remote_op.h"
+#include "storage/apply/account/rows.h"
+#include "storage/apply/account/script_event.h"
 
 struct plan {
     struct op_mailbox *mailbox;

@@ -1,7 +1,7 @@
 /* OpSummarize, proposed by the leader: one bounded step that gives summaries to the mailboxes that lack them, from the
  * one that it names on, and on into the next accounts. Clients see no change. Nothing happens when nothing is due. */
-#include "storage/apply/op.h"
-#include "storage/apply/summarizing.h"
+#include "storage/apply/account/summarizing.h"
+#include "storage/apply/context/op.h"
 
 static enum err summarize_prepare(struct op_context *ox, const void *request, void *plan)
 {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "proto/base/minmax.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
 #include "storage/directory/tokens.h"

@@ -2,7 +2,7 @@
  * their domains are owed a report. ERR_LIMIT: too many counts. ERR_INVAL: a bad text, or a day after tomorrow, whose
  * row would not age. */
 #include "proto/mail/report.h"
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/reports.h"
 #include "storage/directory/tls_counts.h"
 

@@ -1,6 +1,6 @@
 /* OpTokenSet: adds a token, removes one, or both. Each new one takes some that have ended away. ERR_INVAL,
  * ERR_NOTFOUND, ERR_PERM, ERR_EXISTS, ERR_LIMIT. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/directory/token_state.h"
 
 #define EXPIRED_MAX 8

@@ -1,6 +1,6 @@
 /* OpTraceAdd: the directory's history takes what frontends have refused or discarded. It has no other events, so a
  * flood of spam cannot push out those of accepted mail. ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/queue/trace.h"
 
 #define ADD_EVENTS_MAX 500

@@ -1,5 +1,5 @@
 /* OpTraceDrop, proposed by the leader: one bounded step that shortens the shard's history. */
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/queue/trace.h"
 
 static enum err trace_drop_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

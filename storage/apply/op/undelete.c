@@ -3,10 +3,10 @@
  * else to the name that it had when the last of them was expunged. Missing mailboxes are made, without rights. Rows
  * that are not kept any more are left out. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
 #include "proto/base/scope.h"
-#include "storage/apply/quota.h"
-#include "storage/apply/folder_op.h"
-#include "storage/apply/lazy_expunge.h"
-#include "storage/apply/remote_op.h"
+#include "storage/apply/context/quota.h"
+#include "storage/apply/account/folder_op.h"
+#include "storage/apply/account/lazy_expunge.h"
+#include "storage/apply/account/remote_op.h"
 
 #define ROW_BYTES 12 /* le64 ms, le32 UID */
 

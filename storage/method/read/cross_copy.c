@@ -1,8 +1,8 @@
-/* ReadCrossCopy: how far a cross copy is (storage/apply/cross_copy.h). ERR_NOTFOUND (account), ERR_INVAL. */
+/* ReadCrossCopy: how far a cross copy is (storage/apply/copy/cross_copy.h). ERR_NOTFOUND (account), ERR_INVAL. */
 #include "proto/base/scope.h"
-#include "storage/apply/cross_receipt.h"
-#include "storage/apply/dedupe.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/dedupe.h"
+#include "storage/apply/context/entry.h"
+#include "storage/apply/copy/cross_receipt.h"
 #include "storage/method/read.h"
 
 /* The decision outlasts the source's row in the dedupe record of OpCrossCopyFinish. */

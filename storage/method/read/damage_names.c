@@ -4,7 +4,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/damage.pb-c.h"
 #include "replication/volume_health.h"
-#include "storage/apply/handoff.h"
+#include "storage/apply/delivery/handoff.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/kept.h"

@@ -2,8 +2,8 @@
  * A backup asks without names, for `last_passed_on`. ERR_INVAL. */
 #include "proto/base/scope.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_receipt.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/method/read.h"
 
 /* A handoff after the last end may be missing only because this snapshot is too old to have it. */

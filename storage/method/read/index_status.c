@@ -4,7 +4,7 @@
 #include "storage/mailbox/index_switch.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
-#include "storage/text/text_index.h"
+#include "storage/text/indexing/text_index.h"
 
 #define PAGE_ACCOUNTS_MAX 2000
 

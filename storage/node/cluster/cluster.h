@@ -4,7 +4,7 @@
 
 #include <pthread.h>
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct node_config;
 

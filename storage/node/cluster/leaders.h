@@ -3,7 +3,7 @@
  * MAP. Any thread. */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct leaders;
 struct maps;

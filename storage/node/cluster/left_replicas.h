@@ -4,7 +4,7 @@
  * Below LEVEL_MANY_NODES every node keeps the directory. */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct leaders;
 struct left_replicas;

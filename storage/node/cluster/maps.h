@@ -3,7 +3,7 @@
 #pragma once
 
 #include "storage/node/gossip/gossip.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct maps;
 struct node_rpc;

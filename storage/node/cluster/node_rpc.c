@@ -9,7 +9,7 @@
 #include "proto/rpc/transport/dialer.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
-#include "storage/node/node_config.h"
+#include "storage/node/local/node_config.h"
 
 #define INFLIGHT_MAX 1024
 #define CLIENTS_MAX (DIR_NODES_ROWS_MAX + 1) /* the table's, and one that was learnt */

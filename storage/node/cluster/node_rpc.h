@@ -5,7 +5,7 @@
 #pragma once
 
 #include "proto/rpc/client.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct node_config;
 struct node_rpc;

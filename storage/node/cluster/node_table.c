@@ -11,7 +11,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/tables.h"
 #include "storage/node/gossip/tables_file.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define RETRY_MS 1000
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "storage/node/cluster/table_content.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct node_table;
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "proto/schema/map.pb-c.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 Pb__ReplicaHealth own_damage_of(const struct node_common *n, struct shard_id shard);
 /* The health of the worst replica. Unrepaired damage outside of all replicas counts as a damaged one. */

@@ -13,8 +13,8 @@
 #include "replication/reads/reads_frame.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/rollback.h"
-#include "storage/node/node_config.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_config.h"
+#include "storage/node/local/node_dir.h"
 
 #define FRAME_BUNDLE 1  /* the first byte; READS_FRAME_* are the others */
 #define FRAME_STAMPED 4 /* a bundle behind a head of stamps */

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/rpc/transport/address.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct node_config;
 struct node_table;

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "replication/volume_health.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 struct rollback {
     const struct node_common *node;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "storage/node/cluster/stamps.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct rollback;
 

@@ -3,9 +3,9 @@
 #include <sys/resource.h>
 
 #include "proto/base/minmax.h"
-#include "storage/node/node_common.h"
-#include "storage/node/node_config.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_common.h"
+#include "storage/node/local/node_config.h"
+#include "storage/node/local/node_dir.h"
 
 #define MAP_BYTES_MIN ((uint64_t)16 << 20)
 #define MAP_BYTES_DISK_MIN ((uint64_t)256 << 30)

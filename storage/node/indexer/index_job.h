@@ -4,7 +4,7 @@
 
 #include "storage/node/indexer/index_host.h"
 #include "storage/node/indexer/job_queue.h"
-#include "storage/text/text_index.h"
+#include "storage/text/indexing/text_index.h"
 
 /* Shared by the steps of one snapshot. */
 struct index_round {

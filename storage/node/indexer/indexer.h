@@ -4,7 +4,7 @@
 
 #include "storage/method/node_info.h"
 #include "storage/node/indexer/index_host.h"
-#include "storage/text/text_index.h"
+#include "storage/text/indexing/text_index.h"
 #include "storage/text/text_query.h"
 
 /* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. */

@@ -7,7 +7,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/thread.h"
-#include "storage/apply/mover.h"
+#include "storage/driver/mover.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 

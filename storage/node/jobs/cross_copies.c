@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "storage/apply/cross_driver.h"
+#include "storage/driver/cross_driver.h"
 #include "storage/node/jobs/propose_wait.h"
 
 #define RUNS_MAX 64    /* each with one batch in memory */

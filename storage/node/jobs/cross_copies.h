@@ -1,4 +1,4 @@
-/* Drives the cross copies of the shards that this node leads (storage/apply/cross_driver.h), on one thread. It never
+/* Drives the cross copies of the shards that this node leads (storage/driver/cross_driver.h), on one thread. It never
  * waits for an answer, so a target that is slow or away holds up no other. */
 #pragma once
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "storage/node/jobs/worker.h"
-#include "storage/node/node_config.h"
+#include "storage/node/local/node_config.h"
 
 struct own_location;
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "proto/rpc/server.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct callers {
     const struct node_common *node;

@@ -4,7 +4,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/schema/damage.pb-c.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct scrub;
 struct writer;

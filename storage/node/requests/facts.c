@@ -10,10 +10,10 @@
 #include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/indexer/indexer.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
+#include "storage/node/local/stop_mark.h"
 #include "storage/node/requests/damage.h"
 #include "storage/node/requests/log_holds.h"
-#include "storage/node/stop_mark.h"
 #include "storage/node/writer/store_metrics.h"
 
 static void facts_node(void *ctx, struct node_facts *out)

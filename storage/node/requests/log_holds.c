@@ -1,7 +1,7 @@
 #include "storage/node/requests/log_holds.h"
 
 #include "proto/base/minmax.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 void log_holds_init(struct log_holds *h, const struct node_common *n)
 {

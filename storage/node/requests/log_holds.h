@@ -4,7 +4,7 @@
 
 #include <pthread.h>
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 #define LOG_HOLD_MS_MAX 60000
 #define LOG_HOLDS_MAX 1024

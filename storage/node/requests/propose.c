@@ -149,7 +149,7 @@ static bool makes_handoffs(unsigned method)
     return method == METHOD_DELIVER || method == METHOD_SEND;
 }
 
-/* From the entry's header (storage/apply/entry.h). */
+/* From the entry's header (storage/apply/context/entry.h). */
 static unsigned write_method(const struct node_write *w)
 {
     return get_le16(w->data + 2);

@@ -11,8 +11,8 @@
 #include "proto/base/scope.h"
 #include "replication/volume_health.h"
 #include "storage/apply/scrub_row.h"
-#include "storage/node/node_config.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_config.h"
+#include "storage/node/local/node_dir.h"
 
 #define TICK_MS 1000
 #define SAVE_MS 10000 /* of the position; a node may have thousands of small replicas */

@@ -5,7 +5,7 @@
  * volume forgets its damage at a restart, so the replicas that were damaged then are read first. */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 #include "storage/node/scrub/scrub_file.h"
 
 struct node_config;

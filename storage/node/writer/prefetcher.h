@@ -1,4 +1,4 @@
-/* The threads that read pages for the volume's thread (replication/group_prefetch.h). A write waits here for its own
+/* The threads that read pages for the volume's thread (replication/group/group_prefetch.h). A write waits here for its own
  * pages, and for the earlier writes of its account.
  *
  * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
@@ -6,7 +6,7 @@
 #pragma once
 
 #include "proto/base/list.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct prefetcher;
 

@@ -1,7 +1,7 @@
 /* What the volume's thread does while a backup is restored into the cluster (deploy/docs/adr/0008). */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 /* Applies the cluster's setting. The logs are kept short meanwhile, as their entries only repeat the state. */
 void restores_set(const struct node_common *n, bool restoring);

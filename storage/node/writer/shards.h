@@ -3,7 +3,7 @@
 #pragma once
 
 #include "storage/apply/fsm.h"
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 struct node_table;
 struct shards;

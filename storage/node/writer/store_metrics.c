@@ -2,7 +2,7 @@
 
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define CHECK_MS 5000
 

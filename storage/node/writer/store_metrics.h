@@ -1,7 +1,7 @@
 /* What /metrics says of the store and its volume. The volume's thread only. */
 #pragma once
 
-#include "storage/node/node_common.h"
+#include "storage/node/local/node_common.h"
 
 /* The last check of the store's sizes. It begins zeroed. */
 struct store_metrics {

@@ -107,7 +107,7 @@ struct Options {
     int loss_percent = 1; /* of the messages */
     uint64_t delay_ms = 5;
     uint64_t commit_ms = 2;              /* at most */
-    uint64_t prefetch_ms = 0;            /* the longest dry run (replication/group_prefetch.h); 0: there are none */
+    uint64_t prefetch_ms = 0;            /* the longest dry run (replication/group/group_prefetch.h); 0: there are none */
     int drift_percent = 5;               /* how far the rates of the clocks differ at most, both ways */
     bool drift_most = false;             /* each clock has the lowest or the highest rate */
     int slow_permille = -700;            /* a clock that lags */

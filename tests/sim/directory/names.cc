@@ -4,7 +4,7 @@ extern "C" {
 #include "proto/base/bytes.h"
 #include "proto/cluster/level.h"
 #include "proto/schema/read.pb-c.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 #include "storage/method/directory_replica.h"
 }
 

@@ -5,7 +5,7 @@
  *     - at the end the tenants have as many users as the answers say */
 extern "C" {
 #include "proto/cluster/level.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 #include "storage/check/check.h"
 }
 

@@ -2,7 +2,7 @@
  * them (storage/node/jobs/cross_copies.c). */
 extern "C" {
 #include "proto/mail/actor.h"
-#include "storage/apply/cross_driver.h"
+#include "storage/driver/cross_driver.h"
 }
 
 #include "../storage/wire.h"

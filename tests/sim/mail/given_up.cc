@@ -1,6 +1,6 @@
 /* Mail for recipients in several shards, of whom some are full or gone, and how each of them has ended. */
 extern "C" {
-#include "storage/apply/queue_failure.h"
+#include "storage/apply/queue/queue_failure.h"
 }
 
 #include "../storage/wire.h"

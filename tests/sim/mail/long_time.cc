@@ -3,9 +3,9 @@
 extern "C" {
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
-#include "storage/apply/handoff_receipt.h"
+#include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/apply/precheck.h"
-#include "storage/apply/trace_due.h"
+#include "storage/driver/trace_due.h"
 }
 
 #include "../cluster/disks.h"
@@ -69,7 +69,7 @@ void Post::after_leap(uint64_t)
     housekeeping_at_ = now();
 }
 
-/* As storage/node/jobs/retention.c and trace_prune.c. */
+/* As storage/node/jobs/housekeeper/retention.c and trace_prune.c. */
 void Post::drop_old(cluster::Node *n, uint32_t shard)
 {
     struct store s = {};
@@ -98,7 +98,7 @@ void Post::drop_old(cluster::Node *n, uint32_t shard)
     }
 }
 
-/* As storage/node/jobs/handoff_receipts.c, but so soon that late attempts come after the release. */
+/* As storage/node/jobs/handoff/handoff_receipts.c, but so soon that late attempts come after the release. */
 void Post::release_receipts(cluster::Node *n, uint32_t shard)
 {
     struct store s = {};

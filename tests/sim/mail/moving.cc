@@ -1,8 +1,8 @@
 /* Accounts that move between shards: the operator who starts a move, the leaders that drive it
  * (storage/node/jobs/account_moves.c) and that carry what deliveries owe to other shards
- * (storage/node/jobs/handoffs.c). */
+ * (storage/node/jobs/handoff/handoffs.c). */
 extern "C" {
-#include "storage/apply/handoff_driver.h"
+#include "storage/driver/handoff_driver.h"
 #include "storage/mailbox/content.h"
 }
 

@@ -5,12 +5,12 @@
 
 extern "C" {
 #include "proto/rpc/method.h"
+#include "storage/apply/delivery/handoff_due.h"
 #include "storage/apply/fsm.h"
-#include "storage/apply/handoff_due.h"
-#include "storage/apply/housekeeping.h"
-#include "storage/apply/mover.h"
-#include "storage/apply/splitter.h"
 #include "storage/directory/cluster.h"
+#include "storage/driver/housekeeping.h"
+#include "storage/driver/mover.h"
+#include "storage/driver/splitter.h"
 #include "storage/queue/parcel.h"
 }
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "storage/apply/queue_failure.h"
+#include "storage/apply/queue/queue_failure.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/queue_index.h"
 #include "storage/queue/queue_totals.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 extern "C" {
-#include "storage/apply/short_notice.h"
+#include "storage/apply/delivery/short_notice.h"
 }
 
 #include "sending.h"

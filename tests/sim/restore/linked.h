@@ -3,7 +3,7 @@
 #pragma once
 
 extern "C" {
-#include "storage/backup/backup_take.h"
+#include "storage/backup/take/backup_take.h"
 }
 
 #include "../mail/post.h"

@@ -1,7 +1,7 @@
 /* Two accounts of their own, between which a user moves the same messages back and forth while the backups are taken.
  */
 extern "C" {
-#include "storage/apply/cross_receipt.h"
+#include "storage/apply/copy/cross_receipt.h"
 }
 
 #include "../storage/wire.h"

@@ -10,7 +10,7 @@
 #pragma once
 
 extern "C" {
-#include "storage/backup/backup_load.h"
+#include "storage/backup/restore/backup_load.h"
 }
 
 #include "linked.h"

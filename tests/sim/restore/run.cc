@@ -4,8 +4,8 @@ extern "C" {
 #include "proto/base/mem.h"
 #include "replication/log/body.h"
 #include "replication/offline/check.h"
-#include "storage/backup/backup_account.h"
-#include "storage/backup/backup_cuts.h"
+#include "storage/backup/restore/backup_account.h"
+#include "storage/backup/restore/backup_cuts.h"
 #include "storage/check/check.h"
 #include "storage/mailbox/moving.h"
 }

@@ -1,6 +1,6 @@
 /* What the accounts hold at the end, against what the devices were told. */
 extern "C" {
-#include "storage/apply/cross_receipt.h"
+#include "storage/apply/copy/cross_receipt.h"
 }
 
 #include "../storage/wire.h"

@@ -1,11 +1,11 @@
-/* What the node does by itself (storage/node/jobs/handoffs.c): handoffs and housekeeping; and the checks of the whole
+/* What the node does by itself (storage/node/jobs/handoff/handoffs.c): handoffs and housekeeping; and the checks of the whole
  * store.
  */
 extern "C" {
 #include "replication/offline/check.h"
 #include "proto/cluster/level.h"
-#include "storage/apply/staging.h"
-#include "storage/apply/summarizing.h"
+#include "storage/apply/context/staging.h"
+#include "storage/apply/account/summarizing.h"
 #include "storage/check/check.h"
 #include "storage/mailbox/content.h"
 }

@@ -8,10 +8,10 @@
 #include <set>
 
 extern "C" {
+#include "storage/apply/delivery/handoff_due.h"
 #include "storage/apply/fsm.h"
-#include "storage/apply/handoff_due.h"
-#include "storage/apply/housekeeping.h"
 #include "storage/apply/precheck.h"
+#include "storage/driver/housekeeping.h"
 #include "storage/mailbox/row.h"
 }
 

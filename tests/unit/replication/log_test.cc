@@ -1,7 +1,7 @@
 extern "C" {
 #include "replication/log/log.h"
 #include "proto/base/mem.h"
-#include "replication/group.h"
+#include "replication/group/group.h"
 #include "replication/raft/raft_configuration.h"
 }
 

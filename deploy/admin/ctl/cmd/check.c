@@ -12,7 +12,7 @@
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/kv_pages.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 #include "deploy/admin/ctl/ctl.h"
 
 #define FINDINGS_SHOWN 1000

@@ -6,7 +6,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define WHY_BYTES_MAX 4096
 

@@ -11,10 +11,10 @@
 #include "replication/offline/added.h"
 #include "replication/offline/restore.h"
 #include "replication/volume_owner.h"
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/restore/backup_restore.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 #include "deploy/admin/ctl/ctl.h"
 
 #define ARENA_BYTES ((size_t)4 << 20)

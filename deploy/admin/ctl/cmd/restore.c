@@ -11,9 +11,9 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/transport/socket.h"
 #include "storage/backup/backup_chains.h"
-#include "storage/backup/backup_damaged.h"
+#include "storage/backup/restore/backup_damaged.h"
 #include "storage/directory/nodes.h"
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 
 #define TMP_DEFAULT "/var/tmp"
 #define PROBE_MS 2000

@@ -1,7 +1,7 @@
 /* Every read and every operation, asked for by a guest. The requests are made from the names of their fields, so a new
  * descriptor is tried without anybody adding it here. */
 extern "C" {
-#include "storage/apply/op.h"
+#include "storage/apply/context/op.h"
 #include "storage/method/read.h"
 }
 

@@ -3,7 +3,7 @@
 
 extern "C" {
 #include "proto/mail/actor.h"
-#include "storage/apply/cross_driver.h"
+#include "storage/driver/cross_driver.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

@@ -1,7 +1,7 @@
 /* COPY and MOVE between accounts, with something happening between each two of their steps; and posts to shares. */
 extern "C" {
 #include "proto/schema/outcome.pb-c.h"
-#include "storage/apply/copy_record.h"
+#include "storage/apply/copy/copy_record.h"
 }
 
 #include "tests/unit/storage/apply/cross_copy_rig.h"

@@ -11,9 +11,9 @@ extern "C" {
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/placement.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
-#include "storage/apply/mover.h"
-#include "storage/apply/op.h"
-#include "storage/apply/pending.h"
+#include "storage/driver/mover.h"
+#include "storage/apply/context/op.h"
+#include "storage/apply/delivery/pending.h"
 }
 
 #include "tests/unit/storage/apply/metadata_op.hh"

@@ -1,5 +1,5 @@
 extern "C" {
-#include "storage/apply/handoff_receipt.h"
+#include "storage/apply/delivery/handoff_receipt.h"
 }
 
 #include "tests/unit/storage/apply/outcome_rig.h"

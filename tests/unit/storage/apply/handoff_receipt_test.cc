@@ -1,9 +1,9 @@
 /* Handoffs that come late (deploy/docs/adr/0022). */
 extern "C" {
 #include "proto/schema/handoff_receipt.pb-c.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/handoff_driver.h"
-#include "storage/apply/handoff_receipt.h"
+#include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/handoff_receipt.h"
+#include "storage/driver/handoff_driver.h"
 }
 
 #include "tests/unit/storage/apply/move_rig.h"

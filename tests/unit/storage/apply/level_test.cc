@@ -9,7 +9,7 @@ extern "C" {
 extern "C" {
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
-#include "storage/apply/entry.h"
+#include "storage/apply/context/entry.h"
 #include "storage/apply/precheck.h"
 }
 

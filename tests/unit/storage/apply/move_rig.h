@@ -4,7 +4,7 @@
 #include <functional>
 
 extern "C" {
-#include "storage/apply/mover.h"
+#include "storage/driver/mover.h"
 #include "storage/mailbox/moving.h"
 }
 

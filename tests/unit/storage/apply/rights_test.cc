@@ -1,7 +1,7 @@
 /* Rights and pointers: how they follow folders and accounts, their bounds, and what a guest sees and may change. */
 extern "C" {
+#include "storage/apply/context/staging.h"
 #include "storage/apply/restoring_settle.h"
-#include "storage/apply/staging.h"
 #include "storage/mailbox/rights.h"
 }
 

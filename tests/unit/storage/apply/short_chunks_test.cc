@@ -2,8 +2,8 @@
 
 extern "C" {
 #include "proto/cluster/level.h"
-#include "replication/group.h"
-#include "storage/apply/entry.h"
+#include "replication/group/group.h"
+#include "storage/apply/context/entry.h"
 #include "storage/apply/fsm.h"
 }
 

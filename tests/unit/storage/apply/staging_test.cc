@@ -1,5 +1,5 @@
 extern "C" {
-#include "storage/apply/staging.h"
+#include "storage/apply/context/staging.h"
 }
 
 #include <functional>

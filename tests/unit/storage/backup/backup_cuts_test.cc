@@ -1,7 +1,7 @@
 /* Accounts move, mail moves between them and handoffs wait, while backups are taken under clocks that differ. Whatever
  * time is restored, one shard has each account and one account has each message. */
 extern "C" {
-#include "storage/backup/backup_cuts.h"
+#include "storage/backup/restore/backup_cuts.h"
 #include "proto/base/minmax.h"
 }
 

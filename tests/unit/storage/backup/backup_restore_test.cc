@@ -1,6 +1,6 @@
 /* A shard with random contents goes into a backup and comes back, at every time that the backup reaches. */
 extern "C" {
-#include "storage/backup/backup_restore.h"
+#include "storage/backup/restore/backup_restore.h"
 }
 
 #include <algorithm>

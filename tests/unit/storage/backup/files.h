@@ -15,8 +15,8 @@ extern "C" {
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_receive.h"
-#include "storage/backup/backup_restore.h"
 #include "storage/backup/backup_verify.h"
+#include "storage/backup/restore/backup_restore.h"
 }
 
 namespace backup_test

@@ -1,7 +1,7 @@
 /* A check that finds nothing may be blind: here every kind of row is damaged, one at a time, and each damage must be
  * found. */
 extern "C" {
-#include "storage/apply/staging.h"
+#include "storage/apply/context/staging.h"
 }
 
 #include "tests/unit/storage/apply/move_rig.h"

@@ -2,8 +2,8 @@
 #include <thread>
 
 extern "C" {
-#include "storage/apply/dedupe.h"
-#include "storage/apply/event_log.h"
+#include "storage/apply/context/dedupe.h"
+#include "storage/apply/context/event_log.h"
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/tree.h"

@@ -7,7 +7,7 @@ extern "C" {
 #include <utility>
 
 extern "C" {
-#include "storage/apply/summarizing.h"
+#include "storage/apply/account/summarizing.h"
 #include "storage/mailbox/ahead.h"
 #include "storage/mailbox/message.h"
 }

@@ -1,5 +1,5 @@
 extern "C" {
-#include "storage/node/jobs/handoffs.h"
+#include "storage/node/jobs/handoff/handoffs.h"
 }
 
 #include <gtest/gtest.h>

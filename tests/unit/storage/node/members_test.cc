@@ -2,7 +2,7 @@
 #include <fstream>
 
 extern "C" {
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 #include "storage/node/cluster/node_table.h"
 }
 

@@ -1,5 +1,5 @@
 extern "C" {
-#include "storage/node/node_dir.h"
+#include "storage/node/local/node_dir.h"
 #include "proto/cluster/level.h"
 }
 

@@ -1,7 +1,7 @@
 /* What the node does for compressed mail beside applying it: the level, the leader's check, and handoffs. */
 extern "C" {
 #include "proto/cluster/level.h"
-#include "storage/apply/handoff_driver.h"
+#include "storage/driver/handoff_driver.h"
 }
 
 #include "tests/support/packed_mail.hh"

@@ -1,6 +1,6 @@
 extern "C" {
-#include "storage/node/jobs/purge_due.h"
-#include "storage/apply/dedupe.h"
+#include "storage/node/jobs/housekeeper/purge_due.h"
+#include "storage/apply/context/dedupe.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"

@@ -1,7 +1,7 @@
 /* Each place in storage that gives mail up (deploy/docs/NOTICES.md). */
 extern "C" {
-#include "storage/apply/handoff_driver.h"
-#include "storage/apply/short_notice.h"
+#include "storage/apply/delivery/short_notice.h"
+#include "storage/driver/handoff_driver.h"
 }
 
 #include "tests/unit/storage/queue/queue_rig.h"

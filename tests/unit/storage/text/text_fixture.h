@@ -4,7 +4,7 @@
 #include <random>
 
 extern "C" {
-#include "storage/text/text_index.h"
+#include "storage/text/indexing/text_index.h"
 #include "storage/text/text_query.h"
 }
 

@@ -7,7 +7,7 @@ extern "C" {
 #include <thread>
 
 extern "C" {
-#include "storage/node/node_config.h"
+#include "storage/node/local/node_config.h"
 }
 
 #include "../../../replication/damage/repair_fixture.h"

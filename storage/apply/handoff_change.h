@@ -1,9 +1,0 @@
-/* The part of OpQueueChange (op/queue_change.c) that concerns handoffs. Those of one message have the index of its
- * entry, and are changed together. A handoff keeps its name, so it is applied once even if an attempt is under way. */
-#pragma once
-
-#include "storage/apply/queue_work.h"
-
-/* For commit. Handoffs that are gone, and those that the command does not apply to, are left out. */
-MUST_CHECK enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChange *req, char *reason,
-                                    Pb__OpQueueChangeResult *io);

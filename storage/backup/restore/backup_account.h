@@ -1,0 +1,32 @@
+/* Puts one account together in a store, without the other mail of its shard, so that the read methods can run on it.
+ *
+ * The rows come first: the account's own, and the log's entries about it. Then the bodies that its emails name are
+ * picked from the files. What an entry does to several accounts at once depends on all of them. So if the log has such
+ * an entry about this account, the rows of the whole shard come along and every entry is applied, but still without
+ * the other accounts' bodies, and without the records of their mail in the base. It blocks. */
+#pragma once
+
+#include "proto/base/kv.h"
+#include "storage/backup/restore/backup_input.h"
+
+struct backup_account_config {
+    const struct backup_set *set;
+    const char *dir;
+    uint64_t until_ms;
+    uint64_t dedupe_ms; /* as the node's, storage/apply/fsm.h */
+    struct kv *kv;      /* empty */
+};
+
+struct backup_account {
+    struct account_id account;
+    struct shard_id shard;
+    uint8_t prefix[5]; /* of its state in the store */
+};
+
+/* The account that had the name at that time, and its shard. The directory is put together in memory for that.
+ * ERR_NOTFOUND without a reason: there was none. Else as backup_input_read. */
+MUST_CHECK enum err backup_account_find(const struct backup_account_config *cfg, struct slice name,
+                                        struct backup_account *out, struct buf *why);
+/* Begins with io->shard, and follows an account that was moving. ERR_NOTFOUND without a reason: no shard has it. */
+MUST_CHECK enum err backup_account_fill(const struct backup_account_config *cfg, struct backup_account *io,
+                                        struct buf *why);

@@ -1,0 +1,25 @@
+/* Sends a shard's rows and entries to its leader, as the steps ROWS to LOADED of OpRestore. They are cut into the same
+ * pages on every run, so pages that the shard has taken are left out, and two runs at once send the same. For
+ * backup_load.c. */
+#pragma once
+
+#include "storage/backup/restore/backup_load.h"
+#include "storage/backup/restore/backup_shard.h"
+
+#define BACKUP_PAGE_BYTES ((size_t)192 * 1024)
+
+struct backup_upload {
+    const struct backup_load_config *cfg;
+    const struct backup_link *link;
+    struct shard_id shard;
+    uint64_t attempt;
+    uint64_t taken; /* bytes that the shard has */
+    struct buf *why;
+    /* What was read, whether it had to be sent or not. */
+    uint64_t rows, entries, bytes, broken;
+};
+
+/* From the backup's files. A shard that the backup's cluster did not have stays empty. */
+MUST_CHECK enum err backup_upload_files(struct backup_upload *u, const struct backup_input *in);
+/* From a shard that is restored in this process. */
+MUST_CHECK enum err backup_upload_shard(struct backup_upload *u, struct backup_shard *from);

@@ -1,0 +1,25 @@
+/* A file of a backup that is being written, for backup_pull.c. Errors are explained. */
+#pragma once
+
+#include "storage/backup/take/backup_pull.h"
+
+struct backup_output {
+    const struct backup_pull *pull;
+    struct backup_writer *writer; /* NULL: the file is not open */
+    int fd;
+    struct backup_entry entry;
+    uint64_t records;
+    uint64_t raw_bytes;
+};
+
+/* after: the file that a log continues; NULL for a base. */
+MUST_CHECK enum err backup_output_open(const struct backup_pull *p, const struct backup_entry *after,
+                                       struct backup_output *out);
+MUST_CHECK enum err backup_output_add(struct backup_output *o, struct slice records, uint64_t n);
+/* Completes the file and adds it to the set, whose manifest is written later. */
+MUST_CHECK enum err backup_output_end(struct backup_output *o, uint64_t index, uint64_t term, uint64_t wall_ms);
+/* Deletes a file that is open. In a stream nothing can be taken back: it has to end without its manifest. */
+void backup_output_drop(struct backup_output *o);
+
+/* Names the shard and the error, unless a reason is given already. */
+MUST_CHECK enum err backup_pull_explain(const struct backup_pull *p, const char *what, enum err e);

@@ -1,0 +1,144 @@
+#include "storage/node/jobs/growth/large_shards.h"
+
+#include "proto/base/kv_scope.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "proto/schema/growth.pb-c.h"
+#include "storage/driver/splitter.h"
+#include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/propose_wait.h"
+
+#define CHECK_MS 2000 /* and a millisecond for each account, which takes about a microsecond to read */
+/* In eighths of the size for a split: new accounts avoid a shard from the first on, until it is below the second. */
+#define LARGE_EIGHTHS 6
+#define SMALL_EIGHTHS 5
+
+METRIC_GAUGE(metric_over, "pillarbox_shards_oversized", "Shards led by this node that are above the size for a split");
+
+/* A look at one shard. */
+struct size_check {
+    const struct worker *by;
+    const struct dir_growth *growth;
+    struct shard_id shard;
+    uint64_t limit;
+    uint64_t stored;
+    struct shard_size size;
+    struct dir_split half; /* if it is above the limit; `last` is 0 if it cannot be split */
+};
+
+/* The lesser of the two. Stored bytes alone would go on counting what has moved away, or cannot move. Accounts' bytes
+ * alone count a body before its compression, and once for each copy. */
+static uint64_t bytes_of(const struct size_check *l)
+{
+    return u64_min(l->stored, l->size.bytes);
+}
+
+static enum err accounts_read(struct size_check *l)
+{
+    struct store s;
+    SCOPED_TXN(t);
+    TRY(worker_led_prefix(l->by, l->shard, s.prefix));
+    TRY(volume_snapshot(l->by->node->volume, l->shard, &t));
+    s.t = t;
+    TRY(shard_size_get(&s, &l->size));
+    if (bytes_of(l) <= l->limit) {
+        return OK;
+    }
+    return store_optional(splitter_halve(&s, l->shard, &l->size, &l->half));
+}
+
+static enum err mark(const struct size_check *l)
+{
+    Pb__OpSplitSet op = PB__OP_SPLIT_SET__INIT;
+    struct proposal_spec spec = {.shard = {0}, .method = METHOD_SPLIT_SET};
+    const bool was = dir_growth_is_large(l->growth, l->shard);
+    if (was && bytes_of(l) <= l->limit / 8 * SMALL_EIGHTHS) {
+        op.not_large = l->shard.v;
+    } else if (!was && bytes_of(l) > l->limit / 8 * LARGE_EIGHTHS) {
+        op.large = l->shard.v;
+    } else {
+        return OK;
+    }
+    return propose_op_and_wait(l->by, &spec, &op.base);
+}
+
+/* A sole node copies no replicas, so the default size is nothing to it. On a full disk a split would only take room. */
+static bool may_split(const struct size_check *l)
+{
+    const struct dir_growth *g = l->growth;
+    struct volume_stats stats;
+    volume_stats(l->by->node->volume, &stats);
+    return !g->stopped && g->n_splits < DIR_SPLITS_BY_SIZE_MAX && g->wanted < SHARDS_MAX && !stats.above_watermark &&
+           (g->split_bytes != 0 || !node_table_is_alone(l->by->cluster->table));
+}
+
+static enum err split_start(const struct size_check *l)
+{
+    Pb__OpSplitStart op = PB__OP_SPLIT_START__INIT;
+    Pb__Split split;
+    Pb__Split *list = &split;
+    struct proposal_spec spec = {.shard = {0}, .method = METHOD_SPLIT_START};
+    dir_split_to(&l->half, &split);
+    op.shards = node_n_shards(l->by->node) - 1;
+    op.n_splits = 1;
+    op.splits = &list;
+    op.by_size = true;
+    TRY(propose_op_and_wait(l->by, &spec, &op.base));
+    log_info("split.begin", "a shard is above the size for a split: half of it moves to a new shard",
+             LOG_U64("shard", l->shard.v), LOG_U64("bytes", bytes_of(l)), LOG_U64("limit", l->limit));
+    return OK;
+}
+
+static enum err shard_check(struct size_check *l, struct large_shard *known)
+{
+    const uint64_t now_ms = clock_mono_ms(l->by->node->clock);
+    if (l->stored <= l->limit / 8 * SMALL_EIGHTHS) {
+        *known = (struct large_shard){.stored = l->stored};
+        return mark(l);
+    }
+    if (now_ms < known->next_ms) {
+        return OK;
+    }
+    TRY(accounts_read(l));
+    /* After a split the bytes fall for a while. */
+    const bool splitting = dir_growth_splits(l->growth, l->shard);
+    const bool steady = !splitting && known->stored != 0 && l->stored >= known->stored;
+    const bool one_account = bytes_of(l) > l->limit && l->half.last == 0;
+    if (one_account && !known->told) {
+        log_warn("split.one_account", "a shard is above the size for a split, but it is one account: it stays as it is",
+                 LOG_U64("shard", l->shard.v), LOG_U64("account", l->size.largest.v), LOG_U64("bytes", bytes_of(l)));
+    }
+    *known = (struct large_shard){.next_ms = now_ms + CHECK_MS + l->size.accounts,
+                                  .stored = splitting ? 0 : l->stored,
+                                  .over = bytes_of(l) > l->limit,
+                                  .told = one_account};
+    TRY(mark(l));
+    if (l->half.last == 0 || !steady || !may_split(l)) {
+        return OK;
+    }
+    return split_start(l);
+}
+
+void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c)
+{
+    const uint64_t limit = dir_growth_split_bytes(&c->growth);
+    int64_t over = 0;
+    for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node); shard.v++) {
+        uint64_t term;
+        if (!volume_leads(by->node->volume, shard, &term)) {
+            continue;
+        }
+        struct size_check l = {.by = by, .growth = &c->growth, .shard = shard, .limit = limit};
+        l.stored = volume_replica_bytes(by->node->volume, shard);
+        enum err e = shard_check(&l, &by_shard[shard.v]);
+        over += by_shard[shard.v].over;
+        if (e == ERR_NOT_LEADER || e == ERR_TIMEOUT) {
+            return; /* the directory has no leader: the other shards need not wait for it too */
+        }
+        if (e != OK && e != ERR_UNAVAILABLE && e != ERR_LOCKED) {
+            log_warn("split.retry", "a step of a split will be tried again", LOG_U64("from", shard.v), LOG_ERR(e));
+        }
+    }
+    metric_set(&metric_over, over);
+}
