@@ -1,5 +1,5 @@
-/* Writes the message that a warning in the queue asks for (storage/apply/queue/warning.h), and stores it in the user's INBOX.
- * No script runs on it and no forward is followed, so nothing answers it or passes it on. */
+/* Writes the message that a warning in the queue asks for (storage/apply/queue/warning.h), and stores it in the user's
+ * INBOX. No script runs on it and no forward is followed, so nothing answers it or passes it on. */
 #pragma once
 
 #include "frontend/relay/relay_config.h"

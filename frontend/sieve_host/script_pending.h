@@ -1,5 +1,5 @@
-/* Commits an outcome that has a body of its own as a pending delivery (storage/apply/delivery/pending.h). Calls block, and fail
- * as backend_call does. */
+/* Commits an outcome that has a body of its own as a pending delivery (storage/apply/delivery/pending.h). Calls block,
+ * and fail as backend_call does. */
 #pragma once
 
 #include "frontend/sieve_host/script_plan.h"

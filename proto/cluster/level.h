@@ -6,8 +6,8 @@
  * refused with ERR_UNSUPPORTED. Entries carry the level that they were proposed at, so that an operation whose meaning
  * changes is still applied everywhere as it was meant: apply looks at the entry's level, never at the program's.
  *
- * A new operation, or one with a new field, names its level in its descriptor (storage/apply/context/op.h): LEVEL_NOW, or
- * LEVEL_NOW + 1 if LEVEL_NOW was released. */
+ * A new operation, or one with a new field, names its level in its descriptor (storage/apply/context/op.h): LEVEL_NOW,
+ * or LEVEL_NOW + 1 if LEVEL_NOW was released. */
 #pragma once
 
 #define LEVEL_FIRST 1

@@ -60,8 +60,8 @@
 #define BODY_INLINE_MAX (128 * 1024)
 #define MESSAGE_RECORD_MAX (32 * 1024)
 #define STAGE_BODY_BYTES_MAX (512u * 1024 * 1024)
-/* A staged body's chunks but the last: 32 rows of the store (replication/group/group.h, REPL_BODY_CHUNK_DATA), so that rows
- * stay full. */
+/* A staged body's chunks but the last: 32 rows of the store (replication/group/group.h, REPL_BODY_CHUNK_DATA), so that
+ * rows stay full. */
 #define STAGE_CHUNK_BYTES (32 * 4076)
 #define OP_UIDS_MAX 1000
 #define OP_APPEND_MESSAGES_MAX 1000 /* that one OpAppend stores */

@@ -1,5 +1,5 @@
-/* The state machine of one shard: applies log entries to the store (repl_fsm of replication/group/group.h). One thread, the
- * volume's. */
+/* The state machine of one shard: applies log entries to the store (repl_fsm of replication/group/group.h). One thread,
+ * the volume's. */
 #pragma once
 
 #include "replication/group/group.h"

@@ -1,5 +1,6 @@
 /* A shard into which a backup is restored while its group runs (deploy/docs/adr/0008): its row, and what it refuses
- * meanwhile. OpRestore takes it through the phases in their order; storage/backup/restore/backup_load.c sends the steps. */
+ * meanwhile. OpRestore takes it through the phases in their order; storage/backup/restore/backup_load.c sends the
+ * steps. */
 #pragma once
 
 #include "storage/mailbox/key.h"

@@ -1,6 +1,6 @@
 /* The steps of OpRestore, from ACCOUNTS to HANDOFFS_DONE, by which shards that were saved at different moments are made
- * to agree (storage/backup/restore/backup_settle.h). A restore into a directory takes them without entries. Their `data` is an
- * array of one of these structs, little-endian. */
+ * to agree (storage/backup/restore/backup_settle.h). A restore into a directory takes them without entries. Their
+ * `data` is an array of one of these structs, little-endian. */
 #pragma once
 
 #include "proto/schema/restore.pb-c.h"

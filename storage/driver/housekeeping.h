@@ -22,8 +22,8 @@ struct housekeeping_purge {
 MUST_CHECK enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms, uint8_t level,
                                            struct housekeeping *h, struct housekeeping_purge *out);
 
-/* What a shard keeps of expunged messages (storage/apply/account/lazy_expunge.h). Propose OpKeptDrop with a time after the
- * oldest while that is due. */
+/* What a shard keeps of expunged messages (storage/apply/account/lazy_expunge.h). Propose OpKeptDrop with a time after
+ * the oldest while that is due. */
 struct housekeeping_kept {
     uint64_t messages;
     uint64_t bytes;

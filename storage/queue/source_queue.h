@@ -1,5 +1,5 @@
-/* The state of the mail that waits for a remote or held account (apply/delivery/source_mail.h): one row, as this struct. The
- * account has it from its first such message on. */
+/* The state of the mail that waits for a remote or held account (apply/delivery/source_mail.h): one row, as this
+ * struct. The account has it from its first such message on. */
 #pragma once
 
 #include "storage/queue/parcel.h"

@@ -1,7 +1,8 @@
 /* Whether a shard would lose its majority if this pod ended, together with the others that Kubernetes stops.
  *
- * A hook sets its own mark (storage/node/local/stop_mark.h) before it asks the other members for theirs, and a member that
- * does not answer counts as gone. So of two hooks that decide at the same moment, at least one counts the other. */
+ * A hook sets its own mark (storage/node/local/stop_mark.h) before it asks the other members for theirs, and a member
+ * that does not answer counts as gone. So of two hooks that decide at the same moment, at least one counts the other.
+ */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"

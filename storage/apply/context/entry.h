@@ -33,7 +33,7 @@ struct entry_head {
     uint8_t level; /* the cluster's level when the entry was proposed (proto/cluster/level.h): decides what the entry
                       means. 0 counts as 1 */
     uint16_t method;
-    bool keep; /* set by the leader: what this entry expunges can be brought back (storage/apply/account/lazy_expunge.h) */
+    bool keep; /* set by the leader: what it expunges can be brought back (storage/apply/account/lazy_expunge.h) */
     struct entry_warnings warnings;
     struct shard_id shard;
     struct account_id account; /* that the request is about; 0: none */

@@ -1,7 +1,8 @@
-/* OpDeliver: delivers one message to recipients of this shard (apply/delivery/delivery.h), and leaves a handoff row for each
- * other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of the
- * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
- * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/delivery/pending.h). */
+/* OpDeliver: delivers one message to recipients of this shard (apply/delivery/delivery.h), and leaves a handoff row for
+ * each other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of
+ * the recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
+ * (reservation), ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery
+ * (apply/delivery/pending.h). */
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/delivery/delivery.h"
 #include "storage/apply/delivery/delivery_trace.h"

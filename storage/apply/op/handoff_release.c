@@ -1,5 +1,5 @@
-/* OpHandoffRelease: deletes the receipts of handoffs that their source has ended (apply/delivery/handoff_receipt.h). A receipt
- * that is gone is fine. ERR_INVAL. */
+/* OpHandoffRelease: deletes the receipts of handoffs that their source has ended (apply/delivery/handoff_receipt.h). A
+ * receipt that is gone is fine. ERR_INVAL. */
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/delivery/handoff_receipt.h"

@@ -1,6 +1,7 @@
 /* OpQueueChange: an operator holds, releases, retries, drops or bounces parcels. A lease is never ended by it, since
  * the relay may be sending: the order waits in the parcel for the end of the attempt. Parcels that are gone, and those
- * that the command does not apply to, are left out. For handoffs see apply/delivery/handoff_change.h. ERR_INVAL, ERR_LIMIT. */
+ * that the command does not apply to, are left out. For handoffs see apply/delivery/handoff_change.h. ERR_INVAL,
+ * ERR_LIMIT. */
 #include "storage/apply/delivery/handoff_change.h"
 #include "storage/apply/queue/queue_failure.h"
 #include "storage/apply/queue/queue_lifetime.h"

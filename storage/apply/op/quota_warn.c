@@ -1,5 +1,5 @@
-/* OpQuotaWarn: stands in for a delivery that was refused at RCPT, so that its recipient is warned (apply/queue/warning.h).
- * ERR_NOTFOUND. */
+/* OpQuotaWarn: stands in for a delivery that was refused at RCPT, so that its recipient is warned
+ * (apply/queue/warning.h). ERR_NOTFOUND. */
 #include "storage/apply/context/op.h"
 
 struct plan {

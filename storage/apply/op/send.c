@@ -1,6 +1,6 @@
-/* OpSend: accepts a message that has more to it than a delivery (apply/delivery/delivery.h). In one entry it stores the local
- * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers, or the
- * parcel that has brought it to one of our users.
+/* OpSend: accepts a message that has more to it than a delivery (apply/delivery/delivery.h). In one entry it stores the
+ * local copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers,
+ * or the parcel that has brought it to one of our users.
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
  * the answer is their refusal. Also ERR_THROTTLED (too much is queued), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND

@@ -1,5 +1,5 @@
-/* The threads that read pages for the volume's thread (replication/group/group_prefetch.h). A write waits here for its own
- * pages, and for the earlier writes of its account.
+/* The threads that read pages for the volume's thread (replication/group/group_prefetch.h). A write waits here for its
+ * own pages, and for the earlier writes of its account.
  *
  * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
  * cache, by the volume's thread or by these, turns them on for a moment longer. */

@@ -1,5 +1,6 @@
 /* Shards that are added and split: the operator, the directory's leader that names first voters, the nodes that found
- * groups (storage/node/jobs/growth/founding.c, writer/shards.c), and the leaders that drive splits (jobs/growth/splits.c).
+ * groups (storage/node/jobs/growth/founding.c, writer/shards.c), and the leaders that drive splits
+ * (jobs/growth/splits.c).
  *
  * A node takes the cluster's settings from any replica of the directory, so they are stale and go back and forth. Any
  * node may name voters, again and again, as deposed leaders would. */

@@ -1,5 +1,5 @@
-/* What the node does by itself (storage/node/jobs/handoff/handoffs.c): handoffs and housekeeping; and the checks of the whole
- * store.
+/* What the node does by itself (storage/node/jobs/handoff/handoffs.c): handoffs and housekeeping; and the checks of the
+ * whole store.
  */
 extern "C" {
 #include "replication/offline/check.h"

@@ -1,4 +1,5 @@
-/* Work whose pages may lie on the disk waits for its dry run, and other work does not (replication/group/group_prefetch.h).
+/* Work whose pages may lie on the disk waits for its dry run, and other work does not
+ * (replication/group/group_prefetch.h).
  */
 #include <utility>
 

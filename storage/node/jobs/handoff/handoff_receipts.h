@@ -1,6 +1,7 @@
-/* Releases the receipts of handoffs (storage/apply/delivery/handoff_receipt.h). Every ten minutes a shard's leader asks the
- * sources of its receipts which handoffs have ended, and deletes those once all replicas of the source have the end. So
- * `ctl cluster recover` finds a handoff's end or its receipt on whichever node is left. The housekeeping thread. */
+/* Releases the receipts of handoffs (storage/apply/delivery/handoff_receipt.h). Every ten minutes a shard's leader asks
+ * the sources of its receipts which handoffs have ended, and deletes those once all replicas of the source have the
+ * end. So `ctl cluster recover` finds a handoff's end or its receipt on whichever node is left. The housekeeping
+ * thread. */
 #pragma once
 
 #include "storage/apply/delivery/handoff_receipt.h"

@@ -1,6 +1,6 @@
 /* Below LEVEL_COPY_STEPS an OpPurge undoes a COPY that a crash has cut, although users have seen its messages
- * (storage/apply/copy/copy_record.h). So the leader first completes such a copy by a last step without messages, which nodes
- * of every level apply alike. The housekeeping thread. */
+ * (storage/apply/copy/copy_record.h). So the leader first completes such a copy by a last step without messages, which
+ * nodes of every level apply alike. The housekeeping thread. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"

@@ -1,6 +1,7 @@
-/* Proposes the steps that give summaries to mailboxes from before LEVEL_SUMMARIES (storage/apply/account/summarizing.h), in the
- * shards that this node leads. A shard is looked through when the node begins to lead it, and again now and then, since
- * an account may move in before it has its summaries. Maintenance thread. */
+/* Proposes the steps that give summaries to mailboxes from before LEVEL_SUMMARIES
+ * (storage/apply/account/summarizing.h), in the shards that this node leads. A shard is looked through when the node
+ * begins to lead it, and again now and then, since an account may move in before it has its summaries. The
+ * housekeeping thread. */
 #pragma once
 
 #include "storage/apply/account/summarizing.h"
