@@ -5,6 +5,7 @@
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
 #include "storage/text/indexing/text_index.h"
+#include "storage/text/text_query.h"
 
 #define PAGE_ACCOUNTS_MAX 2000
 
