@@ -3,7 +3,7 @@
 #include "bench/micro/micro.h"
 #include "bench/micro/read.h"
 #include "frontend/backend/backend_internal.h"
-#include "frontend/imap/imap_fetch.h"
+#include "frontend/imap/selected/imap_fetch.h"
 #include "proto/base/mem.h"
 
 struct fetch {
@@ -46,7 +46,7 @@ void *fetch_open(const char *items, uint32_t columns)
     return f;
 }
 
-/* What imap_fetch_messages does with a reply (frontend/imap/imap_fetch.c), which itself wants a backend. */
+/* What imap_fetch_messages does with a reply (frontend/imap/selected/imap_fetch.c), which itself wants a backend. */
 void fetch_run(void *state)
 {
     struct fetch *f = state;

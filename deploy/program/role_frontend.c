@@ -10,7 +10,7 @@
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/proxy/proxy.h"
-#include "frontend/smtp/smtp_refusals.h"
+#include "frontend/smtp/session/smtp_refusals.h"
 #include "frontend/source/source.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"

@@ -1,8 +1,8 @@
 #include "frontend/imap/imap_capability.h"
 
-#include "frontend/imap/imap_fetch_item.h"
-#include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/content/imap_fetch_item.h"
+#include "frontend/imap/mailboxes/imap_status.h"
+#include "frontend/imap/session/imap_session.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"

@@ -1,7 +1,7 @@
 /* Shared by LOGIN and AUTHENTICATE. */
 #pragma once
 
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* Tries the password and makes the tagged reply: OK [CAPABILITY ...], or NO with the reason's code. On success the
  * session is authenticated. mechanism is for the log. Says BYE after too many failures. Returns the reason. */

@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include "frontend/imap/imap_budget.h"
+#include "frontend/imap/session/imap_budget.h"
 #include "frontend/imap/sort/sort_cache.h"
 #include "proto/base/assert.h"
 #include "proto/base/metrics.h"

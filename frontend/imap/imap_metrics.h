@@ -1,7 +1,7 @@
 /* Latency of commands by name, as histograms of the process. */
 #pragma once
 
-#include "frontend/imap/imap_cmd.h"
+#include "frontend/imap/session/imap_cmd.h"
 
 /* Once before the first session; thread-safe, later calls do nothing. */
 void imap_metrics_init(void);

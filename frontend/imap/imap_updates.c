@@ -1,10 +1,10 @@
 #include "frontend/imap/imap_updates.h"
 
 #include "frontend/backend/watch_mute.h"
-#include "frontend/imap/imap_resync.h"
-#include "frontend/imap/imap_sync.h"
 #include "frontend/imap/notify/imap_notify.h"
 #include "frontend/imap/notify/imap_notify_report.h"
+#include "frontend/imap/selected/imap_resync.h"
+#include "frontend/imap/selected/imap_sync.h"
 #include "frontend/net/fiber.h"
 
 #define WAKE_TRIES 10

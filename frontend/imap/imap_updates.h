@@ -2,7 +2,7 @@
  * imap_sync.h reports those of the selected mailbox, notify/ those of all others. */
 #pragma once
 
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* Between a command's work and its tagged reply, which it may change. */
 void imap_updates_after(struct imap_session *s, struct imap_command *cmd);

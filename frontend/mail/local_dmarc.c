@@ -2,9 +2,9 @@
 
 #include "frontend/backend/settings.h"
 #include "frontend/net/fiber.h"
-#include "frontend/verify/dmarc.h"
+#include "frontend/verify/dkim/signatures.h"
+#include "frontend/verify/dmarc/dmarc.h"
 #include "frontend/verify/results_field.h"
-#include "frontend/verify/signatures.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"

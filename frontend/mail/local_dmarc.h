@@ -4,7 +4,7 @@
 
 #include "frontend/backend/backend.h"
 #include "frontend/mail/spooled_message.h"
-#include "frontend/verify/dmarc_disposition.h"
+#include "frontend/verify/dmarc/dmarc_disposition.h"
 
 struct dns;
 

@@ -2,7 +2,7 @@
  * has a thread and an event loop of its own. These calls are the main thread's. */
 #pragma once
 
-#include "frontend/relay/relay_config.h"
+#include "frontend/relay/state/relay_config.h"
 
 struct relays;
 

@@ -4,7 +4,7 @@
  * all its deliveries are committed, so the early end of its leases cannot overtake one of them. */
 #pragma once
 
-#include "frontend/relay/relay_state.h"
+#include "frontend/relay/state/relay_state.h"
 
 /* Starts the fiber that does so until the drain, unless it runs or this relay has no lock_dir. */
 void relay_dead_start(struct relay *r);

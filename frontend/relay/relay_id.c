@@ -1,6 +1,6 @@
 #include "frontend/relay/relay_id.h"
 
-#include "frontend/relay/relay_parcel.h"
+#include "frontend/relay/state/relay_parcel.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 

@@ -1,7 +1,7 @@
 /* A relay's random id, under which it holds its leases and its lock file. */
 #pragma once
 
-#include "frontend/relay/relay_state.h"
+#include "frontend/relay/state/relay_state.h"
 
 /* Draws the id and locks its file. Without a file it logs a warning, and the relay works as usual. */
 void relay_id_take(struct relay *r, const struct relay_lock_dir *dir);

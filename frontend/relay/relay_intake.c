@@ -1,11 +1,11 @@
 #include "frontend/relay/relay_intake.h"
 
 #include "frontend/mail/site_hint.h"
-#include "frontend/relay/relay_commit.h"
+#include "frontend/relay/sending/relay_commit.h"
 #include "frontend/relay/relay_dkim.h"
-#include "frontend/relay/relay_ownership.h"
-#include "frontend/relay/relay_scheduler.h"
-#include "frontend/relay/relay_outage.h"
+#include "frontend/relay/state/relay_ownership.h"
+#include "frontend/relay/sending/relay_scheduler.h"
+#include "frontend/relay/sending/relay_outage.h"
 
 /* --- admission --- */
 

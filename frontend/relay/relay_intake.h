@@ -2,7 +2,7 @@
  * is routed, and then goes to the scheduler. */
 #pragma once
 
-#include "frontend/relay/relay_parcel.h"
+#include "frontend/relay/state/relay_parcel.h"
 
 /* Copies the work, whose call was sent at asked_ms under the id `holder`. `owners` outlives the parcel. After an error
  * the lease runs out. */

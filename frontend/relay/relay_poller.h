@@ -2,7 +2,7 @@
  * many parcels the relay will take, in all and for each site. */
 #pragma once
 
-#include "frontend/relay/relay_state.h"
+#include "frontend/relay/state/relay_state.h"
 
 /* Starts a poller for each node that has none. */
 void relay_pollers_start(struct relay *r);

@@ -2,7 +2,7 @@
 
 #include "frontend/dns/dns_packet.h"
 #include "frontend/route/sts_policy.h"
-#include "frontend/verify/dmarc.h"
+#include "frontend/verify/dmarc/dmarc.h"
 #include "proto/message/mail_address.h"
 
 /* A name that DNS cannot have has no records. */

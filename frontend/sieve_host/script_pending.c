@@ -3,7 +3,7 @@
 #include "frontend/mail/downgrade.h"
 #include "frontend/mail/submit.h"
 #include "frontend/mail/upload_whole.h"
-#include "frontend/sieve/compose/generated_call.h"
+#include "frontend/sieve/calls/generated_call.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_log.h"

@@ -3,7 +3,7 @@
  * it does when the message is sent. */
 #pragma once
 
-#include "frontend/verify/dkim_body.h"
+#include "frontend/verify/dkim/dkim_body.h"
 #include "proto/base/buf.h"
 
 #define DKIM_FIELDS_BYTES_MAX (1024 * 1024)

@@ -1,6 +1,6 @@
 #include "frontend/sign/dkim_field.h"
 
-#include "frontend/verify/dkim_header.h"
+#include "frontend/verify/dkim/dkim_header.h"
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "frontend/net/fiber.h"
-#include "frontend/smtp/smtp_log.h"
-#include "frontend/smtp/smtp_lookup.h"
-#include "frontend/smtp/smtp_sieve.h"
+#include "frontend/smtp/checks/smtp_lookup.h"
+#include "frontend/smtp/message/smtp_sieve.h"
+#include "frontend/smtp/session/smtp_log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

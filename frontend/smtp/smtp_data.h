@@ -3,9 +3,9 @@
  * and no more memory than the message needs. */
 #pragma once
 
-#include "frontend/smtp/smtp_content.h"
-#include "frontend/smtp/smtp_dot.h"
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/message/smtp_content.h"
+#include "frontend/smtp/session/smtp_session.h"
+#include "frontend/smtp/syntax/smtp_dot.h"
 
 struct smtp_chunk {
     uint64_t bytes;

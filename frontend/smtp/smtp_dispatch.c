@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/log.h"
 
 const struct smtp_command *smtp_command_find(enum smtp_role role, struct slice name)

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "frontend/smtp/smtp_path.h"
-#include "frontend/smtp/smtp_queue.h"
+#include "frontend/smtp/checks/smtp_queue.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/calendar.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"

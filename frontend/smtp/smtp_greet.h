@@ -2,7 +2,7 @@
  * descriptors. */
 #pragma once
 
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/session/smtp_session.h"
 
 /* The 220 with which a session begins. */
 MUST_CHECK enum err smtp_greet_banner(struct smtp_session *s);

@@ -2,10 +2,10 @@
 
 #include "frontend/limits/networks.h"
 #include "frontend/net/net_metrics.h"
+#include "frontend/smtp/message/smtp_verdict.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
 #include "frontend/smtp/smtp_greet.h"
-#include "frontend/smtp/smtp_verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

@@ -1,8 +1,8 @@
 /* The changes of a session's state. */
 #include <string.h>
 
+#include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp_data.h"
-#include "frontend/smtp/smtp_session.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 

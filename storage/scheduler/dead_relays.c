@@ -1,6 +1,6 @@
 /* Ends the leases of relays that are proven dead, without waiting for them to run out.
  *
- * Other relays have the proof (frontend/relay/relay_lock.h), and repeat it in their calls to every node. An operator's
+ * Other relays have the proof (frontend/relay/state/relay_lock.h), and repeat it in their calls to every node. An operator's
  * word counts the same (scheduler_relays). A relay's id is never used again, so a call may come however late. The
  * leases end by the same result as those of lease_watch.c.
  *

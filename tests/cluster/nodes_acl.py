@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The tests of shared mailboxes (tests/e2e/acl_e2e.py) on three storage nodes: owners use one frontend, and guests the other."""
-# Covers: frontend/imap frontend/backend
+# Covers: frontend/imap frontend/imap/mailboxes frontend/imap/selected frontend/imap/session frontend/backend
 
 import os
 import sys

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The frontends and a storage leader are killed while mail is leased for five minutes. It leaves soon after they are back."""
-# Covers: frontend/relay storage/scheduler
+# Covers: frontend/relay/** storage/scheduler
 
 import time
 

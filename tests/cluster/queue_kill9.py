@@ -3,7 +3,7 @@
 
 No message may be lost. Kills of storage leaders alone may double none. A message may come twice only if its first copy ended as the
 frontend that sent it was killed, and one kill may double only as many as proto/mail/queue_lease.h lets a relay leave unreported."""
-# Covers: frontend/relay storage/queue storage/scheduler
+# Covers: frontend/relay/** storage/queue storage/scheduler
 
 import contextlib
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What must hold over two frontends that share one queue: a site's limit on connections, and mail of an account that moves."""
-# Covers: frontend/relay storage/scheduler
+# Covers: frontend/relay/** storage/scheduler
 
 import re
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shared mailboxes as IMAP clients meet them (RFC 4314, 8440, 2342). tests/cluster/nodes_acl.py runs them on a cluster, with
 owners and guests at different frontends."""
-# Covers: frontend/imap frontend/imap/cmd frontend/backend
+# Covers: frontend/imap frontend/imap/mailboxes frontend/imap/selected frontend/imap/session frontend/imap/cmd frontend/backend
 
 import itertools
 import re

@@ -1,5 +1,5 @@
 """What senders are told of their mail (RFC 3461, 3464, 6533)."""
-# Covers: frontend/relay frontend/mail storage/queue storage/scheduler
+# Covers: frontend/relay/notices frontend/mail storage/queue storage/scheduler
 
 import tempfile
 from email.utils import parsedate_to_datetime

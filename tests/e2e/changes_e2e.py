@@ -1,5 +1,5 @@
 """Sessions learn of changes from their own results and from hints, without reading them back, and miss none."""
-# Covers: frontend/imap frontend/backend storage/node/writer
+# Covers: frontend/imap frontend/imap/selected frontend/imap/session frontend/backend storage/node/writer
 
 import os
 import random

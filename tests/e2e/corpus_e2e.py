@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Every message of tests/data/mail through the whole program: in by SMTP and by LMTP, out by IMAP and POP3, octet for octet;
 ENVELOPE, BODYSTRUCTURE and every part of each."""
-# Covers: proto/message frontend/imap/fetch frontend/pop3 frontend/smtp frontend/net storage/mailbox
+# Covers: proto/message frontend/imap/fetch frontend/pop3 frontend/smtp/** frontend/net storage/mailbox frontend/imap/content
 
 import re
 

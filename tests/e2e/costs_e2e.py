@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Commands about a part of an account or of the directory read only that part, and give what they would after reading all."""
-# Covers: frontend/imap storage/mailbox storage/directory deploy/admin/verbs/aliases deploy/admin/verbs/directory
+# Covers: frontend/imap/mailboxes frontend/imap/selected frontend/imap/search storage/mailbox storage/directory deploy/admin/verbs/aliases deploy/admin/verbs/directory
 
 import json
 import os

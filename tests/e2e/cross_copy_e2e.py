@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """COPY and MOVE between accounts and in steps, and Sieve scripts that file into a share."""
-# Covers: storage/apply/** storage/driver storage/node/jobs/** frontend/backend frontend/imap frontend/imap/cmd
+# Covers: storage/apply/** storage/driver storage/node/jobs/** frontend/backend frontend/imap/copy frontend/imap/cmd
 
 import concurrent.futures
 import contextlib

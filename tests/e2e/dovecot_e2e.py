@@ -2,7 +2,7 @@
 """Sends the same IMAP commands to Dovecot 2.3 and to Pillarbox. ADDED_CODES and DIFFERENCES must list exactly what differs in their answers.
 
 The comparison leaves out the order of a command's responses, and what comparable() removes. PB_VERBOSE=1 prints all answers."""
-# Covers: frontend/imap frontend/imap/cmd frontend/imap/fetch frontend/imap/status
+# Covers: frontend/imap/** frontend/imap_syntax
 
 import base64
 import os

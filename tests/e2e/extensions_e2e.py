@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What EHLO promises to other servers, on port 25 and by LMTP: notices, binary content, REQUIRETLS, limits and large messages."""
-# Covers: frontend/smtp frontend/smtp/cmd
+# Covers: frontend/smtp/**
 
 import email
 import os

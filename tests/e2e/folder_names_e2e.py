@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A folder keeps the octets of its name, and is found with its accents composed (NFC) or decomposed (NFD)."""
-# Covers: frontend/imap storage/mailbox
+# Covers: frontend/imap/mailboxes frontend/imap_syntax storage/mailbox
 
 import re
 

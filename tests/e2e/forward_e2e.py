@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Aliases and users that pass their mail on to other servers."""
-# Covers: frontend/mail frontend/smtp storage/directory
+# Covers: frontend/mail frontend/smtp/** storage/directory
 
 import re
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`ctl health` finds each cause for which a frontend or relay that runs refuses clients, or gets no mail out."""
-# Covers: deploy/admin/verbs/health proto/base frontend/backend frontend/dns frontend/filter frontend/net frontend/relay
+# Covers: deploy/admin/verbs/health proto/base frontend/backend frontend/dns frontend/filter frontend/net frontend/relay frontend/relay/sending
 # Covers: frontend/source
 
 import contextlib

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Input that is too much: endless lines, literals of gigabytes, parentheses without end, MIME bombs. Each gets an answer in time,
 the session or at least the server goes on, and memory stays where it was."""
-# Covers: frontend/imap proto/message
+# Covers: frontend/imap/** frontend/imap_syntax proto/message
 
 import time
 

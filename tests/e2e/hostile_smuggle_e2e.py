@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """False ends of a message, plain text before a handshake, connections that are closed on one side: no bytes in the wrong place may
 be taken for a command."""
-# Covers: frontend/smtp
+# Covers: frontend/smtp/**
 
 import base64
 import itertools

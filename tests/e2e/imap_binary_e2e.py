@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The FETCH items that decode: BINARY and PREVIEW."""
-# Covers: frontend/imap/fetch proto/message
+# Covers: frontend/imap/fetch proto/message frontend/imap/content
 
 import base64
 import email

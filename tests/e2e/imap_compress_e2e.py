@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """COMPRESS=DEFLATE. `Cost` measures memory and the delay of other sessions; PB_SESSIONS sets its size."""
-# Covers: frontend/imap frontend/net
+# Covers: frontend/imap/session frontend/net
 
 import base64
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """IMAP as Python's imaplib speaks it: mailboxes, messages, flags, searches, copies, and that they outlive a restart."""
-# Covers: frontend/imap frontend/imap/cmd frontend/imap/fetch frontend/imap/status storage/apply/** storage/mailbox
+# Covers: frontend/imap/** frontend/imap_syntax storage/apply/** storage/mailbox
 # Covers: storage/method storage/method/read storage/search proto/base proto/schema
 
 import re

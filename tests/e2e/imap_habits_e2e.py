@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What IMAP clients do that the RFCs allow and servers get wrong: odd literals, dates, names, sets, sections and races."""
-# Covers: frontend/imap frontend/imap/cmd
+# Covers: frontend/imap/** frontend/imap_syntax
 
 import re
 import time

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """UTF8=ACCEPT and IMAP4rev2, each beside a session of plain IMAP4rev1; saved results, ages, parts of results, and one
 search in several mailboxes."""
-# Covers: frontend/imap frontend/imap/cmd frontend/imap/status storage/search
+# Covers: frontend/imap/** frontend/imap_syntax storage/search
 
 import re
 import time

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """IMAP octet by octet: literals, pipelines, splits, bad input and limits."""
-# Covers: frontend/imap frontend/imap/cmd frontend/imap/append
+# Covers: frontend/imap/** frontend/imap_syntax
 
 import base64
 

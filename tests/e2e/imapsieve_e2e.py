@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Sieve for messages that are in a mailbox: at events (IMAPSIEVE, RFC 6785) and on demand (FILTER=SIEVE)."""
-# Covers: frontend/sieve_host frontend/sieve/mail
+# Covers: frontend/sieve_host frontend/sieve/mail frontend/imap/sieve frontend/sieve/calls
 
 import os
 import re

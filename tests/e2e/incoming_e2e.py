@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail from other servers is verified against real DNS, and each domain's policy says what becomes of mail that fails."""
-# Covers: frontend/verify frontend/dns
+# Covers: frontend/verify/** frontend/dns
 
 import json
 import os

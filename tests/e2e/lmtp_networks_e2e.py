@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Who may use LMTP, and the warning where everybody may."""
-# Covers: frontend/smtp
+# Covers: frontend/smtp/**
 
 import socket
 import subprocess

@@ -1,5 +1,5 @@
 """ManageSieve (RFC 5804) on the wire, and with sieve-connect."""
-# Covers: frontend/managesieve frontend/managesieve/cmd frontend/sieve/syntax
+# Covers: frontend/managesieve frontend/managesieve/cmd frontend/sieve/syntax frontend/sieve/engine
 
 import base64
 import json

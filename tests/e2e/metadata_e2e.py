@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """METADATA (RFC 5464): entries of mailboxes and of the server, their limits, and where they go."""
-# Covers: frontend/imap/cmd storage/apply/op
+# Covers: frontend/imap/cmd storage/apply/op frontend/imap/mailboxes
 
 import os
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """An account's prefix and separator in IMAP, Sieve, subaddresses and ctl; and pop3.mark_seen."""
-# Covers: frontend/imap frontend/sieve_host
+# Covers: frontend/imap/mailboxes frontend/imap/session frontend/imap_syntax frontend/sieve_host
 
 import json
 import os

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """imapflow and nodemailer against the real program: node_clients.mjs does the talking. The packages are those that
 tests/run.sh installed into the build folder (PB_NPM); without node or them it is a skip."""
-# Covers: frontend/imap frontend/smtp
+# Covers: frontend/imap/** frontend/imap_syntax frontend/smtp/**
 
 import json
 import os

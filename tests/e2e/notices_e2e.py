@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail that got a 250 and is given up: its proven sender hears of it, else the account that it was for, else it is held."""
-# Covers: frontend/relay storage/queue storage/apply/op
+# Covers: frontend/relay/notices storage/queue storage/apply/op
 
 import base64
 import email

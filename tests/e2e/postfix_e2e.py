@@ -1,5 +1,5 @@
 """deploy/docs/operating/postfix.md, followed as it stands, with Debian's Postfix and Rspamd."""
-# Covers: frontend/smtp
+# Covers: frontend/smtp/**
 
 import email.utils
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Details, relayed domains, alias domains, and users' lists of senders."""
-# Covers: frontend/smtp/cmd storage/directory
+# Covers: frontend/smtp/cmd storage/directory frontend/smtp/checks frontend/smtp/envelope
 
 import email
 import imaplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The relay against scripted servers: what each reply and each failure leads to, and how connections are shared."""
-# Covers: frontend/relay frontend/relay/client storage/scheduler
+# Covers: frontend/relay/** storage/scheduler
 
 import dataclasses
 import json

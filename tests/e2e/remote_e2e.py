@@ -1,5 +1,5 @@
 """Sessions of remote accounts are passed to a real Dovecot."""
-# Covers: frontend/proxy frontend/source
+# Covers: frontend/proxy frontend/source frontend/imap_syntax
 
 import base64
 import concurrent.futures

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail that a relay has taken, with the default lease of five minutes: it leaves within seconds if that relay is proven dead, and else waits."""
-# Covers: frontend/relay storage/scheduler
+# Covers: frontend/relay/** storage/scheduler
 
 import os
 import pathlib

@@ -1,5 +1,5 @@
 """QRESYNC (RFC 7162) and NOTIFY (RFC 5465) on the wire: in one process, in shares, and when hints are lost."""
-# Covers: frontend/imap/notify
+# Covers: frontend/imap/notify frontend/imap/selected
 
 import os
 import random

@@ -1,5 +1,5 @@
 """Where mail goes: by MX records, by relay.smarthost and by the operator's routes."""
-# Covers: frontend/route frontend/dns frontend/relay
+# Covers: frontend/route frontend/dns frontend/relay frontend/relay/sending
 
 import json
 import pathlib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail that scripts send to our own users, and DSNs: a relay takes it through the recipient's scripts, exactly once."""
-# Covers: frontend/sieve_host frontend/sieve/compose frontend/relay
+# Covers: frontend/sieve_host frontend/sieve/compose frontend/relay/local
 
 import email
 import email.policy

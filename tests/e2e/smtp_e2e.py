@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """SMTP, submission and LMTP, as Python's smtplib speaks them and octet by octet."""
-# Covers: frontend/smtp frontend/smtp/cmd frontend/backend proto/base
+# Covers: frontend/smtp/** frontend/backend proto/base
 
 import base64
 import smtplib

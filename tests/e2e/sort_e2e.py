@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """SORT and THREAD (RFC 5256, 5957, 5267): orders, threads, the cache of keys, and the budget of memory."""
-# Covers: frontend/imap/sort
+# Covers: frontend/imap/sort frontend/imap/search
 
 import re
 

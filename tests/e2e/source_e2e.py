@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`source add` looks at a real Dovecot, and `mail import` reads accounts from it by IMAP, POP3 and ManageSieve."""
-# Covers: deploy/admin/migration/** deploy/admin/readers deploy/admin/readers/protocols frontend/source deploy/admin/verbs/directory
+# Covers: deploy/admin/migration/** deploy/admin/readers deploy/admin/readers/protocols frontend/source frontend/imap_syntax deploy/admin/verbs/directory
 
 import glob
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail for remote accounts: it reaches a real Dovecot by LMTP, or waits for the switch, and arrives once whatever dies."""
-# Covers: frontend/relay storage/queue
+# Covers: frontend/relay/local storage/queue
 
 import contextlib
 import email

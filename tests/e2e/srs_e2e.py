@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The return addresses of forwards (SRS): their form, and the mail that comes to them."""
-# Covers: frontend/sign frontend/smtp
+# Covers: frontend/sign frontend/smtp/**
 
 import case
 from remote import Message, Rule

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What users submit, as another server and local recipients get it."""
-# Covers: frontend/smtp frontend/mail
+# Covers: frontend/smtp/** frontend/mail
 
 import email
 import json

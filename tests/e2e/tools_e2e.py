@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Real command-line clients with certificate verification on: curl, swaks, fetchmail, mbsync, neomutt. One that is not installed is
 a skip (exit 77 when nothing else ran)."""
-# Covers: frontend/imap frontend/pop3 frontend/smtp
+# Covers: frontend/imap/** frontend/imap_syntax frontend/pop3 frontend/smtp/**
 
 import glob
 import os

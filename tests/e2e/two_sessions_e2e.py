@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Two sessions on one mailbox see each other's changes at once: by IDLE, by any command, and across protocols."""
-# Covers: frontend/imap frontend/pop3 frontend/backend
+# Covers: frontend/imap frontend/imap/selected frontend/imap/session frontend/pop3 frontend/backend
 
 import re
 import time

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A user's vacation reply beside scripts and forwards (deploy/docs/operating/vacation.md)."""
-# Covers: frontend/sieve/compose frontend/sieve_host deploy/admin/verbs/sieve
+# Covers: frontend/sieve/compose frontend/sieve_host deploy/admin/verbs/sieve frontend/sieve/calls
 
 import concurrent.futures
 import email

@@ -1,6 +1,6 @@
 /* Any bytes as a message with ARC sets: the work is bounded, and the parts of the result agree. */
 extern "C" {
-#include "frontend/verify/arc_sets.h"
+#include "frontend/verify/dkim/arc_sets.h"
 }
 
 #include "tests/unit/frontend/verify/signatures_fixture.hh"

@@ -1,7 +1,7 @@
 /* Any bytes as a message, whose X-Key fields are the records in DNS: however its body is cut, the results are the same,
  * and their names are harmless. And as a body: it hashes as the model says. */
 extern "C" {
-#include "frontend/verify/dkim_header.h"
+#include "frontend/verify/dkim/dkim_header.h"
 }
 
 #include "tests/unit/frontend/verify/signatures_fixture.hh"

@@ -3,7 +3,7 @@
 #include <string>
 
 extern "C" {
-#include "frontend/verify/dmarc.h"
+#include "frontend/verify/dmarc/dmarc.h"
 #include "frontend/verify/lexical.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"

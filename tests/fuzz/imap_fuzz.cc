@@ -8,12 +8,12 @@ extern "C" {
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/append/imap_url.h"
-#include "frontend/imap/imap_cmd.h"
-#include "frontend/imap/imap_frame.h"
-#include "frontend/imap/imap_list.h"
-#include "frontend/imap/imap_match.h"
-#include "frontend/imap/imap_out.h"
-#include "frontend/imap/imap_utf7.h"
+#include "frontend/imap/mailboxes/imap_list.h"
+#include "frontend/imap/mailboxes/imap_match.h"
+#include "frontend/imap/session/imap_cmd.h"
+#include "frontend/imap_syntax/imap_frame.h"
+#include "frontend/imap_syntax/imap_out.h"
+#include "frontend/imap_syntax/imap_utf7.h"
 }
 
 namespace

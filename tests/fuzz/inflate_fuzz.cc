@@ -5,7 +5,7 @@
 #include <string>
 
 extern "C" {
-#include "frontend/imap/imap_inflate.h"
+#include "frontend/imap/session/imap_inflate.h"
 #include "proto/base/scope.h"
 }
 

@@ -7,7 +7,7 @@ extern "C" {
 #include "deploy/admin/readers/protocols/imap_response.h"
 #include "deploy/admin/readers/protocols/pop3_match.h"
 #include "deploy/admin/readers/protocols/sieve_client.h"
-#include "frontend/imap/imap_parse.h"
+#include "frontend/imap_syntax/imap_parse.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 }

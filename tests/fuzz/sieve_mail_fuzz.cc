@@ -5,7 +5,7 @@
 #include <string>
 
 extern "C" {
-#include "frontend/sieve/mail/mail_edit.h"
+#include "frontend/sieve/calls/mail_edit.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 }

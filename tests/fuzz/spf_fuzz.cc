@@ -3,7 +3,7 @@
 #include <initializer_list>
 
 extern "C" {
-#include "frontend/verify/spf.h"
+#include "frontend/verify/spf/spf.h"
 #include "proto/base/scope.h"
 }
 

@@ -4,7 +4,7 @@
 
 extern "C" {
 #include "frontend/sign/srs_address.h"
-#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 }

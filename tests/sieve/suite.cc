@@ -1,7 +1,7 @@
 #include "tests/sieve/suite.h"
 
 extern "C" {
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 #include "proto/base/scope.h"
 }
 

@@ -6,7 +6,7 @@
 extern "C" {
 #include "frontend/sieve/mail/mail_address.h"
 #include "frontend/sieve/sieve_notice.h"
-#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
 }

@@ -8,7 +8,7 @@
 #include <vector>
 
 extern "C" {
-#include "frontend/sieve/sieve_dialect.h"
+#include "frontend/sieve/engine/sieve_dialect.h"
 }
 
 std::string text_of(struct slice s);

@@ -131,7 +131,7 @@ EDGES = {
                         "frontend/source/", "frontend/relay/"],
     "frontend/smtp/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
                        "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/",
-                       "frontend/sieve/compose/generated_call.h", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],
+                       "frontend/sieve/calls/generated_call.h", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
                        "frontend/proxy/proxy.h", "frontend/pop3/"],
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
@@ -177,7 +177,7 @@ OWNERS = [
     (r"zdict\.h", [r"proto/pack/"]),
     (r"lz4\.h", [r"proto/pack/", r"deploy/admin/readers/maildir/format/octets\.c"]),
     (r"bzlib\.h", [r"deploy/admin/readers/maildir/format/octets\.c"]),
-    (r"zlib\.h", [r"frontend/report/", r"frontend/imap/imap_(in|de)flate\.c", r"deploy/admin/readers/maildir/format/octets\.c"]),
+    (r"zlib\.h", [r"frontend/report/", r"frontend/imap/session/imap_(in|de)flate\.c", r"deploy/admin/readers/maildir/format/octets\.c"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]
@@ -205,7 +205,7 @@ BANNED = [
 # Code that looks for the "@" of an address, and who may: the owner; apply, whose rule never changes; the check of From, which
 # looks for what other parsers could take for an address; and the parser of URLs.
 AT_SEARCH = re.compile(r"""\b(?:strr?chr|memr?chr|slice_find|piece_cut|piece_take|strcspn)\([^;]*?, *(?:'@'|"@")\s*[,)]|\[[^]\n]+ - 1\] [!=]= '@'""")
-AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/apply/op/alias_set\.c", r"frontend/verify/dmarc_author\.c",
+AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/apply/op/alias_set\.c", r"frontend/verify/dmarc/dmarc_author\.c",
              r"frontend/http/http_url\.c"]
 # The octets that a local part may have, or that need quotes, as a list of its own.
 LOCAL_PART_LIST = re.compile(r"""strchr\("[^"\n]*(?:<>\[\]:;@|\{\|\}~")""")

@@ -1,6 +1,6 @@
 #include "bench/micro/micro.h"
-#include "frontend/imap/imap_cmd.h"
-#include "frontend/imap/imap_frame.h"
+#include "frontend/imap/session/imap_cmd.h"
+#include "frontend/imap_syntax/imap_frame.h"
 #include "proto/base/mem.h"
 
 #define TEXT_BYTES_MAX ((size_t)64 * 1024)

@@ -1,7 +1,7 @@
 #include "deploy/admin/zone/zone_public.h"
 
 #include "frontend/dns/endpoint.h"
-#include "frontend/verify/spf_record.h"
+#include "frontend/verify/spf/spf_record.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

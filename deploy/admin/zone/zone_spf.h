@@ -1,9 +1,9 @@
-/* Whether a domain's SPF record lets our servers send. Unlike a receiver's check (frontend/verify/spf.h), this is about
+/* Whether a domain's SPF record lets our servers send. Unlike a receiver's check (frontend/verify/spf/spf.h), this is about
  * whole networks and no single message, so macros, ptr and exists are not evaluated. */
 #pragma once
 
 #include "deploy/admin/zone/zone_dns.h"
-#include "frontend/verify/spf_record.h"
+#include "frontend/verify/spf/spf_record.h"
 
 struct zone_spf_result {
     bool pass;

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "frontend/imap/append/imap_append_parse.h"
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 #define IMAP_LIMITS_APPEND                                                                                             \
     "A limit was exceeded: 1000 messages, 10000 parts, 512 MiB and 128 KiB of keywords a command; 1024 keywords a "    \

@@ -1,6 +1,6 @@
 #include "frontend/imap/append/imap_append_parse.h"
 
-#include "frontend/imap/imap_date.h"
+#include "frontend/imap_syntax/imap_date.h"
 
 struct line {
     struct imap_cursor *c;

@@ -2,7 +2,7 @@
  * a command is parsed a line at a time: a line becomes a list of steps, and a literal's header can only be the last. */
 #pragma once
 
-#include "frontend/imap/imap_parse.h"
+#include "frontend/imap_syntax/imap_parse.h"
 
 enum imap_append_step_kind {
     IMAP_APPEND_MESSAGE,     /* a message begins; the one before it is complete */

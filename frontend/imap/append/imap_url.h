@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "frontend/imap/imap_section.h"
+#include "frontend/imap/content/imap_section.h"
 
 #define IMAP_URL_BYTES_MAX ((size_t)16 * 1024)
 

@@ -2,8 +2,8 @@
  * read. */
 #pragma once
 
-#include "frontend/imap/imap_body.h"
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/content/imap_body.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* Gives them to fn, piece by piece. *out_bad: the error means that the URL is wrong or names nothing; it is not fn's,
  * and does not say that storage is in trouble. */

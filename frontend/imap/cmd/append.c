@@ -1,5 +1,5 @@
 #include "frontend/imap/append/imap_append.h"
-#include "frontend/imap/imap_oldname.h"
+#include "frontend/imap/mailboxes/imap_oldname.h"
 
 /* append = "APPEND" SP mailbox 1*append-message */
 static bool append_parse(struct imap_cursor *c, struct imap_command *cmd)

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* Everything acknowledged is durable already: CHECK is NOOP (RFC 3501, 6.4.1). */
 static enum err check_run(struct imap_session *s, struct imap_command *cmd)

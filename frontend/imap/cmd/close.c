@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_expunge.h"
-#include "frontend/imap/imap_select.h"
+#include "frontend/imap/selected/imap_expunge.h"
+#include "frontend/imap/selected/imap_select.h"
 
 /* RFC 3501, 6.4.2: expunges without a word, unless the mailbox was opened by EXAMINE. RFC 4314, 4: a guest who
  * lacks the right, or has just lost it, only closes. */

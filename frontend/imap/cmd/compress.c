@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_in.h"
+#include "frontend/imap/session/imap_in.h"
 
 /* compress = "COMPRESS" SP algorithm */
 static bool compress_parse(struct imap_cursor *c, struct imap_command *cmd)

@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_objectid.h"
-#include "frontend/imap/imap_oldname.h"
+#include "frontend/imap_syntax/imap_objectid.h"
+#include "frontend/imap/mailboxes/imap_oldname.h"
 #include "proto/base/scope.h"
 #include "frontend/backend/folders.h"
 #include "proto/mail/flags.h"

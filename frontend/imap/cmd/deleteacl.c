@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_acl.h"
+#include "frontend/imap/mailboxes/imap_acl.h"
 
 /* deleteacl = "DELETEACL" SP mailbox SP identifier */
 IMAP_CMD(deleteacl) = {

@@ -1,5 +1,5 @@
 #include "frontend/imap/imap_capability.h"
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 struct extension {
     const char *name;

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_multisearch.h"
+#include "frontend/imap/search/imap_multisearch.h"
 #include "proto/base/scope.h"
 
 static bool parse_source(struct imap_cursor *c, struct imap_multisearch *a)

@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_expunge.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/selected/imap_expunge.h"
+#include "frontend/imap/selected/imap_sync.h"
 #include "proto/base/scope.h"
 
 /* expunge = "EXPUNGE"; uid-expunge = "UID" SP "EXPUNGE" SP sequence-set (RFC 4315) */

@@ -1,6 +1,6 @@
-#include "frontend/imap/imap_fetch.h"
-#include "frontend/imap/imap_resync.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/selected/imap_resync.h"
+#include "frontend/imap/selected/imap_sync.h"
 #include "proto/base/scope.h"
 
 extern const struct imap_fetch_item imap_fetch_uid;

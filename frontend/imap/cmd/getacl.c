@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_acl.h"
+#include "frontend/imap/mailboxes/imap_acl.h"
 
 static void out_acl_entry(struct imap_out *o, const char *identifier, uint32_t rights)
 {

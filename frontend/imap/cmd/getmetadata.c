@@ -1,6 +1,6 @@
 #include "frontend/backend/folders.h"
-#include "frontend/imap/imap_metadata.h"
-#include "frontend/imap/imap_send.h"
+#include "frontend/imap/mailboxes/imap_metadata.h"
+#include "frontend/imap/session/imap_send.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_quota.h"
+#include "frontend/imap/mailboxes/imap_quota.h"
 
 /* getquota = "GETQUOTA" SP quota-root-name */
 static bool getquota_parse(struct imap_cursor *c, struct imap_command *cmd)

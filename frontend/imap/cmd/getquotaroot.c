@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_quota.h"
+#include "frontend/imap/mailboxes/imap_quota.h"
 
 /* RFC 9208, 4.1.2. The mailbox need not exist. A guest learns nothing of the owner's quota: a share has no root. */
 static enum err getquotaroot_run(struct imap_session *s, struct imap_command *cmd)

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 #include "proto/base/log.h"
 
 #define ID_FIELDS_MAX 30 /* RFC 2971, 3.3 */

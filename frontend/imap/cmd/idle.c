@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_updates.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* "DONE" ends it; anything else is an error that ends it too. */
 static enum err idle_line(struct imap_session *s, struct slice line)

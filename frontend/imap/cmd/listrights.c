@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_acl.h"
+#include "frontend/imap/mailboxes/imap_acl.h"
 #include "proto/message/mail_address.h"
 
 static bool names_owner(const char *identifier, const struct account_ref *owner, struct arena *arena)

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_select.h"
+#include "frontend/imap/selected/imap_select.h"
 
 static enum err logout_run(struct imap_session *s, struct imap_command *cmd)
 {

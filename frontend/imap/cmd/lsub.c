@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_list_run.h"
+#include "frontend/imap/mailboxes/imap_list_run.h"
 
 static bool lsub_parse(struct imap_cursor *c, struct imap_command *cmd)
 {

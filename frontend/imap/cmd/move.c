@@ -1,8 +1,8 @@
-#include "frontend/imap/imap_copy.h"
-#include "frontend/imap/imap_sieve_event.h"
-#include "frontend/imap/imap_junk.h"
-#include "frontend/imap/imap_quota.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/copy/imap_copy.h"
+#include "frontend/imap/sieve/imap_sieve_event.h"
+#include "frontend/imap/copy/imap_junk.h"
+#include "frontend/imap/mailboxes/imap_quota.h"
+#include "frontend/imap/selected/imap_sync.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_acl.h"
+#include "frontend/imap/mailboxes/imap_acl.h"
 
 /* myrights = "MYRIGHTS" SP mailbox */
 static enum err myrights_run(struct imap_session *s, struct imap_command *cmd)

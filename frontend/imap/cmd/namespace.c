@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 static void out_namespace(struct imap_out *o, const char *prefix)
 {

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 static enum err noop_run(struct imap_session *s, struct imap_command *cmd)
 {

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_oldname.h"
+#include "frontend/imap/mailboxes/imap_oldname.h"
 #include "proto/base/scope.h"
 
 struct rename_args {

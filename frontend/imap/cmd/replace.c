@@ -1,8 +1,8 @@
 /* REPLACE (RFC 8508). Within one account storage does both halves in one entry. Between two accounts the new message is
  * stored first, so a failure can leave both messages, but never neither. */
 #include "frontend/imap/append/imap_append.h"
-#include "frontend/imap/imap_expunge.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/selected/imap_expunge.h"
+#include "frontend/imap/selected/imap_sync.h"
 #include "proto/base/scope.h"
 #include "proto/mail/rights.h"
 

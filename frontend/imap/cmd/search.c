@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_esearch.h"
+#include "frontend/imap/search/imap_esearch.h"
 #include "proto/base/scope.h"
 
 /* search = "SEARCH" [search-return-opts] SP search-program */

@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_resync.h"
-#include "frontend/imap/imap_select.h"
+#include "frontend/imap/selected/imap_resync.h"
+#include "frontend/imap/selected/imap_select.h"
 
 static enum err select_run(struct imap_session *s, struct imap_command *cmd)
 {

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_acl.h"
+#include "frontend/imap/mailboxes/imap_acl.h"
 
 /* setacl = "SETACL" SP mailbox SP identifier SP mod-rights */
 static bool setacl_parse(struct imap_cursor *c, struct imap_command *cmd)

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_metadata.h"
+#include "frontend/imap/mailboxes/imap_metadata.h"
 #include "proto/base/scope.h"
 
 #define CODE_MAXSIZE "METADATA MAXSIZE 65536"

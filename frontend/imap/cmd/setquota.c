@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* setquota-resource = resource-name SP resource-limit */
 static bool parse_resource(struct imap_cursor *c)

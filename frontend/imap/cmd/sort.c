@@ -1,5 +1,5 @@
 /* SORT (RFC 5256), with the criteria of RFC 5957 and the RETURN options of RFC 5267. */
-#include "frontend/imap/imap_esearch.h"
+#include "frontend/imap/search/imap_esearch.h"
 #include "frontend/imap/sort/sort_work.h"
 #include "proto/base/scope.h"
 

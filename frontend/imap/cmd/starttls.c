@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 
 static bool starttls_capable(const struct imap_session *s)
 {

@@ -1,6 +1,6 @@
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/mailboxes/imap_status.h"
 
-#include "frontend/imap/imap_quota.h"
+#include "frontend/imap/mailboxes/imap_quota.h"
 
 struct status_args {
     char *name;

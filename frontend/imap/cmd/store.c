@@ -1,7 +1,7 @@
-#include "frontend/imap/imap_store.h"
+#include "frontend/imap/selected/imap_store.h"
 
-#include "frontend/imap/imap_flag.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/selected/imap_sync.h"
+#include "frontend/imap/session/imap_flag.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"

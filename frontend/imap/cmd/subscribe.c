@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 #include "proto/base/scope.h"
 
 /* subscribe = "SUBSCRIBE" SP mailbox */

@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_binary.h"
-#include "frontend/imap/imap_section.h"
+#include "frontend/imap/content/imap_binary.h"
+#include "frontend/imap/content/imap_section.h"
 
 static bool binary_size_parse(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {

@@ -1,6 +1,6 @@
-#include "frontend/imap/imap_full_record.h"
-#include "frontend/imap/imap_section.h"
-#include "frontend/imap/imap_structure.h"
+#include "frontend/imap/content/imap_full_record.h"
+#include "frontend/imap/content/imap_section.h"
+#include "frontend/imap/content/imap_structure.h"
 
 /* "BODY" alone is the structure without extension data; with a section it is content, and reading it sets \Seen. */
 static bool body_parse(struct imap_cursor *c, struct imap_fetch_arg *arg)

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_section.h"
+#include "frontend/imap/content/imap_section.h"
 
 IMAP_FETCH_ITEM(body_peek) = {
     .name = "BODY.PEEK",

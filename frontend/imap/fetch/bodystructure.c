@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_full_record.h"
-#include "frontend/imap/imap_structure.h"
+#include "frontend/imap/content/imap_full_record.h"
+#include "frontend/imap/content/imap_structure.h"
 
 static void bodystructure_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg,
                                  const struct imap_row *row)

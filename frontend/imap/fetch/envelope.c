@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_full_record.h"
+#include "frontend/imap/content/imap_full_record.h"
 
 static void envelope_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)
 {

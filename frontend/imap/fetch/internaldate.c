@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_date.h"
-#include "frontend/imap/imap_fetch_item.h"
+#include "frontend/imap/content/imap_fetch_item.h"
+#include "frontend/imap_syntax/imap_date.h"
 
 static void internaldate_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg,
                                 const struct imap_row *row)

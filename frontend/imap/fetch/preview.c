@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_fetch_item.h"
+#include "frontend/imap/content/imap_fetch_item.h"
 
 /* "PREVIEW" [SP "(" preview-mod *(SP preview-mod) ")"]. Other words in parentheses are modifiers of the command, as in
  * "FETCH 1 PREVIEW (CHANGEDSINCE 7)". LAZY changes nothing: a preview never takes long. */

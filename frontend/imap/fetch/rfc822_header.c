@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_section.h"
+#include "frontend/imap/content/imap_section.h"
 
 static bool rfc822_header_parse(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {

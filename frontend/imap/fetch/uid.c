@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_fetch_item.h"
+#include "frontend/imap/content/imap_fetch_item.h"
 
 static void uid_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)
 {

@@ -1,8 +1,8 @@
 #include "frontend/imap/notify/imap_notify_page.h"
 
 #include "frontend/backend/folders.h"
-#include "frontend/imap/imap_list_shared.h"
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/mailboxes/imap_list_shared.h"
+#include "frontend/imap/mailboxes/imap_status.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

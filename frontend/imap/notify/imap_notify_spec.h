@@ -1,8 +1,8 @@
 /* The arguments of NOTIFY (RFC 5465, 8): which events of which mailboxes a client wants. Pure. */
 #pragma once
 
-#include "frontend/imap/imap_fetch.h"
-#include "frontend/imap/imap_mailbox_filter.h"
+#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap_syntax/imap_mailbox_filter.h"
 
 #define IMAP_NOTIFY_NEW (1u << 0)
 #define IMAP_NOTIFY_EXPUNGE (1u << 1) /* always together with IMAP_NOTIFY_NEW */

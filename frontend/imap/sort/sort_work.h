@@ -2,8 +2,8 @@
  * comes from the cache, and storage is asked only for the keys that it lacks. */
 #pragma once
 
-#include "frontend/imap/imap_budget.h"
-#include "frontend/imap/imap_search.h"
+#include "frontend/imap/search/imap_search.h"
+#include "frontend/imap/session/imap_budget.h"
 #include "frontend/imap/sort/sort_cache.h"
 
 /* For imap_cmd.limits. */

@@ -1,5 +1,5 @@
-#include "frontend/imap/imap_objectid.h"
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/mailboxes/imap_status.h"
+#include "frontend/imap_syntax/imap_objectid.h"
 
 static void mailboxid_format(struct imap_out *o, const Pb__MailboxInfo *info, const struct imap_limits *limits)
 {

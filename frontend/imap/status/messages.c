@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/mailboxes/imap_status.h"
 
 static void messages_format(struct imap_out *o, const Pb__MailboxInfo *info, const struct imap_limits *limits)
 {

@@ -1,5 +1,5 @@
 /* addflag [<variable>] <flags> (RFC 5232, 3.2) */
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 
 static enum err addflag_run(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* addheader [:last] <field-name> <value> (RFC 5293, 4) */
-#include "frontend/sieve/mail/mail_edit.h"
+#include "frontend/sieve/calls/mail_edit.h"
 #include "proto/base/scope.h"
 
 #define FIELD_STEPS_PER_BYTE 50

@@ -1,5 +1,5 @@
 /* address [COMPARATOR] [ADDRESS-PART] [MATCH-TYPE] <header-names> <keys> (RFC 5228, 5.1) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 
 /* The test is only for fields with addresses. Sites and lists invent such fields, so these are the ones that are known
  * to have none. */

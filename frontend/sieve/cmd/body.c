@@ -1,6 +1,6 @@
 /* body [COMPARATOR] [MATCH-TYPE] [:raw / :content <types> / :text] <keys> (RFC 5173) */
+#include "frontend/sieve/calls/mail_call.h"
 #include "frontend/sieve/mail/mail_body.h"
-#include "frontend/sieve/mail/mail_call.h"
 
 #define TYPE_STEPS 20
 

@@ -1,5 +1,5 @@
 /* break [:name <name>] (RFC 5703, 3) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static const struct sieve_tag break_tags[] = {
     {.name = "name", .type = SIEVE_CONSTANT},

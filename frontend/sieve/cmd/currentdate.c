@@ -1,5 +1,5 @@
 /* currentdate [:zone ZONE] [COMPARATOR] [MATCH-TYPE] <date-part> <keys> (RFC 5260, 5) */
-#include "frontend/sieve/mail/mail_date.h"
+#include "frontend/sieve/calls/mail_date.h"
 
 static const struct sieve_tag currentdate_tags[] = {
     {.name = "zone", .type = SIEVE_STRING},

@@ -1,6 +1,6 @@
 /* date [:zone ZONE / :originalzone] [COMPARATOR] [MATCH-TYPE] <header-name> <date-part> <keys> (RFC 5260, 4) */
-#include "frontend/sieve/mail/mail_call.h"
-#include "frontend/sieve/mail/mail_date.h"
+#include "frontend/sieve/calls/mail_call.h"
+#include "frontend/sieve/calls/mail_date.h"
 #include "proto/message/lex.h"
 
 #define DATE_STEPS_PER_BYTE 30

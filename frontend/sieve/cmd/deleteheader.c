@@ -1,5 +1,5 @@
 /* deleteheader [:index <number> [:last]] [COMPARATOR] [MATCH-TYPE] <field-name> [<patterns>] (RFC 5293, 5) */
-#include "frontend/sieve/mail/mail_edit.h"
+#include "frontend/sieve/calls/mail_edit.h"
 
 /* Unlike those of the tests, these need no `require "index"`. */
 static const struct sieve_tag deleteheader_tags[] = {

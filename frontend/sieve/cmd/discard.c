@@ -1,5 +1,5 @@
 /* discard (RFC 5228, 4.4) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err discard_run(struct sieve_call *call)
 {

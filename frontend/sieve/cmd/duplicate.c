@@ -1,5 +1,5 @@
 /* duplicate [:handle <handle>] [:header <name> / :uniqueid <value>] [:seconds <timeout>] [:last] (RFC 7352) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"

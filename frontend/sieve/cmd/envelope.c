@@ -1,5 +1,5 @@
 /* envelope [COMPARATOR] [ADDRESS-PART] [MATCH-TYPE] <envelope-parts> <keys> (RFC 5228, 5.4) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 #include "proto/base/scope.h"
 
 #define PATH_STEPS 200

@@ -1,5 +1,5 @@
 /* environment [COMPARATOR] [MATCH-TYPE] <name> <keys> (RFC 5183, 4; RFC 6785, 4) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 /* The host's name without its first label, if a domain of two labels is left then. */
 static const char *domain_of_host(const char *host)

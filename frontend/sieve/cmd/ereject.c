@@ -1,5 +1,5 @@
 /* ereject <reason> (RFC 5429, 2.1) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err ereject_run(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* error <message> (RFC 5463, 5) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err error_run(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* exists <header-names> (RFC 5228, 5.5). With :anychild each name may be in another part (RFC 5703, 4.3). */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 
 static enum err exists_test(struct sieve_call *call, bool *out_result)
 {

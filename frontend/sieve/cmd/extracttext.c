@@ -1,6 +1,6 @@
 /* extracttext [MODIFIER] [:first <number>] <variable> (RFC 5703, 7) */
+#include "frontend/sieve/calls/mail_call.h"
 #include "frontend/sieve/mail/mail_body.h"
-#include "frontend/sieve/mail/mail_call.h"
 #include "proto/base/scope.h"
 
 /* A variable cuts what is longer than its limit at the start of a character. */

@@ -1,5 +1,5 @@
 /* false (RFC 5228, 5.6) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err false_test(struct sieve_call *call, bool *out_result)
 {

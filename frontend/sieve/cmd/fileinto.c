@@ -1,5 +1,5 @@
 /* fileinto [:copy] [:create] [:flags <list>] [:specialuse <use> / :mailboxid <id>] <mailbox> (RFC 5228, 4.1) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static const struct sieve_tag fileinto_tags[] = {
     {.name = "copy", .extension = SIEVE_EXT_COPY},

@@ -1,5 +1,5 @@
 /* foreverypart [:name <name>] <block> (RFC 5703, 3) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 
 /* Each loop within another multiplies the work. */
 #define LOOPS_MAX 4

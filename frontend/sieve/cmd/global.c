@@ -1,6 +1,6 @@
 /* global <names> (RFC 6609, 3.4.1) */
-#include "frontend/sieve/sieve_compiler.h"
-#include "frontend/sieve/sieve_variables.h"
+#include "frontend/sieve/engine/sieve_compiler.h"
+#include "frontend/sieve/engine/sieve_variables.h"
 
 static enum err global_check(struct sieve_call *call)
 {

@@ -1,6 +1,6 @@
 /* hasflag [MATCH-TYPE] [COMPARATOR] [<variables>] <flags> (RFC 5232, 4) */
-#include "frontend/sieve/sieve_compiler.h"
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_compiler.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 #include "proto/base/scope.h"
 
 static enum err hasflag_check(struct sieve_call *call)

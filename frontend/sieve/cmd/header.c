@@ -1,6 +1,6 @@
 /* header [COMPARATOR] [MATCH-TYPE] <header-names> <keys> (RFC 5228, 5.7), with :index (RFC 5260, 6) and with the
  * options of :mime (RFC 5703, 4.1) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/message/param.h"

@@ -1,6 +1,6 @@
 /* ihave <extensions> (RFC 5463, 4) */
-#include "frontend/sieve/sieve_compiler.h"
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_compiler.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 #define STEPS_OF_A_NAME 300
 

@@ -1,5 +1,5 @@
 /* include [:personal / :global] [:once] [:optional] <name> (RFC 6609, 3.2) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 #include "proto/message/utf8.h"
 
 #define NESTED_SCRIPTS_MAX 10 /* with the one of the chain */

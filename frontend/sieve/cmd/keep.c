@@ -1,5 +1,5 @@
 /* keep [:flags <list>] (RFC 5228, 4.3; RFC 5232, 5) */
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 
 static const struct sieve_tag keep_tags[] = {
     {.name = "flags", .type = SIEVE_STRINGS, .extension = SIEVE_EXT_IMAP4FLAGS},

@@ -1,5 +1,5 @@
 /* mailboxexists <mailboxes> (RFC 5490, 3.1) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err mailboxexists_check(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* mailboxidexists <ids> (RFC 9042, 6) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err mailboxidexists_test(struct sieve_call *call, bool *out_result)
 {

@@ -1,5 +1,5 @@
 /* metadata [MATCH-TYPE] [COMPARATOR] <mailbox> <entry> <keys> (RFC 5490, 3.3) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err metadata_check(struct sieve_call *call)
 {

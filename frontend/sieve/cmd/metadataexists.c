@@ -1,5 +1,5 @@
 /* metadataexists <mailbox> <entries> (RFC 5490, 3.4) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err metadataexists_check(struct sieve_call *call)
 {

@@ -1,6 +1,6 @@
 /* notify [":from" string] [":importance" <"1" / "2" / "3">] [":options" string-list] [":message" string]
  *        [":fcc" string ...] <method: string> (RFC 5435, 5436, 8580) */
-#include "frontend/sieve/compose/generated_call.h"
+#include "frontend/sieve/calls/generated_call.h"
 #include "frontend/sieve/compose/generated_mailto.h"
 #include "proto/base/scope.h"
 

@@ -1,7 +1,7 @@
 /* notify_method_capability [COMPARATOR] [MATCH-TYPE] <notification-uri: string> <notification-capability: string>
  *                          <key-list: string-list> (RFC 5435, 5) */
 #include "frontend/sieve/compose/generated_mailto.h"
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err notify_method_capability_test(struct sieve_call *call, bool *out_result)
 {

@@ -1,6 +1,6 @@
 /* redirect [:copy] [:notify <conditions>] [:ret <FULL / HDRS>] <address> (RFC 5228, 4.2; RFC 3894; RFC 6009, 6) */
+#include "frontend/sieve/engine/sieve_machine.h"
 #include "frontend/sieve/mail/mail_address.h"
-#include "frontend/sieve/sieve_machine.h"
 #include "proto/message/message.h"
 
 /* Fewer than servers refuse a message for, so that a loop through other sites ends with the message kept here. */

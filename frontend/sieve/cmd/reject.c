@@ -1,5 +1,5 @@
 /* reject <reason> (RFC 5429, 2.2) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err reject_run(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* removeflag [<variable>] <flags> (RFC 5232, 3.3) */
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 
 static enum err removeflag_run(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* return (RFC 6609, 3.3) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err return_run(struct sieve_call *call)
 {

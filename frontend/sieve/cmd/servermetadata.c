@@ -1,5 +1,5 @@
 /* servermetadata [MATCH-TYPE] [COMPARATOR] <entry> <keys> (RFC 5490, 4.1) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err servermetadata_test(struct sieve_call *call, bool *out_result)
 {

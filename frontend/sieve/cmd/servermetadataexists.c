@@ -1,5 +1,5 @@
 /* servermetadataexists <entries> (RFC 5490, 4.2) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err servermetadataexists_test(struct sieve_call *call, bool *out_result)
 {

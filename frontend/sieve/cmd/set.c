@@ -1,5 +1,5 @@
 /* set [MODIFIER] <name> <value> (RFC 5229, 4) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err set_run(struct sieve_call *call)
 {

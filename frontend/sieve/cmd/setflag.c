@@ -1,5 +1,5 @@
 /* setflag [<variable>] <flags> (RFC 5232, 3.1) */
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 
 static enum err setflag_run(struct sieve_call *call)
 {

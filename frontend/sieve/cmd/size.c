@@ -1,5 +1,5 @@
 /* size <":over" / ":under"> <limit> (RFC 5228, 5.9) */
-#include "frontend/sieve/mail/mail_call.h"
+#include "frontend/sieve/calls/mail_call.h"
 
 static const struct sieve_tag size_tags[] = {
     {.name = "over", .group = "comparison"},

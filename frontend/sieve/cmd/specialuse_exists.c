@@ -1,5 +1,5 @@
 /* specialuse_exists [<mailbox>] <uses> (RFC 8579, 3) */
-#include "frontend/sieve/sieve_mailbox.h"
+#include "frontend/sieve/engine/sieve_mailbox.h"
 
 static enum err specialuse_exists_check(struct sieve_call *call)
 {

@@ -1,5 +1,5 @@
 /* stop (RFC 5228, 3.3) */
-#include "frontend/sieve/sieve_machine.h"
+#include "frontend/sieve/engine/sieve_machine.h"
 
 static enum err stop_run(struct sieve_call *call)
 {

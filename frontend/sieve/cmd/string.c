@@ -1,5 +1,5 @@
 /* string [MATCH-TYPE] [COMPARATOR] <source> <keys> (RFC 5229, 5) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err string_test(struct sieve_call *call, bool *out_result)
 {

@@ -1,5 +1,5 @@
 /* true (RFC 5228, 5.10) */
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err true_test(struct sieve_call *call, bool *out_result)
 {

@@ -1,5 +1,5 @@
 /* unmark, of the drafts before RFC 5232, which older webmail programs write */
-#include "frontend/sieve/sieve_flags.h"
+#include "frontend/sieve/engine/sieve_flags.h"
 
 static enum err unmark_run(struct sieve_call *call)
 {

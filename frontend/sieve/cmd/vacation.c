@@ -2,8 +2,8 @@
  *          [":mime"] [":handle" string] [":fcc" string ...] <reason: string> (RFC 5230, 6131, 8580) */
 #include <inttypes.h>
 
+#include "frontend/sieve/calls/generated_personal.h"
 #include "frontend/sieve/compose/generated_mime.h"
-#include "frontend/sieve/compose/generated_personal.h"
 #include "frontend/sieve/compose/generated_sender.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"

@@ -1,6 +1,6 @@
 /* valid_notify_method <notification-uris: string-list> (RFC 5435, 4) */
 #include "frontend/sieve/compose/generated_mailto.h"
-#include "frontend/sieve/sieve_command.h"
+#include "frontend/sieve/engine/sieve_command.h"
 
 static enum err valid_notify_method_test(struct sieve_call *call, bool *out_result)
 {

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/assert.h"
 #include "proto/base/b64.h"
 #include "proto/base/log.h"

@@ -1,8 +1,8 @@
-#include "frontend/smtp/smtp_path.h"
-#include "frontend/smtp/smtp_queue.h"
-#include "frontend/smtp/smtp_sender.h"
-#include "frontend/smtp/smtp_session.h"
-#include "frontend/smtp/smtp_verify.h"
+#include "frontend/smtp/checks/smtp_queue.h"
+#include "frontend/smtp/checks/smtp_sender.h"
+#include "frontend/smtp/session/smtp_session.h"
+#include "frontend/smtp/session/smtp_verify.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 

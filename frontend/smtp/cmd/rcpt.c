@@ -1,10 +1,10 @@
-#include "frontend/smtp/smtp_folder.h"
-#include "frontend/smtp/smtp_log.h"
-#include "frontend/smtp/smtp_lookup.h"
-#include "frontend/smtp/smtp_notify.h"
-#include "frontend/smtp/smtp_queue.h"
-#include "frontend/smtp/smtp_quota.h"
-#include "frontend/smtp/smtp_sender_lists.h"
+#include "frontend/smtp/checks/smtp_lookup.h"
+#include "frontend/smtp/checks/smtp_notify.h"
+#include "frontend/smtp/checks/smtp_queue.h"
+#include "frontend/smtp/checks/smtp_quota.h"
+#include "frontend/smtp/checks/smtp_sender_lists.h"
+#include "frontend/smtp/envelope/smtp_folder.h"
+#include "frontend/smtp/session/smtp_log.h"
 #include "proto/base/scope.h"
 
 static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};

@@ -1,4 +1,4 @@
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/log.h"
 
 static bool starttls_offered(const struct smtp_session *s)

@@ -1,4 +1,4 @@
-#include "frontend/smtp/smtp_session.h"
+#include "frontend/smtp/session/smtp_session.h"
 
 static enum err vrfy_run(struct smtp_session *s, struct slice args)
 {

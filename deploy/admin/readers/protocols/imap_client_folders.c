@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "frontend/imap/imap_utf7.h"
+#include "frontend/imap_syntax/imap_utf7.h"
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"

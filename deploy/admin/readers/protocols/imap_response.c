@@ -1,7 +1,7 @@
 #include "deploy/admin/readers/protocols/imap_response.h"
 
 #include "frontend/backend/folders.h"
-#include "frontend/imap/imap_date.h"
+#include "frontend/imap_syntax/imap_date.h"
 #include "proto/mail/flags.h"
 
 #define RIGHTS_MAX 10000 /* lines of one ACL */

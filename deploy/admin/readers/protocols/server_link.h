@@ -5,7 +5,7 @@
 #pragma once
 
 #include "deploy/admin/readers/mail_reader.h"
-#include "deploy/admin/readers/protocols/response_frame.h"
+#include "frontend/imap_syntax/response_frame.h"
 #include "frontend/source/source.h"
 
 /* It follows the reason why an INBOX cannot be opened. */

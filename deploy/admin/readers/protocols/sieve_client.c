@@ -1,6 +1,6 @@
 #include "deploy/admin/readers/protocols/sieve_client.h"
 
-#include "frontend/imap/imap_parse.h"
+#include "frontend/imap_syntax/imap_parse.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/domains/dkim.h"
 #include "deploy/admin/verbs/domains/zone.h"
 #include "deploy/admin/verbs/verb.h"
-#include "frontend/smtp/smtp_options.h"
+#include "frontend/smtp/syntax/smtp_options.h"
 #include "proto/base/scope.h"
 
 /* A message is signed when it is submitted, also if it is scheduled. After our queue has let go of it, it may wait in

@@ -1,9 +1,9 @@
 /* The parser of every command in every state, driven by the descriptors: a command without a sample fails.
  * imap_every_test.cc runs them. */
 extern "C" {
-#include "frontend/imap/imap_cmd.h"
-#include "frontend/imap/imap_fetch.h"
-#include "frontend/imap/imap_status.h"
+#include "frontend/imap/mailboxes/imap_status.h"
+#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/session/imap_cmd.h"
 }
 
 #include "imap_fixture.h"

@@ -7,8 +7,8 @@
 #include <zlib.h>
 
 extern "C" {
-#include "frontend/imap/imap_deflate.h"
-#include "frontend/imap/imap_inflate.h"
+#include "frontend/imap/session/imap_deflate.h"
+#include "frontend/imap/session/imap_inflate.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 }

@@ -1,7 +1,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_error.h"
+#include "frontend/imap/session/imap_error.h"
 }
 
 namespace

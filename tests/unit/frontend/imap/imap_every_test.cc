@@ -4,7 +4,7 @@
 extern "C" {
 #include "frontend/auth/credentials.h"
 #include "frontend/imap/imap.h"
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/session/imap_session.h"
 }
 
 #include "imap_samples.h"

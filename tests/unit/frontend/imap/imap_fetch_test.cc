@@ -1,7 +1,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_fetch.h"
+#include "frontend/imap/selected/imap_fetch.h"
 #include "proto/base/bytes.h"
 #include "proto/mail/flags.h"
 }

@@ -7,9 +7,9 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "frontend/imap/imap_out.h"
-#include "frontend/imap/imap_parse.h"
-#include "frontend/imap/imap_view.h"
+#include "frontend/imap/session/imap_view.h"
+#include "frontend/imap_syntax/imap_out.h"
+#include "frontend/imap_syntax/imap_parse.h"
 #include "proto/base/uidset.h"
 }
 

@@ -10,7 +10,7 @@
 
 extern "C" {
 #include "frontend/backend/share_name.h"
-#include "frontend/imap/imap_list_shared.h"
+#include "frontend/imap/mailboxes/imap_list_shared.h"
 #include "proto/base/scope.h"
 }
 

@@ -4,7 +4,7 @@
 #include <deque>
 
 extern "C" {
-#include "frontend/imap/imap_list.h"
+#include "frontend/imap/mailboxes/imap_list.h"
 #include "proto/mail/flags.h"
 }
 

@@ -3,7 +3,7 @@
 #include <random>
 
 extern "C" {
-#include "frontend/imap/imap_match.h"
+#include "frontend/imap/mailboxes/imap_match.h"
 }
 
 namespace

@@ -2,10 +2,10 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_cmd.h"
-#include "frontend/imap/imap_frame.h"
-#include "frontend/imap/imap_list.h"
-#include "frontend/imap/imap_view.h"
+#include "frontend/imap/mailboxes/imap_list.h"
+#include "frontend/imap/session/imap_cmd.h"
+#include "frontend/imap/session/imap_view.h"
+#include "frontend/imap_syntax/imap_frame.h"
 #include "proto/base/mem.h"
 }
 

@@ -1,8 +1,8 @@
 /* The grammars of GETMETADATA, SETMETADATA and FILTER, the room that they get, and flags by their names. */
 extern "C" {
-#include "frontend/imap/imap_cmd.h"
-#include "frontend/imap/imap_flag.h"
-#include "frontend/imap/imap_frame.h"
+#include "frontend/imap/session/imap_cmd.h"
+#include "frontend/imap/session/imap_flag.h"
+#include "frontend/imap_syntax/imap_frame.h"
 }
 
 #include "imap_fixture.h"

@@ -2,8 +2,8 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_select.h"
 #include "frontend/imap/notify/imap_notify_spec.h"
+#include "frontend/imap/selected/imap_select.h"
 }
 
 namespace

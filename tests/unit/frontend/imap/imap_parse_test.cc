@@ -1,7 +1,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_date.h"
+#include "frontend/imap_syntax/imap_date.h"
 #include "proto/mail/flags.h"
 }
 

@@ -3,8 +3,8 @@
 #include <random>
 
 extern "C" {
-#include "frontend/imap/imap_esearch.h"
-#include "frontend/imap/imap_mailbox_filter.h"
+#include "frontend/imap/search/imap_esearch.h"
+#include "frontend/imap_syntax/imap_mailbox_filter.h"
 #include "proto/mail/flags.h"
 }
 

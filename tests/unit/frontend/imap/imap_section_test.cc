@@ -1,7 +1,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_section.h"
+#include "frontend/imap/content/imap_section.h"
 #include "proto/mail/flags.h"
 }
 

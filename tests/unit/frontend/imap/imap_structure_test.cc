@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/imap/imap_structure.h"
+#include "frontend/imap/content/imap_structure.h"
 #include "proto/message/message.h"
 }
 

@@ -2,7 +2,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/selected/imap_sync.h"
 }
 
 namespace

@@ -1,7 +1,7 @@
 #include "imap_fixture.h"
 
 extern "C" {
-#include "frontend/imap/imap_utf7.h"
+#include "frontend/imap_syntax/imap_utf7.h"
 }
 
 namespace

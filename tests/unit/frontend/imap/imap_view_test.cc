@@ -5,7 +5,7 @@
 #include <set>
 
 extern "C" {
-#include "frontend/imap/imap_view.h"
+#include "frontend/imap/session/imap_view.h"
 }
 
 namespace

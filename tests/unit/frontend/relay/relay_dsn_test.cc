@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/relay/relay_dsn.h"
+#include "frontend/relay/notices/relay_dsn.h"
 }
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/relay/relay_lock.h"
+#include "frontend/relay/state/relay_lock.h"
 }
 
 #include <gtest/gtest.h>

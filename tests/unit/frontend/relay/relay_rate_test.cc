@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "frontend/relay/relay_backoff.h"
-#include "frontend/relay/relay_concurrency.h"
-#include "frontend/relay/relay_rate.h"
+#include "frontend/relay/limits/relay_concurrency.h"
+#include "frontend/relay/limits/relay_rate.h"
+#include "frontend/relay/sending/relay_backoff.h"
 }
 
 namespace

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "frontend/relay/relay_concurrency.h"
-#include "frontend/relay/relay_throttle.h"
+#include "frontend/relay/limits/relay_concurrency.h"
+#include "frontend/relay/limits/relay_throttle.h"
 }
 
 #include "tests/unit/frontend/relay/relay_wire.hh"

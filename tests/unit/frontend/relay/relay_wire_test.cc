@@ -4,7 +4,7 @@
 
 extern "C" {
 #include "frontend/relay/client/relay_envelope.h"
-#include "frontend/relay/relay_parcel.h"
+#include "frontend/relay/state/relay_parcel.h"
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
 }

@@ -2,7 +2,7 @@
 #include <random>
 
 extern "C" {
-#include "frontend/sieve/mail/mail_edit.h"
+#include "frontend/sieve/calls/mail_edit.h"
 #include "proto/message/message.h"
 }
 

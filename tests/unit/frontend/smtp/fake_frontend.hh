@@ -13,7 +13,7 @@ extern "C" {
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/sieve_host/script_store.h"
-#include "frontend/smtp/smtp_refusals.h"
+#include "frontend/smtp/session/smtp_refusals.h"
 #include "proto/base/clock.h"
 }
 

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_dot.h"
+#include "frontend/smtp/syntax/smtp_dot.h"
 }
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_envelope.h"
+#include "frontend/smtp/envelope/smtp_envelope.h"
 }
 
 #include <gtest/gtest.h>

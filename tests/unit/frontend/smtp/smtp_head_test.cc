@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_head.h"
+#include "frontend/smtp/syntax/smtp_head.h"
 }
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_options.h"
+#include "frontend/smtp/syntax/smtp_options.h"
 }
 
 #include <gtest/gtest.h>

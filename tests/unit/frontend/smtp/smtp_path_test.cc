@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_path.h"
 }
 
 #include <gtest/gtest.h>

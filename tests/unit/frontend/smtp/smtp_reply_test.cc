@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_reply.h"
+#include "frontend/smtp/session/smtp_reply.h"
 }
 
 #include <gtest/gtest.h>

@@ -6,8 +6,8 @@
 #include <memory>
 
 extern "C" {
+#include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp.h"
-#include "frontend/smtp/smtp_session.h"
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/cluster/level.h"

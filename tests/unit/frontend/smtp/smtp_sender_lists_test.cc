@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_sender_lists.h"
+#include "frontend/smtp/checks/smtp_sender_lists.h"
 }
 
 #include <gtest/gtest.h>

@@ -5,8 +5,8 @@
 #include <set>
 
 extern "C" {
+#include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp.h"
-#include "frontend/smtp/smtp_session.h"
 #include "proto/base/log.h"
 #include "proto/message/message.h"
 }

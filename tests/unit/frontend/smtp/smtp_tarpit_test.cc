@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_tarpit.h"
+#include "frontend/smtp/session/smtp_tarpit.h"
 }
 
 #include <gtest/gtest.h>

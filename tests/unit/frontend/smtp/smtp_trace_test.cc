@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_trace.h"
+#include "frontend/smtp/syntax/smtp_trace.h"
 }
 
 #include <gtest/gtest.h>

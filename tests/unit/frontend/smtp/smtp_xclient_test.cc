@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/smtp/smtp_xclient.h"
+#include "frontend/smtp/syntax/smtp_xclient.h"
 }
 
 #include <gtest/gtest.h>

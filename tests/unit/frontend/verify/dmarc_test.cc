@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/verify/dmarc.h"
+#include "frontend/verify/dmarc/dmarc.h"
 }
 
 #include <gtest/gtest.h>

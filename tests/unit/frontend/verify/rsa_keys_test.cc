@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/verify/rsa_keys.h"
+#include "frontend/verify/dkim/rsa_keys.h"
 }
 
 #include <gtest/gtest.h>

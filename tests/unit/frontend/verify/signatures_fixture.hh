@@ -6,8 +6,8 @@
 #include <vector>
 
 extern "C" {
-#include "frontend/verify/dkim_body.h"
-#include "frontend/verify/signatures.h"
+#include "frontend/verify/dkim/dkim_body.h"
+#include "frontend/verify/dkim/signatures.h"
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 }

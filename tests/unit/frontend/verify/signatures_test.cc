@@ -13,7 +13,7 @@
 #include <sstream>
 
 extern "C" {
-#include "frontend/verify/arc_sets.h"
+#include "frontend/verify/dkim/arc_sets.h"
 #include "proto/base/b64.h"
 #include "proto/base/mem.h"
 }

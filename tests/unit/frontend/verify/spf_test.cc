@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/verify/spf.h"
+#include "frontend/verify/spf/spf.h"
 }
 
 #include <gtest/gtest.h>

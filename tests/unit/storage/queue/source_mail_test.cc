@@ -290,7 +290,7 @@ TEST_F(SourceMail, moves_with_its_account)
     EXPECT_EQ("ready b@here", queue());
 }
 
-/* A relay that does as frontend/relay/relay_source.c, and dies at any step, beside an operator who switches. */
+/* A relay that does as frontend/relay/local/relay_source.c, and dies at any step, beside an operator who switches. */
 TEST_F(SourceMail, each_message_arrives_once_whatever_happens)
 {
     std::mt19937 random(1);

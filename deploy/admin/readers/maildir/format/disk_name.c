@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "deploy/admin/readers/maildir/format/lines.h"
-#include "frontend/imap/imap_utf7.h"
+#include "frontend/imap_syntax/imap_utf7.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/name.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 extern "C" {
-#include "frontend/imap/imap_budget.h"
+#include "frontend/imap/session/imap_budget.h"
 #include "frontend/imap/sort/sort_cache.h"
 }
 

@@ -1,0 +1,294 @@
+#include "frontend/imap/content/imap_section.h"
+
+#include <inttypes.h>
+
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+
+#define FIELDS_MAX 1000
+
+/* section-part = nz-number *("." nz-number): stops before the text that may follow a last dot. */
+static bool parse_part(struct imap_cursor *c, struct imap_section *sec)
+{
+    while (imap_is_digit(imap_peek(c))) {
+        if (sec->n_part == IMAP_SECTION_DEPTH_MAX) {
+            return imap_parse_fail(c, "Section is too deep");
+        }
+        if (!imap_parse_nz_number(c, &sec->part[sec->n_part])) {
+            return false;
+        }
+        sec->n_part++;
+        if (imap_peek(c) == ']') {
+            return true;
+        }
+        if (!imap_parse_char(c, '.')) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* header-list = "(" header-fld-name *(SP header-fld-name) ")" */
+static bool parse_fields(struct imap_cursor *c, struct imap_section *sec)
+{
+    size_t cap = 0;
+    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+        return false;
+    }
+    do {
+        if (sec->n_names == FIELDS_MAX) {
+            return imap_parse_fail(c, "Too many header fields");
+        }
+        if (sec->n_names == cap) {
+            cap = size_max(8, 2 * cap);
+            struct slice *names = arena_calloc(c->arena, cap, sizeof(*names));
+            if (names == NULL) {
+                return imap_parse_nomem(c);
+            }
+            if (sec->n_names > 0) {
+                memcpy(names, sec->names, sec->n_names * sizeof(*names));
+            }
+            sec->names = names;
+        }
+        if (!imap_parse_astring(c, &sec->names[sec->n_names])) {
+            return false;
+        }
+        sec->n_names++;
+    } while (imap_take(c, ' '));
+    return imap_parse_char(c, ')');
+}
+
+/* section-text = section-msgtext / "MIME" */
+static bool parse_text(struct imap_cursor *c, struct imap_section *sec)
+{
+    if (imap_take_word(c, "HEADER.FIELDS.NOT")) {
+        sec->kind = IMAP_SECTION_FIELDS_NOT;
+        return parse_fields(c, sec);
+    }
+    if (imap_take_word(c, "HEADER.FIELDS")) {
+        sec->kind = IMAP_SECTION_FIELDS;
+        return parse_fields(c, sec);
+    }
+    if (imap_take_word(c, "HEADER")) {
+        sec->kind = IMAP_SECTION_HEADER;
+    } else if (imap_take_word(c, "TEXT")) {
+        sec->kind = IMAP_SECTION_TEXT;
+    } else if (imap_take_word(c, "MIME")) {
+        sec->kind = IMAP_SECTION_MIME;
+        return sec->n_part > 0 || imap_parse_fail(c, "MIME needs a part number");
+    } else {
+        return imap_parse_fail(c, "Unknown section");
+    }
+    return true;
+}
+
+/* ["<" number64]: the beginning of a partial. */
+static bool parse_partial_from(struct imap_cursor *c, struct imap_section *sec)
+{
+    sec->partial = imap_take(c, '<');
+    sec->length = UINT64_MAX;
+    return !sec->partial || imap_parse_number63(c, &sec->from);
+}
+
+/* "." nz-number64 ">" (RFC 9051, 9) */
+static bool parse_partial_length(struct imap_cursor *c, struct imap_section *sec)
+{
+    if (!imap_parse_char(c, '.') || !imap_parse_number63(c, &sec->length)) {
+        return false;
+    }
+    if (sec->length == 0) {
+        return imap_parse_fail(c, "Number must not be zero");
+    }
+    return imap_parse_char(c, '>');
+}
+
+static enum err label_field(struct buf *b, struct slice name)
+{
+    bool atom = name.n > 0;
+    for (size_t i = 0; i < name.n; i++) {
+        atom = atom && imap_is_atom_char(name.p[i]);
+    }
+    if (!atom) {
+        /* A literal can hold whatever the name was written with. */
+        TRY(buf_printf(b, "{%zu}\r\n", name.n));
+    }
+    return buf_append_slice(b, name);
+}
+
+static enum err label_fields(struct buf *b, const struct imap_section *sec)
+{
+    TRY(buf_append_str(b, " ("));
+    for (size_t i = 0; i < sec->n_names; i++) {
+        if (i > 0) {
+            TRY(buf_append_u8(b, ' '));
+        }
+        TRY(label_field(b, sec->names[i]));
+    }
+    return buf_append_u8(b, ')');
+}
+
+static enum err label_build(struct buf *b, const char *name, const struct imap_section *sec)
+{
+    static const char *const kinds[] = {"", "HEADER", "HEADER.FIELDS", "HEADER.FIELDS.NOT", "TEXT", "MIME"};
+    TRY(buf_printf(b, "%s[", name));
+    for (size_t i = 0; i < sec->n_part; i++) {
+        TRY(buf_printf(b, "%s%u", i > 0 ? "." : "", sec->part[i]));
+    }
+    if (sec->n_part > 0 && sec->kind != IMAP_SECTION_ALL) {
+        TRY(buf_append_u8(b, '.'));
+    }
+    TRY(buf_append_str(b, kinds[sec->kind]));
+    if (sec->kind == IMAP_SECTION_FIELDS || sec->kind == IMAP_SECTION_FIELDS_NOT) {
+        TRY(label_fields(b, sec));
+    }
+    TRY(buf_append_u8(b, ']'));
+    if (!sec->partial) {
+        return OK;
+    }
+    return buf_printf(b, "<%" PRIu64 ">", sec->from);
+}
+
+static bool set_label(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
+{
+    SCOPED_BUF(b, (size_t)128 * 1024);
+    if (label_build(&b, name, arg->section) != OK) {
+        return imap_parse_nomem(c);
+    }
+    uint8_t *copy = arena_dup(c->arena, buf_slice(&b).p, b.len);
+    arg->label = slice_make(copy, b.len);
+    return copy != NULL || imap_parse_nomem(c);
+}
+
+/* What storage has to send along, so that the section can be found or needs no further call. */
+static uint32_t section_columns(const struct imap_section *sec)
+{
+    if (sec->n_part == 0 && sec->kind == IMAP_SECTION_ALL) {
+        return sec->partial ? FETCH_COL_SIZE : FETCH_COL_SIZE | FETCH_COL_CONTENT;
+    }
+    if (sec->n_part == 0 && sec->kind == IMAP_SECTION_FIELDS && msg_headers_kept(sec->names, sec->n_names)) {
+        return FETCH_COL_HEADERS;
+    }
+    return FETCH_COL_RECORD;
+}
+
+/* "[" section "]" ["<" number64] */
+static bool parse_up_to_length(struct imap_cursor *c, struct imap_fetch_arg *arg)
+{
+    struct imap_section *sec = arena_zalloc(c->arena, sizeof(*sec));
+    if (sec == NULL) {
+        return imap_parse_nomem(c);
+    }
+    arg->section = sec;
+    arg->content = true;
+    if (!imap_parse_char(c, '[') || !parse_part(c, sec)) {
+        return false;
+    }
+    bool dot = sec->n_part > 0 && c->p[-1] == '.';
+    if ((dot || imap_peek(c) != ']') && !parse_text(c, sec)) {
+        return false;
+    }
+    return imap_parse_char(c, ']') && parse_partial_from(c, sec);
+}
+
+bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
+{
+    if (!parse_up_to_length(c, arg) || (arg->section->partial && !parse_partial_length(c, arg->section))) {
+        return false;
+    }
+    arg->columns = section_columns(arg->section);
+    return set_label(c, arg, "BODY");
+}
+
+bool imap_parse_section_binary(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
+{
+    if (!parse_up_to_length(c, arg) ||
+        (arg->section->partial && !imap_take(c, '>') && !parse_partial_length(c, arg->section))) {
+        return false;
+    }
+    arg->columns = FETCH_COL_RECORD | (section_columns(arg->section) & FETCH_COL_CONTENT);
+    return set_label(c, arg, name);
+}
+
+bool imap_section_fixed(struct imap_cursor *c, struct imap_fetch_arg *arg, enum imap_section_kind kind)
+{
+    struct imap_section *sec = arena_zalloc(c->arena, sizeof(*sec));
+    if (sec == NULL) {
+        return imap_parse_nomem(c);
+    }
+    sec->kind = kind;
+    arg->section = sec;
+    arg->label = slice_str(arg->item->name);
+    arg->content = true;
+    arg->columns = section_columns(sec);
+    return true;
+}
+
+static enum err find_message(const struct imap_section *sec, const struct msg_record *r, struct imap_byte_range *out)
+{
+    switch (sec->kind) {
+    case IMAP_SECTION_ALL:
+        *out = (struct imap_byte_range){0, r->size_bytes};
+        return OK;
+    case IMAP_SECTION_TEXT:
+        *out = (struct imap_byte_range){r->header_bytes, r->size_bytes - r->header_bytes};
+        return OK;
+    case IMAP_SECTION_HEADER:
+    case IMAP_SECTION_FIELDS:
+    case IMAP_SECTION_FIELDS_NOT:
+    case IMAP_SECTION_MIME:
+        *out = (struct imap_byte_range){0, r->header_bytes};
+        return OK;
+    }
+    return ERR_NOTFOUND;
+}
+
+static enum err find_part(const struct imap_section *sec, const struct msg_record *r, struct imap_byte_range *out)
+{
+    struct msg_part part;
+    TRY(msg_part_find(r, sec->part, sec->n_part, &part));
+    if (sec->kind == IMAP_SECTION_ALL) {
+        *out = (struct imap_byte_range){part.body_off, part.body_bytes};
+        return OK;
+    }
+    if (sec->kind == IMAP_SECTION_MIME) {
+        *out = (struct imap_byte_range){part.header_off, part.header_bytes};
+        return OK;
+    }
+    /* HEADER and TEXT of a part are those of the message inside of it. */
+    if (part.kind != MSG_PART_MESSAGE || part.index + 1 >= r->n_parts) {
+        return ERR_NOTFOUND;
+    }
+    TRY(msg_part_at(r, part.index + 1, &part));
+    if (sec->kind == IMAP_SECTION_TEXT) {
+        *out = (struct imap_byte_range){part.body_off, part.body_bytes};
+    } else {
+        *out = (struct imap_byte_range){part.header_off, part.header_bytes};
+    }
+    return OK;
+}
+
+enum err imap_section_find(const struct imap_section *sec, const struct msg_record *record, struct imap_byte_range *out)
+{
+    struct imap_byte_range range = {0, 0};
+    if (sec->n_part == 0) {
+        TRY(find_message(sec, record, &range));
+    } else {
+        TRY(find_part(sec, record, &range));
+    }
+    if (range.from > record->size_bytes || range.length > record->size_bytes - range.from) {
+        return ERR_CORRUPT;
+    }
+    *out = range;
+    return OK;
+}
+
+struct imap_byte_range imap_section_clip(const struct imap_section *sec, struct imap_byte_range whole)
+{
+    if (!sec->partial) {
+        return whole;
+    }
+    uint32_t skip = (uint32_t)u64_min(sec->from, whole.length);
+    uint32_t left = whole.length - skip;
+    return (struct imap_byte_range){whole.from + skip, (uint32_t)u64_min(sec->length, left)};
+}

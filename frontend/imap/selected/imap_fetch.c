@@ -1,0 +1,269 @@
+#include "frontend/imap/selected/imap_fetch.h"
+
+#include "frontend/imap/content/imap_full_record.h"
+#include "frontend/imap/selected/imap_store.h"
+#include "frontend/imap/selected/imap_sync.h"
+#include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+
+/* A call costs several thread switches, so a page is as large as an RPC frame. */
+#define PAGE_BYTES ((uint32_t)240 * 1024)
+/* Runs of a request's UID set: with at most 10 bytes each it stays well below the frame limit of RPC (256 KiB). */
+#define RUNS_PER_REQUEST 16384
+#define RESPONSE_HEAD_BYTES 256 /* usually before a body */
+
+extern const struct imap_fetch_item imap_fetch_flags;
+extern const struct imap_fetch_item imap_fetch_modseq;
+extern const struct imap_fetch_item imap_fetch_uid;
+
+static bool wants(const struct imap_fetch *f, const struct imap_fetch_item *item)
+{
+    for (size_t i = 0; i < f->n; i++) {
+        if (f->args[i].item == item) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void format_extra(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    static const struct imap_fetch_arg none = {.item = NULL};
+    if (!wants(f, &imap_fetch_flags)) {
+        imap_out_char(run->out, ' ');
+        imap_fetch_flags.format(run, &none, row);
+    }
+    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_uid)) { /* RFC 7162, 3.2.4 */
+        imap_out_char(run->out, ' ');
+        imap_fetch_uid.format(run, &none, row);
+    }
+    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_modseq)) {
+        imap_out_char(run->out, ' ');
+        imap_fetch_modseq.format(run, &none, row);
+    }
+}
+
+static void format_head(struct imap_out *o, uint32_t seq)
+{
+    uint8_t *p = imap_out_room(o, U64_DEC_BYTES_MAX + 10);
+    if (p != NULL) {
+        memcpy(p, "* ", 2);
+        size_t n = 2 + u64_dec_put(p + 2, seq);
+        memcpy(p + n, " FETCH (", 8);
+        imap_out_commit(o, n + 8);
+    }
+}
+
+void imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    format_head(run->out, row->seq);
+    for (size_t i = 0; i < f->n; i++) {
+        if (i > 0) {
+            imap_out_char(run->out, ' ');
+        }
+        f->args[i].item->format(run, &f->args[i], row);
+    }
+    if (row->seen_now) {
+        format_extra(run, f, row);
+    }
+    imap_out_bytes(run->out, ")\r\n", 3);
+}
+
+/* UID alone needs nothing from storage. */
+static void fetch_local(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *uids)
+{
+    struct imap_view_walk walk = {0};
+    uint32_t uid = 0;
+    while ((uid = uidset_next(uids, uid)) != 0 && run->out->err == OK) {
+        struct imap_row row = {.uid = uid};
+        row.seq = imap_view_walk(run->view, &walk, (struct imap_uid){uid}).v;
+        imap_fetch_format(run, f, &row);
+    }
+}
+
+struct page_state {
+    const struct uidset *wanted;
+    struct imap_view_walk walk;
+    uint32_t found;
+};
+
+static bool items_answer(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    for (size_t i = 0; f->may_refuse && i < f->n; i++) {
+        const struct imap_fetch_arg *arg = &f->args[i];
+        if (arg->item->answers != NULL && !arg->item->answers(run, arg, row)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* One STORE for the page's unseen messages. The page is a copy, as its rows can be read only once. */
+static enum err set_seen(struct imap_fetch_run *run, const struct imap_fetch *f, struct imap_page page,
+                         const struct page_state *st, struct imap_stored *stored)
+{
+    SCOPED_UIDSET(unseen);
+    for (uint32_t i = 0; i < page.r->rows; i++) {
+        struct imap_row row;
+        TRY(imap_page_row(&page, i, &row));
+        if ((row.flags & FLAG_SEEN) == 0 && uidset_has(st->wanted, row.uid) && items_answer(run, f, &row)) {
+            TRY(uidset_add(&unseen, row.uid));
+        }
+    }
+    if (unseen.n == 0) {
+        return OK;
+    }
+    return imap_store_seen(run->s, &unseen, stored);
+}
+
+/* Without the full record the message gets no response: clients would keep an incomplete one for good. The tagged reply
+ * gives the reason. */
+static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uint32_t columns)
+{
+    enum err e = imap_full_record_prepare(run, row, columns);
+    if (e == OK) {
+        return true;
+    }
+    if (e == ERR_EXPUNGED) {
+        run->expunged = true;
+    } else if (run->failed == OK) {
+        run->failed = e;
+    }
+    return false;
+}
+
+/* A damaged message gets no response, unless a part of it has been sent: at NIL for a body, mbsync and fetchmail give
+ * up the messages behind it too. */
+static void format_unless_damaged(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    struct imap_out *o = run->out;
+    (void)imap_out_room(o, RESPONSE_HEAD_BYTES);
+    const uint64_t begin = o->total + o->used;
+    run->damaged = false;
+    imap_fetch_format(run, f, row);
+    if (run->damaged && o->err == OK && begin >= o->total) {
+        o->used = (size_t)(begin - o->total);
+    }
+}
+
+static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch *f, struct imap_page *page,
+                            struct page_state *st, const struct imap_stored *stored)
+{
+    for (uint32_t i = 0; i < page->r->rows && run->out->err == OK; i++) {
+        struct imap_row row;
+        TRY(imap_page_row(page, i, &row));
+        row.seq = imap_view_walk(run->view, &st->walk, (struct imap_uid){row.uid}).v;
+        if (row.seq == 0 || !uidset_has(st->wanted, row.uid)) {
+            continue;
+        }
+        st->found++;
+        row.recent = run->view->recent.n > 0 && uidset_has(&run->view->recent, row.uid);
+        if (stored->n > 0) {
+            imap_stored_patch(stored, &row);
+        }
+        bool whole = (page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns);
+        if (whole && items_answer(run, f, &row)) {
+            format_unless_damaged(run, f, &row);
+        }
+        if (f->condstore || row.seen_now) {
+            imap_view_tell_modseq(run->s->view, row.modseq);
+        }
+    }
+    return OK;
+}
+
+static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, const Pb__ReadFetchResult *r,
+                        struct slice attach, uint32_t columns, struct page_state *st)
+{
+    struct imap_page page;
+    SCOPED(imap_stored_fini) struct imap_stored stored = {0};
+    TRY(imap_page_init(&page, r, attach, columns));
+    if ((columns & FETCH_COL_FLAGS) != 0) {
+        TRY(imap_announce_keywords(run->s, r->keywords, r->n_keywords));
+    }
+    if (f->sets_seen && imap_view_allows(run->view, RIGHT_SEEN)) {
+        /* A refusal (full disk, no quorum) leaves the messages unseen; reading goes on. */
+        (void)!set_seen(run, f, page, st, &stored);
+    }
+    return format_page(run, f, &page, st, &stored);
+}
+
+static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *f, Pb__ReadFetch *req,
+                           struct page_state *st)
+{
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req->base, &arena, &reply));
+    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    TRY(on_page(run, f, r, reply.attach, req->columns, st));
+    if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
+        return ERR_CORRUPT; /* it would never end */
+    }
+    req->from_uid = r->next_uid;
+    return OK;
+}
+
+static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *piece,
+                            struct page_state *st)
+{
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    Pb__ReadFetch req = PB__READ_FETCH__INIT;
+    req.account = imap_selected_account(run->s)->id.v;
+    req.mailbox = run->view->mailbox.v;
+    req.columns = f->columns;
+    if (f->sets_seen) {
+        req.columns |= FETCH_COL_FLAGS | FETCH_COL_MODSEQ;
+    }
+    if ((req.columns & FETCH_COL_RECORD) != 0) {
+        req.columns &= ~FETCH_COL_HEADERS; /* the record has them */
+    }
+    req.changed_since = f->changed_since;
+    req.max_bytes = PAGE_BYTES;
+    TRY(imap_put_uids(piece, &arena, &req.uids));
+    do {
+        TRY(fetch_page(run, f, &req, st));
+    } while (req.from_uid != 0 && run->out->err == OK);
+    return OK;
+}
+
+/* The next RUNS_PER_REQUEST runs of the set. */
+static enum err next_piece(const struct uidset *set, size_t *io_run, struct uidset *piece)
+{
+    uidset_clear(piece);
+    for (size_t i = 0; i < RUNS_PER_REQUEST && *io_run < set->n; i++, (*io_run)++) {
+        TRY(uidset_add_range(piece, set->runs[*io_run].first, set->runs[*io_run].last));
+    }
+    return OK;
+}
+
+static enum err fetch_all(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *uids,
+                          struct page_state *st)
+{
+    SCOPED_UIDSET(compact);
+    SCOPED_UIDSET(piece);
+    TRY(imap_view_compact(run->view, uids, &compact));
+    for (size_t at = 0; at < compact.n && run->out->err == OK;) {
+        TRY(next_piece(&compact, &at, &piece));
+        TRY(fetch_piece(run, f, &piece, st));
+    }
+    return OK;
+}
+
+enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *uids,
+                             uint32_t *out_missing)
+{
+    *out_missing = 0;
+    if ((f->columns & FETCH_COL_PREVIEW) != 0 && !backend_has(run->s->cfg->backend, FEATURE_PREVIEW)) {
+        return ERR_UNSUPPORTED;
+    }
+    if (f->columns == 0 && !f->content && !f->has_changed_since) {
+        fetch_local(run, f, uids);
+        return OK;
+    }
+    struct page_state st = {.wanted = uids};
+    TRY(fetch_all(run, f, uids, &st));
+    if (!f->has_changed_since) {
+        *out_missing = uidset_count(uids) - st.found;
+    }
+    return OK;
+}

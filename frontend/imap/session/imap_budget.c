@@ -1,0 +1,150 @@
+#include "frontend/imap/session/imap_budget.h"
+
+#include <pthread.h>
+
+#include "frontend/net/fiber.h"
+#include "proto/base/hash.h"
+#include "proto/base/hmap.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/outage.h"
+
+#define WAIT_STEP_MS 10
+
+METRIC_GAUGE(metric_used, "pillarbox_imap_budget_used_bytes", "Memory that sorting, threading and inflating hold now");
+METRIC_COUNTER(metric_refused, "pillarbox_imap_budget_refusals_total",
+               "Times that imap.memory_budget had no room for a session");
+
+/* An account that holds memory. Its id is its hash. */
+struct holder {
+    struct hmap_node node;
+    size_t bytes;
+};
+
+static struct {
+    pthread_mutex_t lock;
+    struct hmap holders;
+    size_t bytes;
+} budget = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+void imap_budget_metrics_register(void)
+{
+    metric_register(&metric_used);
+    metric_register(&metric_refused);
+}
+
+size_t imap_budget_cache_bytes(const struct imap_server_config *cfg)
+{
+    return cfg->budget_bytes / 4;
+}
+
+/* What all grants may hold together when one of this size is given. */
+static size_t total_bytes_max(const struct imap_server_config *cfg, size_t grant_bytes)
+{
+    size_t for_small = grant_bytes > IMAP_BUDGET_SMALL_BYTES ? cfg->budget_bytes / 16 : 0;
+    return cfg->budget_bytes - imap_budget_cache_bytes(cfg) - for_small;
+}
+
+size_t imap_budget_grant_bytes_max(const struct imap_server_config *cfg)
+{
+    return total_bytes_max(cfg, SIZE_MAX) / 2;
+}
+
+/* --- with the lock held --- */
+
+static struct holder *holder_find(struct account_id account)
+{
+    struct hmap_node *n = hmap_first(&budget.holders, account.v);
+    return n == NULL ? NULL : HMAP_ENTRY(n, struct holder, node);
+}
+
+static struct holder *holder_new(struct account_id account)
+{
+    struct holder *h = mem_zalloc(sizeof(*h));
+    if (h != NULL && hmap_insert(&budget.holders, &h->node, account.v) != OK) {
+        mem_free(h);
+        return NULL;
+    }
+    return h;
+}
+
+static enum err charge(struct account_id account, size_t more, size_t total_max)
+{
+    struct holder *h = holder_find(account);
+    size_t held = h == NULL ? 0 : h->bytes;
+    if (budget.bytes + more > total_max || held + more > total_max / 2) {
+        return ERR_OVERLOAD;
+    }
+    if (h == NULL && (h = holder_new(account)) == NULL) {
+        return ERR_NOMEM;
+    }
+    h->bytes += more;
+    budget.bytes += more;
+    metric_add(&metric_used, (int64_t)more);
+    return OK;
+}
+
+static void refund(struct account_id account, size_t less)
+{
+    struct holder *h = holder_find(account);
+    h->bytes -= less;
+    budget.bytes -= less;
+    metric_add(&metric_used, -(int64_t)less);
+    if (h->bytes == 0) {
+        hmap_remove(&budget.holders, &h->node);
+        mem_free(h);
+    }
+}
+
+/* --- grants --- */
+
+static void grant_shrink(struct imap_grant *grant, size_t bytes)
+{
+    if (bytes == grant->bytes) {
+        return;
+    }
+    (void)pthread_mutex_lock(&budget.lock); /* cannot fail: not recursive, initialised */
+    refund(grant->account, grant->bytes - bytes);
+    (void)pthread_mutex_unlock(&budget.lock);
+    grant->bytes = bytes;
+}
+
+enum err imap_budget_try(const struct imap_server_config *cfg, struct account_id account, size_t bytes,
+                         struct imap_grant *grant)
+{
+    if (bytes <= grant->bytes) {
+        grant_shrink(grant, bytes);
+        return OK;
+    }
+    size_t total_max = total_bytes_max(cfg, bytes);
+    if (bytes > total_max / 2) {
+        return ERR_LIMIT;
+    }
+    (void)pthread_mutex_lock(&budget.lock);
+    enum err e = charge(account, bytes - grant->bytes, total_max);
+    (void)pthread_mutex_unlock(&budget.lock);
+    if (e == OK) {
+        *grant = (struct imap_grant){.account = account, .bytes = bytes};
+    }
+    return e;
+}
+
+enum err imap_budget_take(const struct imap_server_config *cfg, struct account_id account, size_t bytes,
+                          struct imap_grant *grant)
+{
+    enum err e = imap_budget_try(cfg, account, bytes, grant);
+    for (uint64_t waited_ms = 0; e == ERR_OVERLOAD && waited_ms < cfg->budget_wait_ms; waited_ms += WAIT_STEP_MS) {
+        fiber_sleep(WAIT_STEP_MS);
+        e = imap_budget_try(cfg, account, bytes, grant);
+    }
+    if (e != OK) {
+        metric_inc(&metric_refused);
+        outage_note_doubtful(OUTAGE_IMAP_MEMORY, hash_table_key(&account.v, sizeof(account.v)));
+    }
+    return e;
+}
+
+void imap_budget_give(struct imap_grant *grant)
+{
+    grant_shrink(grant, 0);
+}

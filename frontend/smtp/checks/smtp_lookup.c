@@ -1,0 +1,201 @@
+#include "frontend/smtp/checks/smtp_lookup.h"
+
+#include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/identity.h"
+#include "frontend/mail/submit_srs.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define ARENA_BYTES (1024 * 1024)
+
+enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
+{
+    if (s->authenticated && slice_ieq_str(domain, mail_address_domain(s->account.name))) {
+        *out_ours = true;
+        return OK;
+    }
+    return identity_domain_is_ours(s->cfg->backend, s->account.name, domain, out_ours);
+}
+
+size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account != 0) {
+            n++;
+        }
+    }
+    return n;
+}
+
+bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r)
+{
+    return r->n_targets == 1 && r->targets[0]->relayed;
+}
+
+/* An answer with one target elsewhere. The texts outlive it. */
+static enum err answer_remote(const char *address, const char *alias, struct arena *arena,
+                              const Pb__ReadResolveResult **out)
+{
+    struct {
+        Pb__ReadResolveResult result;
+        Pb__ResolvedTarget target;
+        Pb__ResolvedTarget *targets[1];
+    } *a = arena_alloc(arena, sizeof(*a));
+    TRY_ALLOC(a);
+    pb__read_resolve_result__init(&a->result);
+    pb__resolved_target__init(&a->target);
+    a->target.remote_address = (char *)(uintptr_t)address;
+    a->target.alias = (char *)(uintptr_t)alias;
+    a->targets[0] = &a->target;
+    a->result.targets = a->targets;
+    a->result.n_targets = 1;
+    *out = &a->result;
+    return OK;
+}
+
+/* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
+ * host or of a domain that it belongs to, else of any domain here that is no tenant's. */
+static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena,
+                                const Pb__ReadResolveResult **out)
+{
+    if (s->cfg->postmaster != NULL && s->cfg->postmaster[0] != '\0') {
+        return backend_resolve_with(s->cfg->backend, slice_str(s->cfg->postmaster), mode, arena, out);
+    }
+    for (const char *domain = s->cfg->hostname; domain != NULL; domain = strchr(domain, '.')) {
+        if (domain[0] == '.') {
+            domain++;
+        }
+        const char *address = arena_printf(arena, "postmaster@%s", domain);
+        TRY_ALLOC(address);
+        TRY(backend_resolve_with(s->cfg->backend, slice_str(address), mode, arena, out));
+        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !(*out)->pending) {
+            return OK;
+        }
+    }
+    return backend_resolve_with(s->cfg->backend, slice_str("postmaster"), mode, arena, out);
+}
+
+static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
+                           const Pb__ReadResolveResult **io_r, const char **out_sender)
+{
+    const char *address = to->mailbox;
+    TRY(submit_srs_follow(s->cfg->backend, arena, &address, io_r));
+    if (address == to->mailbox) {
+        return OK;
+    }
+    *out_sender = arena_strdup(s->envelope.arena, address);
+    TRY_ALLOC(*out_sender);
+    if ((*io_r)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return answer_remote(address, to->mailbox, arena, io_r);
+    }
+    return OK;
+}
+
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, enum resolve_mode mode,
+                          struct arena *arena, const Pb__ReadResolveResult **out, const char **out_srs_sender)
+{
+    bool ours = true;
+    if (to->bare) {
+        return find_postmaster(s, mode, arena, out);
+    }
+    if (s->authenticated) {
+        TRY(smtp_lookup_domain(s, slice_str(mail_address_domain(to->lookup)), &ours));
+    }
+    if (!ours) {
+        return answer_remote(to->mailbox, "", arena, out);
+    }
+    TRY(backend_resolve_with(s->cfg->backend, slice_str(to->lookup), mode, arena, out));
+    if ((*out)->pending && s->authenticated) { /* the answer for the domain may have been an older one */
+        TRY(backend_resolved_for(s->cfg->backend, s->account.name, arena, out));
+        if (!(*out)->pending) {
+            return answer_remote(to->mailbox, "", arena, out);
+        }
+    } else if ((*out)->yielding) { /* the mail is for the new owner, who has no users yet */
+        return ERR_UNAVAILABLE;
+    }
+    if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return OK;
+    }
+    if (smtp_lookup_is_relayed(*out) && (*out)->n_aliases == 0) { /* it goes on with its capitals and quotes */
+        (*out)->targets[0]->remote_address = (char *)(uintptr_t)to->mailbox;
+        (*out)->targets[0]->alias = "";
+    }
+    return follow_srs(s, to, arena, out, out_srs_sender);
+}
+
+const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r)
+{
+    const Pb__ReadResolveResult *forwarded = r->forwarded;
+    /* Where forwards cannot be followed, the accounts keep their mail. */
+    if (forwarded != NULL && forwarded->n_targets > 0 &&
+        (s->cfg->relay_accept || smtp_lookup_count_local(forwarded) == forwarded->n_targets)) {
+        return forwarded;
+    }
+    return r;
+}
+
+/* --- after the RCPT --- */
+
+static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
+                             struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    struct smtp_path to;
+    struct slice rest;
+    const char *srs_sender;
+    const char *path = arena_printf(arena, "<%s>", rcpt->address);
+    TRY_ALLOC(path);
+    TRY(smtp_path_parse(slice_str(path), false, &to, &rest));
+    TRY(smtp_lookup_rcpt(s, &to, mode, arena, out, &srs_sender));
+    *out = smtp_lookup_follow(s, *out);
+    return OK;
+}
+
+static bool has_account(const Pb__ReadResolveResult *r, struct account_id account)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == account.v) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err check_owner(struct smtp_session *s, const struct smtp_rcpt *rcpt)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadResolveResult *r;
+    size_t kept = 0;
+    TRY(rcpt_resolve(s, rcpt, RESOLVE_CACHED, &arena, &r));
+    for (uint32_t i = 0; i < rcpt->n; i++) {
+        kept += has_account(r, s->envelope.targets[rcpt->targets[i]].account);
+    }
+    return kept < rcpt->n && r->n_targets > kept + rcpt->n_remotes ? ERR_NOTFOUND : OK;
+}
+
+enum err smtp_lookup_check_owners(struct smtp_session *s)
+{
+    for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
+        const struct smtp_rcpt *rcpt = &s->envelope.rcpts[i];
+        if (rcpt->n > 0 && rcpt->srs_sender == NULL) {
+            TRY(check_owner(s, rcpt));
+        }
+    }
+    return OK;
+}
+
+bool smtp_lookup_is_unknown(struct smtp_session *s, const struct smtp_rcpt *r)
+{
+    const struct smtp_rcpt *rcpts = r == NULL ? s->envelope.rcpts : r;
+    const uint32_t n = r == NULL ? s->envelope.n_rcpts : 1;
+    bool unknown = true;
+    for (uint32_t i = 0; i < n; i++) {
+        SCOPED_ARENA(arena, ARENA_BYTES);
+        const Pb__ReadResolveResult *found;
+        if (rcpt_resolve(s, &rcpts[i], RESOLVE_FRESH, &arena, &found) != OK) {
+            return false;
+        }
+        unknown = unknown && found->n_targets == 0 && !found->no_domains;
+    }
+    return unknown;
+}

@@ -1,0 +1,277 @@
+#include "frontend/smtp/envelope/smtp_envelope.h"
+
+#include <string.h>
+
+#include "frontend/smtp/envelope/smtp_envelope_internal.h"
+#include "proto/mail/queue.h"
+
+/* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards are committed
+ * separately, so each keeps its own target. */
+static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, struct account_id account,
+                        const char *mailbox, uint32_t *out)
+{
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        const struct smtp_target *t = &e->targets[i];
+        if (t->commit_shard == commit_shard && t->account.v == account.v && strcmp(t->mailbox, mailbox) == 0) {
+            *out = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An LMTP recipient that needs no queue never shares a SEND, whose answer could not refuse it alone. */
+static enum err find_commit_shard(struct smtp_envelope *e, const struct smtp_commit_shard *wanted, uint32_t *out)
+{
+    for (uint32_t i = 0; i < e->n_commit_shards; i++) {
+        if (!e->per_rcpt ||
+            (e->commit_shards[i].shard.v == wanted->shard.v && e->commit_shards[i].queues == wanted->queues)) {
+            *out = i;
+            return OK;
+        }
+    }
+    if (e->n_commit_shards == SMTP_COMMIT_SHARDS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(smtp_envelope_grow(e, (void **)&e->commit_shards, &e->cap_commit_shards, e->n_commit_shards + 1,
+                           sizeof(*e->commit_shards)));
+    e->commit_shards[e->n_commit_shards] = *wanted;
+    *out = e->n_commit_shards++;
+    return OK;
+}
+
+/* queues: the RCPT needs the queue, whatever its targets. */
+static enum err choose_commit_shard(struct smtp_envelope *e, const Pb__ReadResolveResult *to, bool queues,
+                                    uint32_t *out)
+{
+    struct smtp_commit_shard commit_shard = {.shard = e->shard, .queues = queues};
+    for (size_t i = 0; i < to->n_targets; i++) {
+        const Pb__ResolvedTarget *t = to->targets[i];
+        uint64_t account = t->account;
+        if (account == 0 && e->relays) {
+            commit_shard.queues = true;
+            account = t->forwarder;
+        }
+        if (commit_shard.account.v == 0 && account != 0) {
+            commit_shard.account.v = account;
+            commit_shard.shard.v = t->shard;
+        }
+    }
+    TRY(find_commit_shard(e, &commit_shard, out));
+    if (!commit_shard.queues || e->user == NULL || e->n_mails > 0) {
+        return OK;
+    }
+    e->commit_shards[*out] = (struct smtp_commit_shard){.shard = e->shard, .account = e->user_account, .queues = true};
+    return smtp_envelope_add_user_mail(e);
+}
+
+uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].commit_shard == commit_shard && e->targets[i].shard.v == shard.v) {
+            n++;
+        }
+    }
+    return n;
+}
+
+/* The rows of a commit shard's entry: recipients of its own shard, and handoffs. */
+static uint32_t count_rows(const struct smtp_envelope *e, uint32_t commit_shard)
+{
+    uint32_t shard = e->commit_shards[commit_shard].shard.v;
+    uint32_t rows = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        const struct smtp_target *t = &e->targets[i];
+        if (t->commit_shard == commit_shard && (t->first || t->shard.v == shard)) {
+            rows++;
+        }
+    }
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (e->mails[i].commit_shard == commit_shard && e->mails[i].shard.v != shard) {
+            rows++;
+        }
+    }
+    return rows;
+}
+
+static enum err copy_texts(struct arena *a, const Pb__ResolvedTarget *t, const char *mailbox, struct smtp_target *out)
+{
+    out->mailbox = arena_strdup(a, mailbox);
+    out->name = arena_strdup(a, t->name);
+    out->alias = arena_strdup(a, t->alias);
+    if (out->mailbox == NULL || out->name == NULL || out->alias == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* may_wait: the recipient is an alias that reaches others, too. */
+static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t, const struct smtp_rcpt *r,
+                           bool may_wait, uint32_t *out)
+{
+    struct smtp_target n = {.dsn = r->dsn,
+                            .account = {t->account},
+                            .shard = {t->shard},
+                            .commit_shard = r->commit_shard,
+                            .address = r->address,
+                            .may_wait = may_wait,
+                            .has_senders = t->has_senders,
+                            .has_sieve = t->has_sieve,
+                            .has_vacation = t->has_vacation};
+    const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
+    if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
+        e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
+        return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
+    }
+    uint32_t in_shard = smtp_envelope_count_shard(e, n.commit_shard, n.shard);
+    if (e->n_targets + e->n_remotes >= e->targets_max || in_shard == SMTP_COMMIT_SHARD_TARGETS_MAX) {
+        return ERR_LIMIT;
+    }
+    n.first = in_shard == 0;
+    TRY(smtp_envelope_charge(e, strlen(mailbox) + strlen(r->address) + strlen(r->dsn.orcpt) + 32));
+    TRY(smtp_envelope_grow(e, (void **)&e->targets, &e->cap_targets, e->n_targets + 1, sizeof(*e->targets)));
+    TRY(copy_texts(e->arena, t, mailbox, &n));
+    e->targets[e->n_targets] = n;
+    *out = e->n_targets++;
+    return OK;
+}
+
+static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const char *address, bool elsewhere)
+{
+    struct smtp_missed *m = &r->missed[r->n_missed];
+    if (e->n_missed >= e->targets_max) {
+        return ERR_LIMIT;
+    }
+    if (r->n_missed < SMTP_COMMIT_SHARD_TARGETS_MAX) {
+        TRY(smtp_envelope_charge(e, strlen(address) + strlen(r->address) + strlen(r->dsn.orcpt) + 64));
+    }
+    m->address = arena_strdup(e->arena, address);
+    m->elsewhere = elsewhere;
+    TRY_ALLOC(m->address);
+    r->n_missed++;
+    e->n_missed++;
+    return OK;
+}
+
+static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ResolvedTarget *t)
+{
+    enum err err = ERR_INVAL;
+    if (e->relays) {
+        err = smtp_envelope_add_remote(e, r, t, &r->remotes[r->n_remotes]);
+    }
+    if (err == ERR_INVAL) {
+        return add_missed(e, r, t->remote_address, true);
+    }
+    TRY(err);
+    r->n_remotes++;
+    return OK;
+}
+
+/* Mail is never refused for a reply, so those beyond the limit send none. */
+static enum err add_answering(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t)
+{
+    struct smtp_target n = {.account = {t->account},
+                            .shard = {t->shard},
+                            .commit_shard = r->commit_shard,
+                            .address = r->address,
+                            .has_senders = t->has_senders};
+    if (e->n_answering >= e->targets_max) {
+        return OK;
+    }
+    TRY(smtp_envelope_grow(e, (void **)&e->answering, &e->cap_answering, e->n_answering + 1, sizeof(*e->answering)));
+    TRY(copy_texts(e->arena, t, "", &n));
+    e->answering[e->n_answering++] = n;
+    return OK;
+}
+
+static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
+{
+    size_t reached = 0;
+    for (size_t i = 0; i < to->n_targets; i++) {
+        if (to->targets[i]->account != 0 || e->relays) {
+            reached++;
+        }
+    }
+    for (size_t i = 0; i < to->n_targets; i++) {
+        const Pb__ResolvedTarget *t = to->targets[i];
+        if (r->n + r->n_remotes > 0) { /* one target answers for the success of an alias (RFC 3461, 5.2.7.3) */
+            r->dsn.notify = smtp_options_without_success(r->dsn.notify);
+        }
+        if (t->account == 0) {
+            TRY(add_elsewhere(e, r, t));
+        } else {
+            TRY(add_target(e, t, r, e->copies_wait && reached > 1, &r->targets[r->n]));
+            r->n++;
+        }
+    }
+    for (size_t i = 0; i < to->n_nobody; i++) {
+        TRY(add_missed(e, r, to->nobody[i], false));
+    }
+    for (size_t i = 0; i < to->n_answering; i++) {
+        TRY(add_answering(e, r, to->answering[i]));
+    }
+    return OK;
+}
+
+bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_rcpt_options *options)
+{
+    bool dsn = options->notify != 0 || options->orcpt.n > 0 || e->options.envid[0] != '\0' ||
+               (e->options.flags & (QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS)) != 0;
+    bool success = (options->notify & QUEUE_NOTIFY_SUCCESS) != 0; /* servers give the other parameters routinely */
+    return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy;
+}
+
+/* Whether the commit shard's request has a row for each target, and for each missing alias member that needs a DSN. An
+ * alias with too many missing members could never get mail, so the first recipient is accepted without those rows. */
+static bool rows_fit(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    uint32_t missed = e->n_rcpts == 0 ? 0 : r->n_missed;
+    for (uint32_t i = 0; i < e->n_rcpts && e->n_missed > 0; i++) {
+        missed += e->rcpts[i].commit_shard == r->commit_shard ? e->rcpts[i].n_missed : 0;
+    }
+    return count_rows(e, r->commit_shard) + missed <= SMTP_COMMIT_SHARD_TARGETS_MAX;
+}
+
+static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
+                         const Pb__ReadResolveResult *to)
+{
+    struct smtp_rcpt r = {.dsn.notify = options->notify};
+    r.targets = arena_calloc(e->arena, 2 * to->n_targets, sizeof(*r.targets));
+    r.missed = arena_calloc(e->arena, to->n_targets + to->n_nobody, sizeof(*r.missed));
+    r.address = arena_strdup(e->arena, address);
+    r.dsn.orcpt = arena_slice_str(e->arena, options->orcpt);
+    if (r.targets == NULL || r.missed == NULL || r.address == NULL || r.dsn.orcpt == NULL) {
+        return ERR_NOMEM;
+    }
+    r.remotes = r.targets + to->n_targets;
+    TRY(choose_commit_shard(e, to, smtp_envelope_needs_queue(e, options), &r.commit_shard));
+    TRY(add_all(e, &r, to));
+    if (r.n + r.n_remotes == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (e->n_rcpts >= e->targets_max || !rows_fit(e, &r)) {
+        return ERR_LIMIT;
+    }
+    TRY(smtp_envelope_grow(e, (void **)&e->rcpts, &e->cap_rcpts, e->n_rcpts + 1, sizeof(*e->rcpts)));
+    e->rcpts[e->n_rcpts++] = r;
+    return OK;
+}
+
+enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
+                           const Pb__ReadResolveResult *to)
+{
+    const struct smtp_envelope before = *e;
+    struct smtp_commit_shard first = {0}; /* a submission's may move */
+    if (e->n_commit_shards > 0) {
+        first = e->commit_shards[0];
+    }
+    enum err err = add_rcpt(e, address, options, to);
+    if (err != OK) {
+        *e = before;
+        if (e->n_commit_shards > 0) {
+            e->commit_shards[0] = first;
+        }
+    }
+    return err;
+}

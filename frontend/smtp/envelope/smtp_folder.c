@@ -1,0 +1,31 @@
+#include "frontend/smtp/envelope/smtp_folder.h"
+
+#include "frontend/backend/folders.h"
+#include "frontend/smtp/envelope/smtp_envelope_internal.h"
+#include "proto/mail/flags.h"
+
+#define JUNK_NAME_BYTES_FREE 13 /* the log entry has room for such a name and its use with each recipient */
+
+char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena)
+{
+    const struct account_ref owner = {.id = {t->account}, .shard = {t->shard}};
+    struct folder found;
+    enum err e = folders_find_similar(b, &owner, t->detail, arena, &found);
+    if (e == OK) {
+        return found.name;
+    }
+    bool none = e == ERR_NOTFOUND || e == ERR_INVAL; /* ERR_INVAL: no folder can have such a name */
+    return arena_strdup(arena, none ? "" : t->detail);
+}
+
+enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t)
+{
+    static char usual[] = "Junk";
+    const struct account_ref owner = {.id = t->account, .shard = t->shard};
+    TRY(folders_name_for_use(b, &owner, SPECIAL_USE_JUNK, e->arena, &t->mailbox));
+    if (strlen(t->mailbox) > JUNK_NAME_BYTES_FREE && smtp_envelope_charge(e, strlen(t->mailbox)) != OK) {
+        t->mailbox = usual;
+    }
+    t->special_use = folders_use_to_request(b, SPECIAL_USE_JUNK);
+    return OK;
+}

@@ -1,0 +1,401 @@
+#include "frontend/smtp/message/smtp_content.h"
+
+#include "frontend/net/fiber.h"
+#include "frontend/smtp/checks/smtp_lookup.h"
+#include "frontend/smtp/checks/smtp_sender.h"
+#include "frontend/smtp/checks/smtp_srs.h"
+#include "frontend/smtp/message/smtp_verdict.h"
+#include "frontend/smtp/syntax/smtp_trace.h"
+#include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/mail/trace_id.h"
+#include "proto/message/utf8.h"
+
+#define FIELDS_BYTES_MAX 2048
+
+void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
+{
+    memset(c, 0, sizeof(*c));
+    c->session = s;
+    c->verdict = smtp_status_of(OK, false);
+    smtp_head_init(&c->head);
+    smtp_inspect_init(&c->inspect, s);
+    submit_content_init(&c->outgoing, &s->cfg->submit);
+    c->outgoing.client_ip = conn_peer_ip(s->conn);
+    buf_init(&c->date, FIELDS_BYTES_MAX / 4);
+    buf_init(&c->message_id, FIELDS_BYTES_MAX / 4);
+}
+
+static void content_release(struct smtp_content *c)
+{
+    smtp_inspect_fini(&c->inspect);
+    smtp_binary_fini(&c->binary);
+    downgrade_free(c->downgrade);
+    c->downgrade = NULL;
+    smtp_body_fini(&c->body);
+    submit_content_fini(&c->outgoing);
+}
+
+void smtp_content_fini(struct smtp_content *c)
+{
+    content_release(c);
+    smtp_head_fini(&c->head);
+    buf_fini(&c->date);
+    buf_fini(&c->message_id);
+}
+
+void smtp_content_refuse(struct smtp_content *c, struct smtp_status why)
+{
+    c->verdict = why;
+    content_release(c);
+}
+
+static void refuse_on_error(struct smtp_content *c, enum err err)
+{
+    if (err != OK) {
+        smtp_content_refuse(c, smtp_status_of(err, c->session->cfg->quota_permanent));
+    }
+}
+
+static bool takes_more(const struct smtp_content *c)
+{
+    return !smtp_content_refused(c) && !smtp_body_upload_failed(&c->body);
+}
+
+/* Gives bytes in their final form to storage, and to the signer if the message is queued. */
+static enum err write_bytes(struct smtp_content *c, struct slice bytes)
+{
+    if (c->session->envelope.n_mails > 0) {
+        TRY(submit_content_write(&c->outgoing, bytes));
+        c->body.signer_bytes = submit_content_bytes(&c->outgoing);
+    }
+    return smtp_body_write(&c->body, bytes);
+}
+
+/* --- the beginning --- */
+
+static void record_delivered_to(void *session, struct slice address)
+{
+    struct smtp_session *s = session;
+    smtp_envelope_mark_loop(&s->envelope, address);
+}
+
+static enum err write_downgraded(void *content, struct slice bytes)
+{
+    return write_bytes(content, bytes);
+}
+
+/* A server on the way would change 8-bit text and long lines, and so break our signature. */
+static enum err downgrade_begin(struct smtp_content *c)
+{
+    const struct smtp_session *s = c->session;
+    const struct downgrade_config config = {.write = write_downgraded,
+                                            .user = c,
+                                            .place = s->cfg->spool,
+                                            .utf8 = s->envelope.options.utf8,
+                                            .keep_signed = true};
+    if (config.place == NULL) {
+        return OK;
+    }
+    return downgrade_new(&config, &c->downgrade);
+}
+
+static enum err prepare_submission(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    const struct smtp_envelope *e = &s->envelope;
+    int64_t date_s = smtp_session_wall_s(s);
+    if (e->options.release_ms != 0) {
+        date_s = (int64_t)(e->options.release_ms / 1000);
+    }
+    TRY(smtp_trace_date(date_s, &c->date));
+    TRY(smtp_trace_message_id(e->id, s->cfg->hostname, &c->message_id));
+    c->head.sender = smtp_sender_field;
+    c->head.keeps_bcc = e->sent_copy;
+    c->head.add_date = buf_slice(&c->date);
+    c->head.add_message_id = buf_slice(&c->message_id);
+    if (e->n_remotes > 0) {
+        TRY(downgrade_begin(c));
+        return submit_content_begin_signed(&c->outgoing);
+    }
+    return OK;
+}
+
+void smtp_content_begin(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    c->head.user = s;
+    c->inspected = smtp_inspect_wanted(s);
+    /* A trusted server's Authentication-Results are its own to make, and smtp_inspect.h handles those of spooled
+     * mail. */
+    if (s->role == SMTP_ROLE_SUBMISSION || (!c->inspected && smtp_session_from_outside(s))) {
+        c->head.hostname = slice_str(smtp_session_authserv_id(s));
+    }
+    if (s->envelope.n_remotes > 0) {
+        c->head.delivered_to = record_delivered_to;
+    }
+    refuse_on_error(c, smtp_body_begin(&c->body, s));
+    if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
+        refuse_on_error(c, prepare_submission(c));
+    }
+    if (s->envelope.options.binary && !smtp_content_refused(c)) {
+        refuse_on_error(c, smtp_binary_init(&c->binary, smtp_session_bare(s)));
+    }
+}
+
+/* --- the bytes --- */
+
+static enum err write_converted(struct smtp_content *c, struct smtp_status st, const struct buf *lines)
+{
+    if (st.code != 250) {
+        smtp_content_refuse(c, st);
+        return OK;
+    }
+    TRY(write_bytes(c, buf_slice(lines)));
+    return smtp_body_charge_memory(&c->body, msg_binary_memory(c->binary.parts));
+}
+
+/* The client's bytes, which follow our fields. They may get the message refused. */
+static enum err write_incoming(struct smtp_content *c, struct slice bytes)
+{
+    if (c->downgrade != NULL) { /* submission does not offer BINARYMIME */
+        TRY(downgrade_feed(c->downgrade, bytes));
+        return smtp_body_charge_memory(&c->body, downgrade_memory(c->downgrade));
+    }
+    if (!c->session->envelope.options.binary) {
+        return write_bytes(c, bytes);
+    }
+    SCOPED_BUF(lines, SMTP_BINARY_OUT_BYTES_MAX);
+    return write_converted(c, smtp_binary_feed(&c->binary, bytes, &lines), &lines);
+}
+
+/* Authentication-Results stands above our Received (RFC 8601, 4). */
+static enum err write_results(struct smtp_content *c)
+{
+    if (c->outgoing.results.n == 0) {
+        return OK;
+    }
+    TRY(write_bytes(c, slice_str("Authentication-Results: ")));
+    TRY(write_bytes(c, c->outgoing.results));
+    return write_bytes(c, slice_str("\r\n"));
+}
+
+static enum err write_trace(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    struct smtp_trace t = {
+        .hostname = s->cfg->hostname,
+        .id = s->envelope.id,
+        .helo = s->helo,
+        .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
+        .name = s->xclient.name,
+        .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
+        .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
+        .reverse_path = s->envelope.reverse_path,
+        .now_s = smtp_session_wall_s(s),
+        .lmtp = s->role == SMTP_ROLE_LMTP,
+        .extended = s->xclient.proto == SMTP_XCLIENT_PROTO_UNKNOWN ? s->extended
+                                                                   : s->xclient.proto == SMTP_XCLIENT_PROTO_EXTENDED,
+        .authenticated = s->authenticated,
+        .utf8 = s->envelope.options.utf8,
+    };
+    SCOPED_BUF(b, 4096);
+    if (s->envelope.n_remotes > 0 && !utf8_is_ascii(slice_str(t.mailbox))) {
+        t.mailbox = NULL; /* the next server shall not need SMTPUTF8 for a field of ours */
+    }
+    TRY(smtp_trace_format(&t, &b));
+    struct slice fields = buf_slice(&b);
+    c->outgoing.skip = (uint32_t)slice_find(fields, '\n') + 1; /* Return-Path is for mailboxes only */
+    TRY(smtp_body_write(&c->body, slice_sub(fields, 0, c->outgoing.skip)));
+    TRY(write_results(c));
+    return write_bytes(c, slice_sub(fields, c->outgoing.skip, fields.n));
+}
+
+static enum err check_header(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    const struct smtp_head_people people = smtp_head_people_of(&c->head);
+    struct identity_authors authors = {.domain = NULL};
+    struct smtp_status st = c->verdict;
+    if (c->head.received > s->cfg->received_max) {
+        st = (struct smtp_status){554, "5.4.6", "too many hops, this message is in a loop"};
+    } else if (smtp_envelope_loops(&s->envelope, NULL)) {
+        st = smtp_status_of_loop();
+    } else if (s->role == SMTP_ROLE_SUBMISSION) {
+        st = smtp_sender_check_authors(s, &people, &authors);
+        c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
+        c->inspected = c->inspected || c->inspect.verifies;
+        c->outgoing.flags |= authors.pending ? QUEUE_FLAG_PENDING : 0;
+    }
+    if (st.code == 250) {
+        st = smtp_srs_check(s, c->head.auto_submitted);
+    }
+    if (st.code != 250) {
+        smtp_content_refuse(c, st);
+    }
+    if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.spools)) {
+        return OK;
+    }
+    return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
+}
+
+/* Text without a header may be of any length. A header that is too long to be kept in memory cannot be checked. */
+static enum err write_for_inspection(struct smtp_content *c, struct slice bytes)
+{
+    TRY(smtp_inspect_write(&c->inspect, bytes));
+    if (c->inspect.mail.state == SPOOLED_CUT && c->head.state != SMTP_HEAD_BODY &&
+        smtp_session_from_outside(c->session)) {
+        smtp_content_refuse(c, (struct smtp_status){552, "5.3.4", "the header is too large"});
+        return OK;
+    }
+    return smtp_body_charge_memory(&c->body, smtp_inspect_memory(&c->inspect));
+}
+
+static enum err pass_on(struct smtp_content *c, struct slice bytes)
+{
+    if (c->inspected) {
+        return write_for_inspection(c, bytes);
+    }
+    if (c->outgoing.skip == 0) {
+        TRY(write_trace(c));
+    }
+    return write_incoming(c, bytes);
+}
+
+/* What the header filter has let through. */
+static enum err write_filtered(struct smtp_content *c, struct slice bytes)
+{
+    if (c->head.state == SMTP_HEAD_BODY) {
+        TRY(check_header(c));
+    } else if (smtp_inspect_may_verify_submission(c->session)) { /* its author is not known yet */
+        c->inspected = true;
+    }
+    if (smtp_content_refused(c)) {
+        return OK;
+    }
+    if (c->head.state == SMTP_HEAD_BODY) {
+        c->session->envelope.sent_bcc = smtp_head_bcc(&c->head);
+        TRY(smtp_body_end_header(&c->body));
+    }
+    return pass_on(c, bytes);
+}
+
+static enum err keep_content(struct smtp_content *c, struct slice bytes)
+{
+    if (c->head.state == SMTP_HEAD_BODY) {
+        return pass_on(c, bytes);
+    }
+    SCOPED_BUF(filtered, bytes.n + FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
+    uint8_t *scratch;
+    TRY(buf_reserve(&filtered, bytes.n, &scratch)); /* or it grows line by line */
+    TRY(smtp_head_feed(&c->head, bytes, &filtered));
+    return write_filtered(c, buf_slice(&filtered));
+}
+
+void smtp_content_write(struct smtp_content *c, struct slice bytes)
+{
+    c->bytes += bytes.n;
+    if (c->bytes > c->session->cfg->message_bytes_max) {
+        refuse_on_error(c, ERR_LIMIT);
+    }
+    if (takes_more(c)) {
+        refuse_on_error(c, keep_content(c, bytes));
+    }
+}
+
+/* --- the end --- */
+
+static enum err finish_header(struct smtp_content *c)
+{
+    SCOPED_BUF(filtered, FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
+    TRY(smtp_head_finish(&c->head, &filtered));
+    return write_filtered(c, buf_slice(&filtered));
+}
+
+static enum err write_spooled(struct smtp_content *c)
+{
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
+    struct slice piece = slice_make(NULL, 0);
+    c->outgoing.verdicts = smtp_inspect_verdicts(&c->inspect);
+    c->outgoing.results = buf_slice(&c->inspect.results);
+    if (c->session->envelope.n_mails > 0 && !c->session->authenticated) {
+        submit_content_begin_sealed(&c->outgoing, c->session->envelope.id);
+    }
+    TRY(write_trace(c));
+    for (uint64_t at = 0; takes_more(c) && at < spooled_bytes(&c->inspect.mail); at += piece.n) {
+        TRY(spooled_read(&c->inspect.mail, at, &scratch, &piece));
+        TRY(write_incoming(c, piece));
+        fiber_yield();
+    }
+    spooled_fini(&c->inspect.mail);
+    return OK;
+}
+
+static enum err check_spooled(struct smtp_content *c)
+{
+    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies) {
+        return write_spooled(c);
+    }
+    TRY(smtp_inspect_finish(&c->inspect));
+    struct smtp_status st = smtp_verdict(c->session, &c->inspect.mail, smtp_inspect_verdicts(&c->inspect));
+    if (st.code != 250 || c->session->envelope.discarded) {
+        smtp_content_refuse(c, st);
+        return OK;
+    }
+    if (conn_gone(c->session->conn)) { /* the client can hear no reply, and will send the message again */
+        return ERR_CLOSED;
+    }
+    if (smtp_session_from_outside(c->session)) {
+        TRY(spooled_end_cut_header(&c->inspect.mail));
+    }
+    return write_spooled(c);
+}
+
+static enum err finish_binary(struct smtp_content *c)
+{
+    SCOPED_BUF(lines, SMTP_BINARY_OUT_BYTES_MAX);
+    return write_converted(c, smtp_binary_finish(&c->binary, &lines), &lines);
+}
+
+static enum err sign_and_commit(struct smtp_content *c)
+{
+    const struct smtp_mail_options *o = &c->session->envelope.options;
+    if (o->utf8 && c->head.has_8bit) {
+        c->outgoing.flags |= QUEUE_FLAG_UTF8;
+    }
+    if (c->head.tls_optional && (o->flags & QUEUE_FLAG_REQUIRETLS) == 0) { /* RFC 8689, 4.1 */
+        c->outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
+    }
+    TRY(submit_content_end(&c->outgoing));
+    if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */
+        c->session->envelope.message_id =
+            arena_slice_str(c->session->envelope.arena, trace_id_bare(smtp_head_id(&c->head)));
+    }
+    smtp_body_deliver(&c->body, &c->outgoing);
+    return OK;
+}
+
+void smtp_content_commit(struct smtp_content *c)
+{
+    uint64_t begin_us = clock_perf_us();
+    /* When storage has failed in the middle of the header, half a From field is no reason to refuse for good. */
+    if (takes_more(c) && c->head.state != SMTP_HEAD_BODY) {
+        refuse_on_error(c, finish_header(c));
+    }
+    if (!smtp_content_refused(c)) {
+        refuse_on_error(c, smtp_lookup_check_owners(c->session));
+    }
+    if (!smtp_content_refused(c) && c->inspected) {
+        refuse_on_error(c, check_spooled(c));
+    }
+    if (takes_more(c) && c->downgrade != NULL) {
+        refuse_on_error(c, downgrade_finish(c->downgrade));
+    }
+    if (takes_more(c) && c->session->envelope.options.binary && !c->session->envelope.discarded) {
+        refuse_on_error(c, finish_binary(c));
+    }
+    if (!smtp_content_refused(c) && !c->session->envelope.discarded) {
+        refuse_on_error(c, sign_and_commit(c));
+        smtp_metric_deliver_us(c->session->role, clock_perf_us() - begin_us);
+    }
+}

@@ -1,0 +1,69 @@
+#include "frontend/smtp/message/smtp_policy.h"
+
+#include "frontend/mail/local_dmarc.h"
+#include "proto/base/outage.h"
+
+static enum dmarc_policy harder(enum dmarc_policy a, enum dmarc_policy b)
+{
+    return a > b ? a : b;
+}
+
+/* What the recipients' domains do, at least and at most. */
+struct range {
+    enum dmarc_policy least;
+    enum dmarc_policy most;
+};
+
+static void range_add(struct range *r, enum dmarc_policy p)
+{
+    r->least = dmarc_milder(r->least, p);
+    r->most = harder(r->most, p);
+}
+
+/* An alias in a mild domain is no way around the policy of a mailbox's own domain. */
+static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, enum dmarc_policy asked, struct range *io)
+{
+    enum dmarc_policy addressed;
+    TRY(local_dmarc_setting(s->cfg->backend, r->address, &addressed));
+    if (r->n_remotes > 0) {
+        range_add(io, addressed);
+    }
+    for (uint32_t i = 0; i < r->n; i++) {
+        struct smtp_target *t = &s->envelope.targets[r->targets[i]];
+        enum dmarc_policy own;
+        TRY(local_dmarc_setting(s->cfg->backend, t->name, &own));
+        range_add(io, harder(addressed, own));
+        t->junk = t->junk || dmarc_milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE;
+    }
+    return OK;
+}
+
+enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
+{
+    const struct dmarc_disposition asked = dmarc_disposition_of(v, s->cfg->trusted_sealers);
+    struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
+    *out = (struct smtp_policy){.status = smtp_status_of(OK, false)};
+    if (asked.overridden) {
+        out->override = DMARC_OVERRIDE_TRUSTED_FORWARDER;
+    }
+    if (dmarc_disposition_is_none(asked)) {
+        return OK;
+    }
+    for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
+        TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, &ours));
+    }
+    if (asked.undecided && ours.most != DMARC_POLICY_NONE) {
+        outage_note(OUTAGE_RESOLVER);
+        out->status = (struct smtp_status){451, dmarc_deferral().status, dmarc_deferral().text};
+    } else if (dmarc_milder(asked.policy, ours.least) == DMARC_POLICY_REJECT) {
+        const struct dmarc_reply refusal = dmarc_refusal(&v->dmarc);
+        out->status = (struct smtp_status){550, refusal.status, refusal.text};
+        out->done = DMARC_POLICY_REJECT;
+    } else {
+        out->done = dmarc_milder(dmarc_milder(asked.policy, ours.most), DMARC_POLICY_QUARANTINE);
+    }
+    if (out->done != asked.policy) {
+        out->override = DMARC_OVERRIDE_LOCAL_POLICY;
+    }
+    return OK;
+}

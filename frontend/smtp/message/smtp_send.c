@@ -1,0 +1,189 @@
+#include "frontend/smtp/message/smtp_send.h"
+
+#include "frontend/smtp/message/smtp_sent.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/message/mail_address.h"
+
+static bool mail_leaves_from(const struct smtp_mail *m, uint32_t commit_shard)
+{
+    return m->commit_shard == commit_shard && !m->loops;
+}
+
+/* The first of a commit shard's targets whose delivery the sender is told of; NULL: there is none. */
+static const struct smtp_target *find_confirmed(const struct smtp_envelope *e, uint32_t commit_shard)
+{
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].commit_shard == commit_shard && (e->targets[i].dsn.notify & QUEUE_NOTIFY_SUCCESS) != 0) {
+            return &e->targets[i];
+        }
+    }
+    return NULL;
+}
+
+bool smtp_send_needed(const struct smtp_envelope *e, uint32_t commit_shard)
+{
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (mail_leaves_from(&e->mails[i], commit_shard)) {
+            return true;
+        }
+    }
+    return e->sender_proven && find_confirmed(e, commit_shard) != NULL;
+}
+
+static struct submit submit_of_envelope(const struct smtp_session *s, const struct submit_content *content,
+                                        struct arena *arena)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    struct submit m = {.cfg = &s->cfg->submit,
+                       .arena = arena,
+                       .kind = SUBMIT_FORWARD,
+                       .content = content,
+                       .id = e->id,
+                       .reverse_path = e->reverse_path,
+                       .sender_proven = e->sender_proven,
+                       .junk = e->junk,
+                       .flags = e->options.flags,
+                       .envid = e->options.envid,
+                       .priority = e->options.priority,
+                       .deliver_by_ms = e->options.by_ms,
+                       .release_ms = e->options.release_ms,
+                       .seal_bytes_max = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes)};
+    if (e->user != NULL) {
+        m.kind = SUBMIT_USER;
+        m.submitter = e->user;
+        m.charged = s->account;
+    }
+    return m;
+}
+
+void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *origin, Pb__OpDeliver *op)
+{
+    struct submit m = submit_of_envelope(s, NULL, NULL);
+    if (s->authenticated) { /* the envelope has its user only if it needs the queue */
+        m.kind = SUBMIT_USER;
+        m.submitter = s->account.name;
+    }
+    submit_set_origin(&m, origin, op);
+    if (op->origin != NULL) {
+        op->id = (char *)(uintptr_t)m.id;
+    }
+}
+
+/* The alias whose targets a mail has. "": it has none. "*": they are of aliases in several domains, or only some of its
+ * recipients. */
+static char *forwarder_of(const struct smtp_envelope *e, uint32_t index)
+{
+    char *found = NULL;
+    for (const struct smtp_remote *r = e->remotes; r < e->remotes + e->n_remotes; r++) {
+        if (r->mail == index && found == NULL) {
+            found = r->alias;
+        } else if (r->mail == index && strcmp(mail_address_domain(found), mail_address_domain(r->alias)) != 0) {
+            return (char *)(uintptr_t) "*";
+        }
+    }
+    return found != NULL ? found : (char *)(uintptr_t)protobuf_c_empty_string;
+}
+
+/* The trace hides where an alias leads from all but its owner. What the mail's originator says already is left out. */
+static void rows_set_forwarder(const struct submit *m, size_t first, const struct smtp_envelope *e, uint32_t index)
+{
+    const struct smtp_mail *from = &e->mails[index];
+    char *forwarder = forwarder_of(e, index);
+    for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
+        Pb__QueueMessage *row = m->mails[i]->message;
+        if (strcmp(forwarder, from->originator) != 0) {
+            row->forwarder = forwarder;
+        }
+        if (from->delivered_to != NULL && strcmp(from->delivered_to, from->originator) != 0) {
+            row->named = (char *)(uintptr_t)from->delivered_to;
+        }
+    }
+}
+
+/* rcpts: room for all remotes of the envelope. */
+static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32_t index, struct submit_rcpt *rcpts)
+{
+    const struct smtp_mail *from = &e->mails[index];
+    struct submit_mail mail = {.originator = from->originator,
+                               .account = from->account,
+                               .delivered_to = from->delivered_to,
+                               .relayed = from->relayed,
+                               .rcpts = rcpts};
+    if (from->shard.v != e->commit_shards[from->commit_shard].shard.v) {
+        mail.shard = from->shard;
+    }
+    for (uint32_t i = 0; i < e->n_remotes; i++) {
+        const struct smtp_remote *r = &e->remotes[i];
+        if (r->mail == index) {
+            rcpts[mail.n_rcpts++] = (struct submit_rcpt){
+                .address = r->address, .domain = r->domain, .orcpt = r->dsn.orcpt, .notify = r->dsn.notify};
+        }
+    }
+    m->kept = false;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        m->kept = m->kept || e->targets[i].account.v == from->account.v;
+    }
+    const size_t first = m->n_mails;
+    TRY(submit_add(m, &mail));
+    rows_set_forwarder(m, first, e, index);
+    return OK;
+}
+
+static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t commit_shard)
+{
+    struct submit_rcpt *rcpts = arena_calloc(m->arena, e->n_remotes + 1, sizeof(*rcpts));
+    TRY_ALLOC(rcpts);
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (mail_leaves_from(&e->mails[i], commit_shard)) {
+            TRY(add_mail(m, e, i, rcpts));
+        }
+    }
+    if (m->n_mails > 0) {
+        return OK;
+    }
+    return submit_add_for_notices(m, find_confirmed(e, commit_shard)->name);
+}
+
+static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
+{
+    op->reverse_path = local->reverse_path;
+    op->recipients = local->recipients;
+    op->n_recipients = local->n_recipients;
+    op->handoffs = local->handoffs;
+    op->n_handoffs = local->n_handoffs;
+    op->outcomes = local->outcomes;
+    op->wait = local->wait;
+    op->n_wait = local->n_wait;
+    op->message_id = local->message_id;
+}
+
+static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb__OpSend *op,
+                        const Pb__OpSendResult *result)
+{
+    Pb__OpDeliverResult local = PB__OP_DELIVER_RESULT__INIT;
+    local.recipients = result->recipients;
+    local.n_recipients = result->n_recipients;
+    local.handed_off = result->handed_off;
+    smtp_envelope_settle(e, commit_shard, OK, &local);
+    e->commit_shards[commit_shard].queued = true;
+    const char *held = result->held[0] != '\0' ? result->held : op->mails[0]->hold;
+    if (held[0] != '\0' && e->n_remotes > 0) {
+        e->held = arena_strdup(e->arena, held);
+    }
+}
+
+enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t commit_shard,
+                          const Pb__OpDeliver *delivery, const struct submit_content *content, struct arena *arena)
+{
+    struct submit m = submit_of_envelope(s, content, arena);
+    Pb__OpSend op = PB__OP_SEND__INIT;
+    SCOPED_REPLY(reply);
+    TRY(add_mails(&m, &s->envelope, commit_shard));
+    take_delivery(delivery, &op);
+    TRY(smtp_sent_add(s, arena, &op));
+    TRY(submit_commit(&m, &op, upload, commit_shard, &reply));
+    send_settle(&s->envelope, commit_shard, &op, (const Pb__OpSendResult *)reply.message);
+    return OK;
+}

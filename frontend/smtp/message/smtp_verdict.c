@@ -1,0 +1,263 @@
+#include "frontend/smtp/message/smtp_verdict.h"
+
+#include "frontend/filter/filter.h"
+#include "frontend/net/peer.h"
+#include "frontend/smtp/checks/smtp_sender_lists.h"
+#include "frontend/smtp/envelope/smtp_folder.h"
+#include "frontend/smtp/message/smtp_policy.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+
+/* What became of a message. */
+enum disposition {
+    DISPOSITION_ACCEPTED,
+    DISPOSITION_JUNK,
+    DISPOSITION_GREYLISTED,
+    DISPOSITION_DEFERRED,
+    DISPOSITION_DISCARDED,
+    DISPOSITION_REFUSED,
+    DISPOSITION_COUNT
+};
+
+#define LABELLED(NAME, HELP, LABEL, VALUE)                                                                             \
+    {                                                                                                                  \
+        .type = METRIC_TYPE_COUNTER, .name = (NAME), .help = (HELP), .labels = LABEL "=\"" VALUE "\""                  \
+    }
+#define DISPOSITION(VALUE)                                                                                             \
+    {                                                                                                                  \
+        VALUE, LABELLED("pillarbox_smtp_judged_total", "Messages that were verified or filtered", "fate", VALUE)       \
+    }
+#define DMARC(VALUE) LABELLED("pillarbox_smtp_dmarc_total", "Messages by the result of DMARC", "result", VALUE)
+
+static struct {
+    const char *name;
+    struct metric metric;
+} dispositions[DISPOSITION_COUNT] = {DISPOSITION("accepted"), DISPOSITION("junk"),      DISPOSITION("greylisted"),
+                                     DISPOSITION("deferred"), DISPOSITION("discarded"), DISPOSITION("refused")};
+
+static struct metric dmarc_results[VERDICT_PERMERROR + 1] = {[VERDICT_NONE] = DMARC("none"),
+                                                             [VERDICT_PASS] = DMARC("pass"),
+                                                             [VERDICT_FAIL] = DMARC("fail"),
+                                                             [VERDICT_TEMPERROR] = DMARC("temperror"),
+                                                             [VERDICT_PERMERROR] = DMARC("permerror")};
+
+struct decision {
+    struct smtp_session *s;
+    struct spooled_message *mail;
+    const struct verdicts *verdicts; /* NULL: it was not verified */
+    struct smtp_policy policy;
+    struct filter_outcome filtered;
+    bool allowed_by_all; /* every recipient's list allows the sender */
+    enum disposition disposition;
+    struct smtp_status status;
+};
+
+void smtp_verdict_metrics_register(void)
+{
+    for (size_t i = 0; i < DISPOSITION_COUNT; i++) {
+        metric_register(&dispositions[i].metric);
+    }
+    for (size_t i = 0; i <= VERDICT_PERMERROR; i++) {
+        if (dmarc_results[i].name != NULL) {
+            metric_register(&dmarc_results[i]);
+        }
+    }
+}
+
+/* --- filters and lists --- */
+
+static enum err query_filters(struct decision *j)
+{
+    struct smtp_session *s = j->s;
+    const struct smtp_envelope *e = &s->envelope;
+    if (s->cfg->filters == NULL || !smtp_session_from_outside(s)) {
+        return OK;
+    }
+    const char **recipients = arena_calloc(&s->arena, e->n_rcpts, sizeof(*recipients));
+    TRY_ALLOC(recipients);
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        recipients[i] = e->rcpts[i].address;
+    }
+    const struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
+                                     .id = e->id,
+                                     .ip = conn_peer_ip(s->conn),
+                                     .port = peer_port(conn_peer_addr(s->conn)),
+                                     .helo = s->helo,
+                                     .tls = conn_tls_description(s->conn),
+                                     .sender = e->reverse_path,
+                                     .recipients = recipients,
+                                     .n_recipients = e->n_rcpts,
+                                     .account = e->n_targets == 1 ? e->targets[0].name : NULL,
+                                     .leaves = e->n_remotes > 0,
+                                     .verdicts = j->verdicts,
+                                     .content = j->mail};
+    filters_scan(s->cfg->filters, &mail, &j->filtered);
+    return OK;
+}
+
+static enum err apply_lists(struct decision *j)
+{
+    struct smtp_envelope *e = &j->s->envelope;
+    j->allowed_by_all = e->n_remotes == 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        struct smtp_target *t = &e->targets[i];
+        enum smtp_listed listed = SMTP_LISTED_NOT;
+        if (t->has_senders) {
+            TRY(smtp_sender_lists_check(j->s, t, buf_slice(&j->mail->header), j->verdicts, &listed));
+        }
+        bool spam = j->filtered.action == FILTER_JUNK && listed != SMTP_LISTED_ALLOWED;
+        t->junk = t->junk || spam || listed == SMTP_LISTED_BLOCKED;
+        j->allowed_by_all = j->allowed_by_all && listed == SMTP_LISTED_ALLOWED;
+    }
+    return OK;
+}
+
+static enum err find_junk_folders(struct decision *j)
+{
+    struct smtp_envelope *e = &j->s->envelope;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].junk) {
+            TRY(smtp_folder_set_junk(j->s->cfg->backend, e, &e->targets[i]));
+            j->disposition = DISPOSITION_JUNK;
+        }
+    }
+    return OK;
+}
+
+/* --- the decision --- */
+
+static void refuse(struct decision *j, struct smtp_status st)
+{
+    j->status = st;
+    j->disposition = smtp_status_temporary(&st) ? DISPOSITION_DEFERRED : DISPOSITION_REFUSED;
+}
+
+static enum err refuse_as_filter_says(struct decision *j)
+{
+    const struct filter_outcome *f = &j->filtered;
+    struct smtp_status st = {f->code, arena_strdup(&j->s->arena, f->enhanced), arena_strdup(&j->s->arena, f->text)};
+    if (st.enhanced == NULL || st.text == NULL) {
+        return ERR_NOMEM;
+    }
+    refuse(j, st);
+    return OK;
+}
+
+static enum err follow_filters(struct decision *j)
+{
+    if (j->filtered.action == FILTER_DEFER || j->filtered.action == FILTER_REJECT) {
+        return refuse_as_filter_says(j);
+    }
+    if (j->filtered.action == FILTER_DISCARD) {
+        j->disposition = DISPOSITION_DISCARDED;
+        j->s->envelope.discarded = true;
+        return OK;
+    }
+    TRY(apply_lists(j));
+    if (j->filtered.action == FILTER_GREYLIST && !j->allowed_by_all) {
+        j->status = smtp_abuse_greylist(j->s);
+    }
+    if (j->status.code != 250) {
+        j->disposition = DISPOSITION_GREYLISTED;
+        return OK;
+    }
+    return find_junk_folders(j);
+}
+
+static enum err decide(struct decision *j)
+{
+    if (j->verdicts != NULL) {
+        TRY(smtp_policy_apply(j->s, j->verdicts, &j->policy));
+    }
+    if (j->policy.status.code != 250) {
+        refuse(j, j->policy.status);
+        return OK;
+    }
+    TRY(query_filters(j));
+    return follow_filters(j);
+}
+
+/* --- who hears of it --- */
+
+/* The best of a message's signatures. */
+static enum verdict dkim_verdict(const struct dkim_results *dkim)
+{
+    for (uint32_t i = 0; i < dkim->n; i++) {
+        if (dkim->list[i].verdict == VERDICT_PASS) {
+            return VERDICT_PASS;
+        }
+    }
+    return dkim->n > 0 ? dkim->list[0].verdict : VERDICT_NONE;
+}
+
+static void log_verdict(const struct decision *j)
+{
+    const struct verdicts *v = j->verdicts;
+    const char *author = "";
+    const char *results[4] = {"", "", "", ""};
+    if (v != NULL) {
+        author = v->dmarc.domain;
+        results[0] = verdict_name(v->spf.verdict);
+        results[1] = verdict_name(dkim_verdict(&v->dkim));
+        results[2] = verdict_name(v->dmarc.verdict);
+        results[3] = verdict_name(v->arc.verdict);
+    }
+    log_info("smtp.judged", "message judged", LOG_STR("id", j->s->envelope.id),
+             LOG_STR("fate", dispositions[j->disposition].name), LOG_STR("author", author), LOG_STR("spf", results[0]),
+             LOG_STR("dkim", results[1]), LOG_STR("dmarc", results[2]), LOG_STR("arc", results[3]),
+             LOG_STR("filter", j->filtered.by), LOG_STR("note", j->filtered.note),
+             LOG_STR("ip", conn_peer_ip(j->s->conn)));
+}
+
+static void count_for_reports(const struct decision *j)
+{
+    const struct smtp_envelope *e = &j->s->envelope;
+    const struct dmarc_event event = {.ip = conn_peer_ip(j->s->conn),
+                                      .recipient = e->rcpts[0].address,
+                                      .header = buf_slice(&j->mail->header),
+                                      .verdicts = j->verdicts,
+                                      .disposition = j->policy.done,
+                                      .override = j->policy.override};
+    dmarc_counter_add(j->s->cfg->dmarc_counter, &event);
+}
+
+/* One user's block list says nothing of the client. */
+static enum smtp_mail_class mail_class_of(const struct decision *j)
+{
+    if (j->disposition == DISPOSITION_REFUSED || j->disposition == DISPOSITION_DISCARDED) {
+        return SMTP_MAIL_CLASS_REFUSED;
+    }
+    if (j->filtered.action == FILTER_JUNK || j->policy.done != DMARC_POLICY_NONE) {
+        return SMTP_MAIL_CLASS_JUNK;
+    }
+    return SMTP_MAIL_CLASS_GOOD;
+}
+
+static void announce_disposition(const struct decision *j)
+{
+    log_verdict(j);
+    metric_inc(&dispositions[j->disposition].metric);
+    if (j->verdicts != NULL && dmarc_results[j->verdicts->dmarc.verdict].name != NULL) {
+        metric_inc(&dmarc_results[j->verdicts->dmarc.verdict]);
+    }
+    if (smtp_status_temporary(&j->status) || !smtp_session_from_outside(j->s)) { /* the first comes again */
+        return;
+    }
+    smtp_abuse_record(j->s, mail_class_of(j), j->verdicts);
+    if (j->verdicts != NULL) {
+        count_for_reports(j);
+    }
+}
+
+struct smtp_status smtp_verdict(struct smtp_session *s, struct spooled_message *mail, const struct verdicts *verdicts)
+{
+    const struct smtp_status good = smtp_status_of(OK, false);
+    struct decision j = {
+        .s = s, .mail = mail, .verdicts = verdicts, .policy = {.status = good}, .filtered = {.by = ""}, .status = good};
+    if (decide(&j) != OK) {
+        refuse(&j, smtp_status_of(ERR_UNAVAILABLE, false));
+    }
+    s->envelope.junk = j.filtered.action == FILTER_JUNK;
+    announce_disposition(&j);
+    return j.status;
+}
