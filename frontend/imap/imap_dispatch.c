@@ -1,8 +1,9 @@
+#include "frontend/imap/imap_dispatch.h"
+
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_updates.h"
 #include "frontend/imap/selected/imap_select.h"
 #include "frontend/imap/selected/imap_sync.h"
-#include "frontend/imap/session/imap_session.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"

@@ -1,10 +1,42 @@
 #include "frontend/imap/imap_login.h"
 
+#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/imap_metrics.h"
+#include "frontend/imap/notify/imap_notify.h"
+#include "frontend/imap/selected/imap_select.h"
 #include "frontend/net/loop.h"
 #include "frontend/proxy/proxy.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+
+/* These two undo each other: what one sets, the other sets back. */
+static void imap_session_login(struct imap_session *s, const struct account_ref *account)
+{
+    s->account = *account;
+    conn_set_user(s->conn, account->id.v, account->tenant);
+    if (account->names.dot_separator) {
+        imap_session_enable(s, IMAP_ENABLED_DOTS);
+    }
+    imap_session_enter(s, IMAP_STATE_AUTHENTICATED);
+    imap_frame_limit(&s->frame, s->cfg->limits.line_bytes_max);
+    conn_set_idle_ms(s->conn, s->cfg->idle_ms);
+}
+
+void imap_session_forget(struct imap_session *s)
+{
+    imap_notify_free(s);
+    imap_unselect(s);
+    client_logout(s->cfg->clients, &s->client);
+    memset(&s->account, 0, sizeof(s->account));
+    s->target.v = 0;
+    conn_handle_detach(s->conn);
+    s->enabled = 0;
+    imap_session_enable(s, 0); /* the output follows the bits */
+    s->state = IMAP_STATE_NOT_AUTHENTICATED;
+    s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
+    imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);
+    conn_set_idle_ms(s->conn, s->cfg->login_ms);
+}
 
 bool imap_login_allowed(const struct imap_session *s)
 {

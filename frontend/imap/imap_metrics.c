@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "frontend/imap/session/imap_budget.h"
-#include "frontend/imap/sort/sort_cache.h"
+#include "frontend/imap/sort/sort_work.h"
 #include "proto/base/assert.h"
 #include "proto/base/metrics.h"
 
@@ -12,8 +12,6 @@
 METRIC_GAUGE(sessions, "pillarbox_imap_sessions", "IMAP connections now");
 METRIC_COUNTER_L(logins_ok, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"ok\"");
 METRIC_COUNTER_L(logins_failed, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"failed\"");
-METRIC_COUNTER(sort_keys, "pillarbox_imap_sort_keys_total",
-               "Messages whose keys SORT and THREAD had to read from storage");
 
 static struct metric commands[COMMANDS_MAX];
 static char labels[COMMANDS_MAX][48];
@@ -46,7 +44,7 @@ static void init_all(void)
     metric_register(&sessions);
     metric_register(&logins_ok);
     metric_register(&logins_failed);
-    metric_register(&sort_keys);
+    sort_work_metrics_register();
     imap_budget_metrics_register();
     sort_cache_metrics_register();
 }
@@ -74,9 +72,4 @@ void imap_metrics_session(int delta)
 void imap_metrics_login(bool success)
 {
     metric_inc(success ? &logins_ok : &logins_failed);
-}
-
-void imap_metrics_sort_keys(size_t messages)
-{
-    metric_add(&sort_keys, (int64_t)messages);
 }

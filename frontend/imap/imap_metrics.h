@@ -8,4 +8,3 @@ void imap_metrics_init(void);
 void imap_metrics_command(const struct imap_cmd *cmd, uint64_t us);
 void imap_metrics_session(int delta);
 void imap_metrics_login(bool success);
-void imap_metrics_sort_keys(size_t messages);

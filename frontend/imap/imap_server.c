@@ -1,5 +1,9 @@
-#include "frontend/imap/session/imap_session.h"
+/* The callbacks of a connection: input becomes commands, and literals are accepted or refused. */
+#include "frontend/imap/imap.h"
 
+#include "frontend/imap/imap_capability.h"
+#include "frontend/imap/imap_dispatch.h"
+#include "frontend/imap/imap_login.h"
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_updates.h"
 #include "frontend/imap/notify/imap_notify.h"
@@ -15,67 +19,6 @@
 /* Up to this many literals of a command are checked against the grammar before they are accepted; the first one that
  * APPEND streams is the second at most. There is a limit because each check reads the command from its start. */
 #define LITERALS_CHECKED 2
-
-const struct imap_limits imap_limits_default = {
-    .line_bytes_max = (size_t)64 * 1024,
-    .prelogin_bytes_max = (size_t)40 * 1024,
-    .message_bytes_max = (uint64_t)50 * 1024 * 1024,
-    .depth_max = 100,
-    .set_ranges_max = 20000,
-    .errors_max = 20,
-    .auth_failures_max = 5,
-    .search_mailboxes_max = 20000,
-};
-
-#define DEFAULT(field, value) (field) = (field) == 0 ? (value) : (field)
-
-void imap_server_config_defaults(struct imap_server_config *cfg)
-{
-    const struct imap_limits *d = &imap_limits_default;
-    DEFAULT(cfg->limits.line_bytes_max, d->line_bytes_max);
-    DEFAULT(cfg->limits.prelogin_bytes_max, d->prelogin_bytes_max);
-    DEFAULT(cfg->limits.message_bytes_max, d->message_bytes_max);
-    DEFAULT(cfg->limits.depth_max, d->depth_max);
-    DEFAULT(cfg->limits.set_ranges_max, d->set_ranges_max);
-    DEFAULT(cfg->limits.errors_max, d->errors_max);
-    DEFAULT(cfg->limits.auth_failures_max, d->auth_failures_max);
-    DEFAULT(cfg->limits.search_mailboxes_max, d->search_mailboxes_max);
-    cfg->shared_prefix = cfg->shared_prefix == NULL ? "Other Users" : cfg->shared_prefix;
-    DEFAULT(cfg->login_ms, 60000);
-    DEFAULT(cfg->idle_ms, 30 * 60000);
-    DEFAULT(cfg->budget_bytes, (size_t)512 * 1024 * 1024);
-    DEFAULT(cfg->budget_wait_ms, 10000);
-    DEFAULT(cfg->literal_ms, 2 * 60000);
-}
-
-/* These two undo each other: what one sets, the other sets back. */
-void imap_session_login(struct imap_session *s, const struct account_ref *account)
-{
-    s->account = *account;
-    conn_set_user(s->conn, account->id.v, account->tenant);
-    if (account->names.dot_separator) {
-        imap_session_enable(s, IMAP_ENABLED_DOTS);
-    }
-    imap_session_enter(s, IMAP_STATE_AUTHENTICATED);
-    imap_frame_limit(&s->frame, s->cfg->limits.line_bytes_max);
-    conn_set_idle_ms(s->conn, s->cfg->idle_ms);
-}
-
-void imap_session_forget(struct imap_session *s)
-{
-    imap_notify_free(s);
-    imap_unselect(s);
-    client_logout(s->cfg->clients, &s->client);
-    memset(&s->account, 0, sizeof(s->account));
-    s->target.v = 0;
-    conn_handle_detach(s->conn);
-    s->enabled = 0;
-    imap_session_enable(s, 0); /* the output follows the bits */
-    s->state = IMAP_STATE_NOT_AUTHENTICATED;
-    s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
-    imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);
-    conn_set_idle_ms(s->conn, s->cfg->login_ms);
-}
 
 /* The end of every callback: hands over the output and gives memory back. */
 static enum err session_finish(struct imap_session *s)

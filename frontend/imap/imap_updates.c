@@ -3,9 +3,11 @@
 #include "frontend/backend/watch_mute.h"
 #include "frontend/imap/notify/imap_notify.h"
 #include "frontend/imap/notify/imap_notify_report.h"
+#include "frontend/imap/selected/imap_fetch.h"
 #include "frontend/imap/selected/imap_resync.h"
 #include "frontend/imap/selected/imap_sync.h"
 #include "frontend/net/fiber.h"
+#include "proto/base/scope.h"
 
 #define WAKE_TRIES 10
 #define WAKE_PAUSE_MS 500
@@ -15,6 +17,33 @@ static bool has_mailbox(const struct imap_session *s)
     return s->view != NULL && !s->ended && s->out.err == OK;
 }
 
+/* Fetches the attributes of NOTIFY's MessageNew for the messages that have come into the view. */
+static enum err fetch_new(struct imap_session *s)
+{
+    struct imap_view *v = s->view;
+    uint32_t last = uidset_max(&v->uids);
+    if (s->notify == NULL || !s->notify->fetches || last < v->first_new) {
+        return OK;
+    }
+    struct imap_fetch_run run = {.s = s, .out = &s->out, .view = v};
+    struct imap_notify_spec spec;
+    uint32_t missing;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_UIDSET(span);
+    SCOPED_UIDSET(fresh);
+    TRY(imap_notify_recall(s, &arena, &spec));
+    TRY(uidset_add_range(&span, v->first_new, last));
+    TRY(uidset_intersect(&fresh, &span, &v->uids));
+    TRY(uidset_subtract(&fresh, &v->gone));
+    v->ahead = true; /* FETCH reads the latest */
+    TRY(imap_fetch_messages(&run, spec.fetch, &fresh, &missing));
+    if (run.failed == ERR_UNAVAILABLE || run.failed == ERR_TIMEOUT) {
+        return run.failed;
+    }
+    v->first_new = last + 1;
+    return OK;
+}
+
 /* The FETCH responses that a sync leaves to be read. */
 static enum err fetch_rest(struct imap_session *s)
 {
@@ -22,7 +51,7 @@ static enum err fetch_rest(struct imap_session *s)
         return OK;
     }
     TRY(imap_resync_flags(s));
-    return imap_notify_fetch_new(s);
+    return fetch_new(s);
 }
 
 void imap_updates_after(struct imap_session *s, struct imap_command *cmd)

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "frontend/imap/imap.h"
 #include "frontend/imap_syntax/imap_enabled.h"
+#include "frontend/imap_syntax/imap_limits.h"
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 

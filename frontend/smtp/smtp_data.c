@@ -6,6 +6,7 @@
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sieve.h"
 #include "frontend/smtp/session/smtp_log.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

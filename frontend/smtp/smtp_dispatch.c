@@ -1,9 +1,11 @@
+#include "frontend/smtp/smtp_dispatch.h"
+
 #include <stdio.h>
 
-#include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/log.h"
 
-const struct smtp_command *smtp_command_find(enum smtp_role role, struct slice name)
+/* NULL for a name that no command of the role has. */
+static const struct smtp_command *command_find(enum smtp_role role, struct slice name)
 {
     for (size_t i = 0; smtp_command_table[i] != NULL; i++) {
         const struct smtp_command *c = smtp_command_table[i];
@@ -65,7 +67,7 @@ enum err smtp_dispatch(struct smtp_session *s, struct slice line)
 {
     size_t space = slice_find(line, ' ');
     struct slice name = slice_sub(line, 0, space);
-    const struct smtp_command *c = smtp_command_find(s->role, name);
+    const struct smtp_command *c = command_find(s->role, name);
     if (c != NULL) {
         return dispatch_run(s, c, slice_trim(slice_sub(line, space, line.n)));
     }

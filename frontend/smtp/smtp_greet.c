@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "frontend/smtp/checks/smtp_queue.h"
+#include "frontend/smtp/smtp_state.h"
 #include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/calendar.h"
 #include "proto/base/log.h"

@@ -1,7 +1,7 @@
-/* The changes of a session's state. */
+#include "frontend/smtp/smtp_state.h"
+
 #include <string.h>
 
-#include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp_data.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"

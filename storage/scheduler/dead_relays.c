@@ -1,8 +1,8 @@
 /* Ends the leases of relays that are proven dead, without waiting for them to run out.
  *
- * Other relays have the proof (frontend/relay/state/relay_lock.h), and repeat it in their calls to every node. An operator's
- * word counts the same (scheduler_relays). A relay's id is never used again, so a call may come however late. The
- * leases end by the same result as those of lease_watch.c.
+ * Other relays have the proof (frontend/relay/state/relay_lock.h), and repeat it in their calls to every node. An
+ * operator's word counts the same (scheduler_relays). A relay's id is never used again, so a call may come however
+ * late. The leases end by the same result as those of lease_watch.c.
  *
  * A relay is named only when its deliveries are committed (frontend/relay/relay_dead.h). QUEUE_DEAD_GRACE_MS is for its
  * other results, and lets a relay that was named by mistake learn of it. */

@@ -24,7 +24,7 @@ VERB_LAYERS = [["context/"], ["calls/", "json/"], ["directory/"], ["access/"], [
                ["tenants/"], ["import/", "apply/"], ["cmd/"]]
 BELOW_VERBS = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/account_files/", "deploy/admin/zone/", READERS]
 BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS, VERBS]
-MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap/", READERS + "maildir/format/"]
+MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap_syntax/", READERS + "maildir/format/"]
 
 
 def verb_edges():
@@ -39,6 +39,29 @@ def verb_edges():
     return rows
 
 
+# What the folders of a layered component may include besides each other.
+IMAP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/imap_syntax/", "frontend/limits/client_limits.h", "frontend/auth/",
+        "frontend/mail/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h"]
+SMTP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
+        "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/", "frontend/sieve/calls/generated_call.h",
+        "frontend/sieve_host/", "frontend/mail/"]
+RELAY = ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/", "frontend/source/",
+         "frontend/relay/client/"]
+VERIFY = ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/lexical.h", "frontend/verify/resolver.h",
+          "frontend/verify/results_field.h", "frontend/verify/verdict.h", "frontend/verify/yield.h"]
+
+
+def layers(root: str, outside: list[str], *from_bottom: str) -> dict[str, list[str]]:
+    """Rows of EDGES for the folders of `root`. A layer is one or more of them; each may include the layers below its own."""
+    rows = {}
+    below = list(outside)
+    for layer in from_bottom:
+        folders = [f"{root}{name}/" for name in layer.split()]
+        rows.update({folder: below + [folder] for folder in folders})
+        below += folders
+    return rows
+
+
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.
 EDGES = {
@@ -46,6 +69,7 @@ EDGES = {
     "proto/message/": ["proto/base/", "proto/message/"],
     "proto/pack/": ["proto/base/", "proto/message/", "proto/pack/"],
     "proto/tls/": ["proto/base/", "proto/tls/"],
+    **layers("proto/rpc/", ["proto/base/", "proto/schema/", "proto/tls/"], "tls", "transport", "links"),
     "proto/rpc/": ["proto/base/", "proto/schema/", "proto/tls/", "proto/rpc/"],
     "proto/cluster/": ["proto/base/", "proto/schema/", "proto/cluster/"],
     "proto/mail/": ["proto/base/", "proto/schema/", "proto/rpc/transport/frame.h", "proto/mail/"],
@@ -102,10 +126,11 @@ EDGES = {
     "frontend/auth/": ["proto/", "frontend/external/external.h", "frontend/net/", "frontend/backend/", "frontend/limits/",
                        "frontend/source/source.h", "frontend/auth/"],
     "frontend/proxy/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/auth/auth.h", "frontend/source/", "frontend/proxy/"],
-    "frontend/imap/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/",
-                       "frontend/mail/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h",
-                       "frontend/imap/"],
-    "frontend/sieve/": ["proto/base/", "proto/message/", "frontend/sieve/"],
+    "frontend/imap_syntax/": ["proto/", "frontend/backend/share_spelling.h", "frontend/imap_syntax/"],
+    **layers("frontend/imap/", IMAP, "session", "mailboxes content copy", "fetch status notify sieve", "selected append", "search", "sort"),
+    "frontend/imap/": IMAP + ["frontend/imap/"],
+    "frontend/sieve/": ["proto/base/", "proto/message/", "frontend/sieve/sieve"],
+    **layers("frontend/sieve/", ["proto/base/", "proto/message/", "frontend/sieve/sieve"], "syntax match", "mail", "compose", "engine", "calls", "cmd"),
     "frontend/sieve_host/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/sieve/",
                              "frontend/sieve_host/"],
     "frontend/managesieve/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/",
@@ -113,7 +138,8 @@ EDGES = {
     "frontend/source/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/",
                          "frontend/external/external_url.h", "frontend/source/"],
     "frontend/dns/": ["proto/", "frontend/net/", "frontend/dns/"],
-    "frontend/verify/": ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/"],
+    "frontend/verify/": VERIFY,
+    **layers("frontend/verify/", VERIFY, "spf dmarc", "dkim"),
     "frontend/sign/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/verify/", "frontend/sign/"],
     "frontend/mail/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/verify/", "frontend/sign/", "frontend/sieve/sieve.h",
                        "frontend/mail/"],
@@ -127,11 +153,10 @@ EDGES = {
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
     "frontend/autoconfig/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/http/", "frontend/autoconfig/"],
     "frontend/relay/client/": ["proto/", "frontend/net/", "frontend/route/route.h", "frontend/mail/downgrade.h", "frontend/relay/client/"],
-    "frontend/relay/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/",
-                        "frontend/source/", "frontend/relay/"],
-    "frontend/smtp/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
-                       "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/",
-                       "frontend/sieve/calls/generated_call.h", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],
+    **layers("frontend/relay/", RELAY, "limits", "state", "sending", "local notices"),
+    "frontend/relay/": RELAY + ["frontend/relay/"],
+    **layers("frontend/smtp/", SMTP, "syntax", "envelope", "session", "checks", "message"),
+    "frontend/smtp/": SMTP + ["frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
                        "frontend/proxy/proxy.h", "frontend/pop3/"],
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],

@@ -1,5 +1,5 @@
-/* Whether a domain's SPF record lets our servers send. Unlike a receiver's check (frontend/verify/spf/spf.h), this is about
- * whole networks and no single message, so macros, ptr and exists are not evaluated. */
+/* Whether a domain's SPF record lets our servers send. Unlike a receiver's check (frontend/verify/spf/spf.h), this is
+ * about whole networks and no single message, so macros, ptr and exists are not evaluated. */
 #pragma once
 
 #include "deploy/admin/zone/zone_dns.h"

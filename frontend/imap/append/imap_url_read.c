@@ -2,7 +2,6 @@
 
 #include "frontend/backend/share_spelling.h"
 #include "frontend/imap/append/imap_url.h"
-#include "frontend/imap/selected/imap_fetch.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

@@ -1,3 +1,4 @@
+#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/session/imap_session.h"
 
 static enum err capability_run(struct imap_session *s, struct imap_command *cmd)

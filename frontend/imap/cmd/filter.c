@@ -1,11 +1,13 @@
 /* FILTER=SIEVE (draft-bosch-imap-filter-sieve-00): runs scripts over the messages that a search finds. */
+#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/search/imap_search.h"
 #include "frontend/imap/selected/imap_select.h"
+#include "frontend/imap/selected/imap_sync.h"
+#include "frontend/imap/session/imap_search_read.h"
 #include "frontend/imap/sieve/imap_sieve.h"
 #include "frontend/sieve_host/script_compile.h"
-#include "frontend/imap/selected/imap_sync.h"
-#include "frontend/sieve_host/script_store.h"
 #include "frontend/sieve_host/script_slot.h"
+#include "frontend/sieve_host/script_store.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 

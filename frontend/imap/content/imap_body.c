@@ -3,7 +3,7 @@
 #include "frontend/imap/content/imap_body.h"
 
 #include "frontend/backend/body_step.h"
-#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/content/imap_page.h"
 #include "frontend/imap/session/imap_session.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/log.h"

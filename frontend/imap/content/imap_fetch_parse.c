@@ -1,4 +1,4 @@
-#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/content/imap_fetch_parse.h"
 
 const struct imap_fetch_item *imap_fetch_item_find(struct slice name)
 {

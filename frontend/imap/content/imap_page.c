@@ -1,4 +1,4 @@
-#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/content/imap_page.h"
 
 /* In the order of their bits, in which storage sends the texts of a row. */
 static const struct {

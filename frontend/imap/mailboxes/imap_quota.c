@@ -1,7 +1,7 @@
 #include "frontend/imap/mailboxes/imap_quota.h"
 
 #include "frontend/backend/folders.h"
-#include "frontend/imap/search/imap_search.h"
+#include "frontend/imap/session/imap_search_read.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "frontend/imap/notify/imap_notify_spec.h"
+#include "frontend/imap/session/imap_session.h"
 #include "frontend/net/loop.h"
 #include "proto/schema/folder_changes.pb-c.h"
 

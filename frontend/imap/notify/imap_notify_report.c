@@ -298,29 +298,3 @@ void imap_notify_report(struct imap_session *s, enum imap_notify_when when)
         imap_notify_overflow(s, e == ERR_STALE ? "Too many changes of folders" : "The changes cannot be read");
     }
 }
-
-enum err imap_notify_fetch_new(struct imap_session *s)
-{
-    struct imap_view *v = s->view;
-    uint32_t last = uidset_max(&v->uids);
-    if (s->notify == NULL || !s->notify->fetches || last < v->first_new) {
-        return OK;
-    }
-    struct imap_fetch_run run = {.s = s, .out = &s->out, .view = v};
-    struct imap_notify_spec spec;
-    uint32_t missing;
-    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_UIDSET(span);
-    SCOPED_UIDSET(fresh);
-    TRY(imap_notify_recall(s, &arena, &spec));
-    TRY(uidset_add_range(&span, v->first_new, last));
-    TRY(uidset_intersect(&fresh, &span, &v->uids));
-    TRY(uidset_subtract(&fresh, &v->gone));
-    v->ahead = true; /* FETCH reads the latest */
-    TRY(imap_fetch_messages(&run, spec.fetch, &fresh, &missing));
-    if (run.failed == ERR_UNAVAILABLE || run.failed == ERR_TIMEOUT) {
-        return run.failed;
-    }
-    v->first_new = last + 1;
-    return OK;
-}

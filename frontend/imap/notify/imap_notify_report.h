@@ -3,6 +3,7 @@
 #pragma once
 
 #include "frontend/imap/notify/imap_notify_spec.h"
+#include "frontend/imap/session/imap_session.h"
 
 /* The work of the command. Accounts that stay watched keep their positions, so no event falls between two commands.
  * After an error the earlier NOTIFY still holds, unless it has overflowed. */
@@ -12,7 +13,5 @@ enum imap_notify_when {
     IMAP_NOTIFY_HINTED, /* reads the accounts whose hints are ahead */
     IMAP_NOTIFY_ASK,    /* reads all */
 };
-/* The next two take any session. An account that does not answer is asked again by a timer. */
+/* Takes any session. An account that does not answer is asked again by a timer. */
 void imap_notify_report(struct imap_session *s, enum imap_notify_when when);
-/* With a mailbox selected: fetches the attributes of MessageNew for the messages that have come into the view. */
-MUST_CHECK enum err imap_notify_fetch_new(struct imap_session *s);

@@ -1,7 +1,7 @@
 /* The arguments of NOTIFY (RFC 5465, 8): which events of which mailboxes a client wants. Pure. */
 #pragma once
 
-#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/content/imap_fetch_parse.h"
 #include "frontend/imap_syntax/imap_mailbox_filter.h"
 
 #define IMAP_NOTIFY_NEW (1u << 0)

@@ -1,5 +1,6 @@
 #include "frontend/imap/search/imap_esearch.h"
 
+#include "frontend/imap/session/imap_search_read.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"

@@ -2,6 +2,7 @@
 
 #include "frontend/imap/search/imap_esearch.h"
 #include "frontend/imap/selected/imap_select.h"
+#include "frontend/imap/session/imap_search_read.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"

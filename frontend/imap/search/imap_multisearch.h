@@ -16,6 +16,6 @@ struct imap_multisearch {
 };
 
 /* Writes an ESEARCH response for each mailbox that has matches. If a mailbox is selected, imap_search_begin comes
- * first. ERR_LIMIT: more than search_mailboxes_max (imap.h) of the mailboxes have messages. */
+ * first. ERR_LIMIT: more than search_mailboxes_max (imap_limits.h) of the mailboxes have messages. */
 MUST_CHECK enum err imap_multisearch_run(struct imap_session *s, const struct imap_command *cmd,
                                          const struct imap_multisearch *a);

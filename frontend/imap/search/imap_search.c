@@ -1,6 +1,7 @@
 #include "frontend/imap/search/imap_search.h"
 
 #include "frontend/imap/selected/imap_sync.h"
+#include "frontend/imap/session/imap_search_read.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"

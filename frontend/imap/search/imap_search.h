@@ -68,11 +68,3 @@ MUST_CHECK enum err imap_search_begin(struct imap_session *s, struct imap_comman
 /* The second step: the UIDs of the view that match. *out_modseq: their highest, if the search has a MODSEQ key. */
 MUST_CHECK enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,
                                      uint64_t *out_modseq);
-
-/* All UIDs that storage finds in the selected mailbox, and the greatest modseq of them. If the mailbox is ahead of
- * the view, the command ends with a sync. */
-MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out,
-                                     uint64_t *out_modseq);
-/* The same UIDs and modseq in any mailbox. */
-MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
-                                        Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq);

@@ -1,6 +1,6 @@
 #include "frontend/imap/selected/imap_expunge.h"
 
-#include "frontend/imap/search/imap_search.h"
+#include "frontend/imap/session/imap_search_read.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 

@@ -5,7 +5,8 @@
  * the small ones, so that a compressed connection does not wait for a SORT. One account gets half of what all get. */
 #pragma once
 
-#include "frontend/imap/imap.h"
+#include "frontend/imap/session/imap_config.h"
+#include "proto/base/err.h"
 
 #define IMAP_BUDGET_SMALL_BYTES ((size_t)128 * 1024)
 

@@ -1,5 +1,5 @@
-/* A search in storage, step by step. EXPUNGE and STATUS use it too. */
-#include "frontend/imap/search/imap_search.h"
+#include "frontend/imap/session/imap_search_read.h"
+
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 

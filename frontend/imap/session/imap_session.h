@@ -6,17 +6,17 @@
  * at it. */
 #pragma once
 
-#include "frontend/imap/imap.h"
+#include "frontend/auth/auth.h"
+#include "frontend/auth/sasl.h"
+#include "frontend/backend/backend.h"
 #include "frontend/imap/session/imap_account.h"
-#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/session/imap_cmd.h"
+#include "frontend/imap/session/imap_config.h"
+#include "frontend/imap/session/imap_view.h"
 #include "frontend/imap_syntax/imap_frame.h"
 #include "frontend/imap_syntax/imap_out.h"
-#include "frontend/imap/session/imap_view.h"
-#include "frontend/auth/auth.h"
 #include "frontend/limits/client_limits.h"
-#include "frontend/backend/backend.h"
-#include "frontend/auth/sasl.h"
+#include "frontend/net/conn.h"
 
 #define IMAP_ARENA_BYTES_MAX ((size_t)8 * 1024 * 1024)
 
@@ -68,15 +68,10 @@ struct imap_pending {
     struct sasl sasl; /* of AUTHENTICATE */
 };
 
-/* The state changes by these three functions only.
- *
- * enter: a step forward, or UNSELECT. A command that enters a state which may not follow has a fault: it is logged, the
- * client hears BYE, and s->out.err ends the session. The state stays as it was. */
+/* A step forward, or UNSELECT. The state changes only here and in imap_session_forget. A command that enters a state
+ * which may not follow has a fault: it is logged, the client hears BYE, and s->out.err ends the session. The state
+ * stays as it was. */
 void imap_session_enter(struct imap_session *s, enum imap_state state);
-/* After a password was right: everything that a login changes. */
-void imap_session_login(struct imap_session *s, const struct account_ref *account);
-/* At the greeting, and for a command that ends the login but not the connection: as if nobody had logged in yet. */
-void imap_session_forget(struct imap_session *s);
 
 /* Sets the tagged reply; strings static or in cmd->arena. For use as `return imap_no(cmd, "CANNOT", "...")`. */
 enum err imap_no(struct imap_command *cmd, const char *code, const char *text);
@@ -113,14 +108,6 @@ void imap_wait_line(struct imap_session *s, const char *text,
                     enum err (*take_line)(struct imap_session *s, struct slice line));
 /* Writes the tagged reply of the command that waited. */
 void imap_wait_end(struct imap_session *s, const struct imap_reply *reply);
-
-/* Runs one complete command (imap_dispatch.c): parse, run, untagged updates, tagged reply. The text must stay until it
- * returns. */
-void imap_dispatch(struct imap_session *s, struct slice text);
-/* The same for one that was parsed. */
-void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd);
-/* BAD, and BYE when there were too many in a row. */
-void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *reason);
 
 /* Turns on IMAP_ENABLED_* bits; those that are on already stay so. */
 void imap_session_enable(struct imap_session *s, unsigned bits);

@@ -1,6 +1,6 @@
 #include "frontend/imap/sieve/imap_sieve.h"
 
-#include "frontend/imap/selected/imap_fetch.h"
+#include "frontend/imap/content/imap_page.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "frontend/sieve_host/script_slot.h"
 #include "proto/base/rng.h"

@@ -1,8 +1,8 @@
 #include "frontend/imap/sort/sort_work.h"
 
-#include "frontend/imap/imap_metrics.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/schema/sort.pb-c.h"
@@ -10,6 +10,14 @@
 #define REQUEST_UIDS_MAX 16384
 /* Of a usual text, or of the links of a usual message. */
 #define TEXT_BYTES_LIKELY 64
+
+METRIC_COUNTER(metric_keys, "pillarbox_imap_sort_keys_total",
+               "Messages whose keys SORT and THREAD had to read from storage");
+
+void sort_work_metrics_register(void)
+{
+    metric_register(&metric_keys);
+}
 
 bool sort_parse_search(struct imap_cursor *c, struct imap_command *cmd, struct imap_search *out)
 {
@@ -103,7 +111,7 @@ static enum err read_and_merge(struct sort_work *w, const struct sort_table *old
         TRY(read_keys_of(w, old, criteria, &asked, &batch));
         TRY(imap_chunk_next(&chunks, REQUEST_UIDS_MAX, &asked, &more));
     }
-    imap_metrics_sort_keys(batch.n);
+    metric_add(&metric_keys, (int64_t)batch.n);
     w->s->dirty = w->s->dirty || batch.n < uidset_count(missing); /* as in imap_search_uids */
     return sort_table_merge(old, &batch, io_table);
 }

@@ -43,3 +43,5 @@ void sort_work_keep_answer(const struct sort_work *w, uint8_t form);
 MUST_CHECK enum err sort_work_find_answer(struct sort_work *w, uint8_t form);
 
 void sort_work_fini(struct sort_work *w);
+
+void sort_work_metrics_register(void);

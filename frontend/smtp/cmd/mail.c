@@ -2,6 +2,7 @@
 #include "frontend/smtp/checks/smtp_sender.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/session/smtp_verify.h"
+#include "frontend/smtp/smtp_state.h"
 #include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"

@@ -5,6 +5,7 @@
 #include "frontend/smtp/checks/smtp_sender_lists.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/session/smtp_log.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/scope.h"
 
 static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};

@@ -1,4 +1,5 @@
 #include "frontend/smtp/session/smtp_session.h"
+#include "frontend/smtp/smtp_state.h"
 
 static enum err rset_run(struct smtp_session *s, struct slice args)
 {

@@ -1,4 +1,5 @@
 #include "frontend/smtp/session/smtp_session.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/log.h"
 
 static bool starttls_offered(const struct smtp_session *s)

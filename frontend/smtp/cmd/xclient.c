@@ -3,6 +3,7 @@
 #include "frontend/limits/networks.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp_greet.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/log.h"
 
 /* The address that the session has now decides, as in Postfix. A proxy that has named its client and then passes that

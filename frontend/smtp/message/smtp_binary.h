@@ -3,8 +3,8 @@
  * meets the port's policy, as it does in DATA. Pure, and resumable at every byte. */
 #pragma once
 
-#include "frontend/smtp/session/smtp_reply.h"
 #include "frontend/smtp/syntax/smtp_dot.h"
+#include "frontend/smtp/syntax/smtp_status.h"
 #include "proto/message/binary.h"
 
 /* One call writes no more than this for 64 KiB: those, and a header that has waited, with each line end doubled. */

@@ -2,12 +2,13 @@
 #pragma once
 
 #include "frontend/auth/sasl.h"
+#include "frontend/net/conn.h"
 #include "frontend/net/line.h"
 #include "frontend/smtp/envelope/smtp_envelope.h"
 #include "frontend/smtp/session/smtp_abuse.h"
+#include "frontend/smtp/session/smtp_config.h"
 #include "frontend/smtp/session/smtp_reply.h"
 #include "frontend/smtp/session/smtp_tarpit.h"
-#include "frontend/smtp/smtp.h"
 #include "frontend/smtp/syntax/smtp_xclient.h"
 
 enum smtp_role { SMTP_ROLE_MX = 1, SMTP_ROLE_SUBMISSION = 2, SMTP_ROLE_LMTP = 4 };
@@ -90,18 +91,6 @@ struct smtp_command {
 /* NULL-terminated, by file name. */
 extern const struct smtp_command *const smtp_command_table[];
 
-/* The state changes by these four functions only.
- *
- * enter: a step of the transaction, to MAIL, RCPT or CHUNKS. A command that enters one which may not follow has a
- * fault: it is logged, the client hears 421, and the error ends the session. */
-MUST_CHECK enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state);
-/* Forgets the transaction: READY, but START stays START. */
-void smtp_session_reset(struct smtp_session *s);
-/* After a greeting by HELO, EHLO or LHLO: READY. */
-void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended);
-/* START, at the banner and after XCLIENT and STARTTLS: nothing said in the clear counts (RFC 3207, 4.2). */
-void smtp_session_forget(struct smtp_session *s);
-
 static inline bool smtp_session_is(const struct smtp_session *s, unsigned roles)
 {
     return ((unsigned)s->role & roles) != 0;
@@ -127,12 +116,6 @@ uint64_t smtp_session_mono_ms(const struct smtp_session *s);
 void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES]);
 const char *smtp_role_name(enum smtp_role r);
 enum smtp_bare smtp_session_bare(const struct smtp_session *s);
-
-/* --- the one-command layer --- */
-/* Runs a complete command line. */
-MUST_CHECK enum err smtp_dispatch(struct smtp_session *s, struct slice line);
-/* NULL for a name that no command of the role has. */
-const struct smtp_command *smtp_command_find(enum smtp_role role, struct slice name);
 
 /* --- metrics by role (smtp_metrics.c) --- */
 enum smtp_metric {

@@ -8,8 +8,15 @@
  * lines, and the body passes unchanged: smtp_binary.h looks after it. */
 #pragma once
 
-#include "frontend/smtp/smtp.h"
 #include "proto/base/buf.h"
+
+/* What becomes of CR without LF and LF without CR, in the content and at the end of command lines. No policy ever takes
+ * anything but CRLF.CRLF as the end of the data. */
+enum smtp_bare {
+    SMTP_BARE_REJECT,    /* 550 5.6.0 after the data; 500 for a command line */
+    SMTP_BARE_NORMALIZE, /* LF becomes CRLF, CR becomes a space */
+    SMTP_BARE_KEEP       /* LF becomes CRLF, CR stays */
+};
 
 enum smtp_dot_state {
     SMTP_DOT_LINE_START, /* after CRLF */

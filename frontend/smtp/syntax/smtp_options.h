@@ -1,7 +1,7 @@
 /* The parameters of MAIL and RCPT. Pure. */
 #pragma once
 
-#include "frontend/smtp/session/smtp_reply.h"
+#include "frontend/smtp/syntax/smtp_status.h"
 #include "proto/base/slice.h"
 
 #define SMTP_ENVID_BYTES_MAX 100 /* RFC 3461, 4.4 */

@@ -4,7 +4,7 @@
 
 #include <netinet/in.h>
 
-#include "frontend/smtp/session/smtp_reply.h"
+#include "frontend/smtp/syntax/smtp_status.h"
 #include "proto/base/slice.h"
 
 #define SMTP_XCLIENT_KEYWORD "XCLIENT NAME ADDR PORT PROTO HELO"

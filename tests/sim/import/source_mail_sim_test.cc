@@ -1,6 +1,6 @@
 /* Mail for remote accounts, on the cluster of tests/sim/mail. Each account has a sender, an operator who holds and
- * switches it, and two relays that do as frontend/relay/local/relay_source.c. A relay dies or stalls at any step, and ends
- * the other's lease as the leader would. Accounts move meanwhile. What is checked:
+ * switches it, and two relays that do as frontend/relay/local/relay_source.c. A relay dies or stalls at any step, and
+ * ends the other's lease as the leader would. Accounts move meanwhile. What is checked:
  *
  *     - each acknowledged message is still queued, or is where its user reads mail: at the source, or after the switch
  *       in what the switch has imported or here

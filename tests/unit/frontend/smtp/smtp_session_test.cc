@@ -7,6 +7,7 @@
 extern "C" {
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/log.h"
 #include "proto/message/message.h"
 }

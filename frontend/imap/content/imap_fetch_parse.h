@@ -1,0 +1,27 @@
+/* What a FETCH or a NOTIFY asks of each message, parsed once. Pure. */
+#pragma once
+
+#include "frontend/imap/content/imap_fetch_item.h"
+#include "frontend/imap_syntax/imap_partial.h"
+
+#define IMAP_FETCH_ARGS_MAX 64
+
+struct imap_fetch {
+    struct imap_set set;
+    struct imap_partial partial;
+    struct imap_fetch_arg args[IMAP_FETCH_ARGS_MAX];
+    size_t n;
+    uint32_t columns;
+    bool content;
+    bool sets_seen;
+    bool may_refuse; /* an item has `answers` */
+    bool condstore;
+    uint64_t changed_since;
+    bool has_changed_since;
+    bool vanished; /* RFC 7162, 3.2.6 */
+};
+
+/* ("ALL" / "FULL" / "FAST" / fetch-att / "(" fetch-att *(SP fetch-att) ")"). Repeated plain items count once. */
+bool imap_parse_fetch_items(struct imap_cursor *c, struct imap_fetch *f);
+/* Adds an item without arguments unless it is there. */
+bool imap_fetch_add(struct imap_cursor *c, struct imap_fetch *f, const struct imap_fetch_item *item);
