@@ -72,6 +72,12 @@ static struct slice separator(const struct spooled_message *h)
     return slice_make(empty_line, h->state == SPOOLED_BODY ? 2 : 0);
 }
 
+enum err spooled_append(void *message, struct slice bytes)
+{
+    struct slice body;
+    return spooled_write(message, bytes, &body);
+}
+
 uint64_t spooled_bytes(const struct spooled_message *h)
 {
     return h->header.len + separator(h).n + spool_bytes(&h->body);

@@ -23,6 +23,8 @@ void spooled_init(struct spooled_message *h, struct spool_place *place);
 void spooled_fini(struct spooled_message *h);
 /* out_body: those of the bytes that are behind the empty line. Fails as spool_write does. */
 MUST_CHECK enum err spooled_write(struct spooled_message *h, struct slice bytes, struct slice *out_body);
+/* The same for a writer that takes no interest in the body. It fits a callback, whose user pointer is the message. */
+MUST_CHECK enum err spooled_append(void *message, struct slice bytes);
 /* Of the whole message. */
 uint64_t spooled_bytes(const struct spooled_message *h);
 /* At most SPOOLED_PIECE_BYTES of the whole message from the offset on, and none at the end. They lie in the message or

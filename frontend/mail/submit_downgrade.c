@@ -27,12 +27,6 @@ enum err submit_downgrade_needed(const struct spooled_message *mail, bool *out)
     return OK;
 }
 
-static enum err write_spooled(void *spooled, struct slice bytes)
-{
-    struct slice body;
-    return spooled_write(spooled, bytes, &body);
-}
-
 static enum err feed_spooled(struct downgrade *d, const struct spooled_message *mail)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
@@ -48,9 +42,9 @@ static enum err feed_spooled(struct downgrade *d, const struct spooled_message *
 enum err submit_downgrade(const struct spooled_message *mail, bool utf8, struct spooled_message *io)
 {
     const struct downgrade_config config = {
-        .write = write_spooled, .user = io, .place = io->body.place, .utf8 = utf8, .keep_signed = true};
+        .write = spooled_append, .user = io, .place = io->body.place, .utf8 = utf8, .keep_signed = true};
     struct downgrade *d;
-    TRY(write_spooled(io, return_path_of(mail)));
+    TRY(spooled_append(io, return_path_of(mail)));
     TRY(downgrade_new(&config, &d));
     enum err e = feed_spooled(d, mail);
     downgrade_free(d);

@@ -213,22 +213,16 @@ enum err script_pending_commit_posts(const struct script_pending *pending_ids)
 
 /* --- generated messages --- */
 
-static enum err generated_write(void *held, struct slice bytes)
-{
-    struct slice body;
-    return spooled_write(held, bytes, &body);
-}
-
 /* A generated message that leaves is downgraded before it is signed, as a user's own mail is. */
 static enum err generated_spool(const struct sieve_generated *generated, const struct submit_rcpts *to,
                                 struct spooled_message *io)
 {
     const struct downgrade_config config = {
-        .write = generated_write, .user = io, .place = io->body.place, .utf8 = true, .keep_signed = true};
-    TRY(generated_write(io, slice_str("Return-Path: <")));
-    TRY(generated_write(io, slice_str(generated->reverse_path)));
-    TRY(generated_write(io, slice_str(">\r\n")));
-    return submit_rcpts_leave(to) ? downgrade_whole(&config, generated->text) : generated_write(io, generated->text);
+        .write = spooled_append, .user = io, .place = io->body.place, .utf8 = true, .keep_signed = true};
+    TRY(spooled_append(io, slice_str("Return-Path: <")));
+    TRY(spooled_append(io, slice_str(generated->reverse_path)));
+    TRY(spooled_append(io, slice_str(">\r\n")));
+    return submit_rcpts_leave(to) ? downgrade_whole(&config, generated->text) : spooled_append(io, generated->text);
 }
 
 static enum err generated_address(struct script_plan *p, const struct sieve_generated *generated, const char *notify,

@@ -1,6 +1,7 @@
 #include "frontend/sieve_host/script_vacation.h"
 
 #include "frontend/backend/settings.h"
+#include "proto/base/quoted.h"
 #include "proto/base/scope.h"
 
 bool script_vacation_is_active(const Pb__Vacation *vacation, int64_t now_s)
@@ -8,18 +9,12 @@ bool script_vacation_is_active(const Pb__Vacation *vacation, int64_t now_s)
     return vacation->enabled && vacation->from_s <= now_s && (vacation->until_s == 0 || now_s < vacation->until_s);
 }
 
-/* Only these two bytes mean something in a quoted string, as long as the script requires neither "variables" nor
+/* Only quotes and backslashes mean something in a quoted string, as long as the script requires neither "variables" nor
  * "encoded-character". */
-static enum err quoted_append(struct buf *out, const char *text)
+static enum err argument_append(struct buf *out, const char *text)
 {
-    TRY(buf_append_str(out, " \""));
-    for (; *text != '\0'; text++) {
-        if (*text == '"' || *text == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, (uint8_t)*text));
-    }
-    return buf_append_u8(out, '"');
+    TRY(buf_append_u8(out, ' '));
+    return quoted_append(out, slice_str(text));
 }
 
 static enum err vacation_compile(const Pb__Vacation *vacation, struct arena *arena, struct slice *out)
@@ -28,8 +23,8 @@ static enum err vacation_compile(const Pb__Vacation *vacation, struct arena *are
     SCOPED_BUF(text, SIEVE_SCRIPT_BYTES_MAX);
     SCOPED_BUF(program, SIEVE_PROGRAM_BYTES_MAX);
     TRY(buf_append_str(&text, "require \"vacation\"; vacation :days 7 :subject"));
-    TRY(quoted_append(&text, vacation->subject));
-    TRY(quoted_append(&text, vacation->text));
+    TRY(argument_append(&text, vacation->subject));
+    TRY(argument_append(&text, vacation->text));
     TRY(buf_append_u8(&text, ';'));
     TRY(sieve_compile(buf_slice(&text), &program, &problem));
     const void *kept = arena_dup(arena, buf_slice(&program).p, program.len);

@@ -5,6 +5,7 @@
 #include "frontend/source/source_steps.h"
 #include "proto/base/b64.h"
 #include "proto/base/explain.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define COMMANDS_BYTES_MAX (16 * 1024)
@@ -171,15 +172,15 @@ enum err source_sasl_write(struct source_dialogue *d, struct buf *out)
     return b64_encode(out, buf_slice(&message));
 }
 
-static bool fits_line(struct slice text)
+bool source_fits_line(struct slice text)
 {
     return slice_find(text, '\r') == text.n && slice_find(text, '\n') == text.n && slice_find(text, '\0') == text.n;
 }
 
 bool source_needs_no_sasl(const struct source_dialogue *d)
 {
-    return !d->offers_plain && d->login->password.n > 0 && fits_line(d->login->password) &&
-           fits_line(slice_str(d->login->user));
+    return !d->offers_plain && d->login->password.n > 0 && source_fits_line(d->login->password) &&
+           source_fits_line(slice_str(d->login->user));
 }
 
 bool source_client_of(const struct source_dialogue *d, struct source_client *out)
@@ -209,18 +210,10 @@ enum err source_xclient_send(struct source_dialogue *d, const struct source_clie
 
 /* --- words --- */
 
-struct slice source_word(struct slice *io_text)
-{
-    size_t end = slice_find(*io_text, ' ');
-    struct slice word = slice_sub(*io_text, 0, end);
-    *io_text = slice_sub(*io_text, end + 1, io_text->n);
-    return word;
-}
-
 bool source_has_word(struct slice text, const char *word)
 {
     while (text.n > 0) {
-        if (slice_ieq_str(source_word(&text), word)) {
+        if (slice_ieq_str(piece_cut(&text, ' '), word)) {
             return true;
         }
     }

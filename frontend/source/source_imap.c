@@ -1,6 +1,8 @@
 /* A login by IMAP (RFC 3501). The client's address goes into ID (RFC 2971), under the names that Dovecot reads. */
 #include "frontend/source/source_busy.h"
 #include "frontend/source/source_steps.h"
+#include "proto/base/piece.h"
+#include "proto/base/quoted.h"
 
 #define TAG "pb"
 
@@ -28,15 +30,15 @@ static enum err capabilities_keep(struct source_dialogue *d, struct slice list)
 static enum err imap_response_read(struct source_dialogue *d, struct slice response, struct imap_response *out)
 {
     struct imap_response r = {.text = response};
-    r.tag = source_word(&r.text);
-    r.status = source_word(&r.text);
+    r.tag = piece_cut(&r.text, ' ');
+    r.status = piece_cut(&r.text, ' ');
     r.tagged = slice_eq_str(r.tag, TAG);
     r.ok = slice_ieq_str(r.status, "OK");
     struct slice list = r.text;
     r.capabilities = slice_ieq_str(r.status, "CAPABILITY");
     if (!r.capabilities) {
         list = source_code(&r.text);
-        r.code = source_word(&list);
+        r.code = piece_cut(&list, ' ');
         r.capabilities = slice_ieq_str(r.code, "CAPABILITY");
     }
     if (slice_ieq_str(r.status, "BYE")) {
@@ -140,18 +142,6 @@ static enum err imap_challenged(struct source_dialogue *d, struct slice response
     return source_send(d, "", imap_answered);
 }
 
-static enum err imap_quoted_write(struct buf *out, struct slice text)
-{
-    TRY(buf_append_str(out, " \""));
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '"' || text.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, text.p[i]));
-    }
-    return buf_append_u8(out, '"');
-}
-
 static enum err imap_authenticate(struct source_dialogue *d)
 {
     if (!source_needs_no_sasl(d) || source_has_word(buf_slice(&d->capabilities), "LOGINDISABLED")) {
@@ -159,9 +149,10 @@ static enum err imap_authenticate(struct source_dialogue *d)
         return source_send(d, source_sasl_name(d), imap_challenged);
     }
     buf_reset(&d->capabilities);
-    TRY(buf_append_str(&d->commands, TAG " LOGIN"));
-    TRY(imap_quoted_write(&d->commands, slice_str(d->login->user)));
-    TRY(imap_quoted_write(&d->commands, d->login->password));
+    TRY(buf_append_str(&d->commands, TAG " LOGIN "));
+    TRY(quoted_append(&d->commands, slice_str(d->login->user)));
+    TRY(buf_append_u8(&d->commands, ' '));
+    TRY(quoted_append(&d->commands, d->login->password));
     return source_send(d, "", imap_answered);
 }
 

@@ -1,5 +1,6 @@
 /* A login by ManageSieve (RFC 5804). Dovecot offers XCLIENT to a proxy that it trusts. */
 #include "frontend/source/source_steps.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define QUOTED_BYTES_MAX 1024
@@ -7,18 +8,18 @@
 /* Other responses begin with a string. */
 static bool sieve_is_status(struct slice response)
 {
-    return slice_iamong(source_word(&response), "OK NO BYE ");
+    return slice_iamong(piece_cut(&response, ' '), "OK NO BYE ");
 }
 
 static bool sieve_is_ok(struct slice response)
 {
-    return slice_ieq_str(source_word(&response), "OK");
+    return slice_ieq_str(piece_cut(&response, ' '), "OK");
 }
 
 /* A wrong password has no code (RFC 5804, 1.3). */
 static enum err sieve_refusal(struct slice response)
 {
-    if (slice_ieq_str(source_word(&response), "NO") && !slice_istarts_with(response, "(")) {
+    if (slice_ieq_str(piece_cut(&response, ' '), "NO") && !slice_istarts_with(response, "(")) {
         return ERR_AUTH;
     }
     return ERR_UNAVAILABLE;

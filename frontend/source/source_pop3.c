@@ -1,15 +1,16 @@
 /* A login by POP3 (RFC 1939, 2449, 2595, 5034). Dovecot offers XCLIENT in its greeting, to a proxy that it trusts. */
 #include "frontend/source/source_busy.h"
 #include "frontend/source/source_steps.h"
+#include "proto/base/piece.h"
 
 static bool pop3_is_ok(struct slice response)
 {
-    return slice_ieq_str(source_word(&response), "+OK");
+    return slice_ieq_str(piece_cut(&response, ' '), "+OK");
 }
 
 static struct slice pop3_code_of(struct slice response)
 {
-    (void)source_word(&response);
+    (void)piece_cut(&response, ' ');
     return source_code(&response);
 }
 
@@ -91,7 +92,7 @@ static enum err pop3_begin(struct source_dialogue *d)
 
 static enum err pop3_listed(struct source_dialogue *d, struct slice response)
 {
-    struct slice name = source_word(&response);
+    struct slice name = piece_cut(&response, ' ');
     if (slice_eq_str(name, ".")) {
         return pop3_begin(d);
     }

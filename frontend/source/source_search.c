@@ -8,6 +8,7 @@
 #include "proto/base/list.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
+#include "proto/base/quoted.h"
 #include "proto/base/scope.h"
 
 #define TAG "ps"
@@ -25,17 +26,10 @@ static struct source_search_dialogue *search_of(struct source_dialogue *d)
 /* quoted = DQUOTE *QUOTED-CHAR DQUOTE. ERR_PROTOCOL: no quoted string can have this text. */
 static enum err append_quoted(struct buf *out, struct slice text)
 {
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '\0' || text.p[i] == '\r' || text.p[i] == '\n') {
-            return ERR_PROTOCOL;
-        }
-        if (text.p[i] == '"' || text.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, text.p[i]));
+    if (!source_fits_line(text)) {
+        return ERR_PROTOCOL;
     }
-    return buf_append_u8(out, '"');
+    return quoted_append(out, text);
 }
 
 /* --- one folder --- */
@@ -44,8 +38,8 @@ static enum err search_answered(struct source_dialogue *d, struct slice response
 {
     struct source_search_dialogue *s = search_of(d);
     struct slice rest = response;
-    const struct slice tag = source_word(&rest);
-    const struct slice name = source_word(&rest);
+    const struct slice tag = piece_cut(&rest, ' ');
+    const struct slice name = piece_cut(&rest, ' ');
     if (slice_eq_str(tag, "*") && slice_ieq_str(name, "SEARCH")) {
         s->answered = true;
         s->found = s->found || (rest.n > 0 && rest.p[0] >= '1' && rest.p[0] <= '9');
@@ -64,10 +58,10 @@ static enum err examine_answered(struct source_dialogue *d, struct slice respons
     struct source_search_dialogue *s = search_of(d);
     struct slice rest = response;
     char date[CALENDAR_TEXT_BYTES];
-    if (!slice_eq_str(source_word(&rest), TAG)) {
+    if (!slice_eq_str(piece_cut(&rest, ' '), TAG)) {
         return OK;
     }
-    const bool opened = slice_ieq_str(source_word(&rest), "OK");
+    const bool opened = slice_ieq_str(piece_cut(&rest, ' '), "OK");
     if (!opened && slice_ieq_str(source_code(&rest), "NOPERM")) {
         return folder_examine(d);
     }
@@ -162,8 +156,8 @@ static enum err folder_keep(struct source_search_dialogue *s, struct slice rest)
 static enum err list_answered(struct source_dialogue *d, struct slice response)
 {
     struct slice rest = response;
-    const struct slice tag = source_word(&rest);
-    const struct slice name = source_word(&rest);
+    const struct slice tag = piece_cut(&rest, ' ');
+    const struct slice name = piece_cut(&rest, ' ');
     if (slice_eq_str(tag, TAG) && slice_ieq_str(name, "OK")) {
         return folder_examine(d);
     }

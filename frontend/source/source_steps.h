@@ -19,6 +19,8 @@ MUST_CHECK enum err source_wants_tls(struct source_dialogue *d, bool *out);
 const char *source_sasl_name(const struct source_dialogue *d);
 /* Appends the message of that mechanism in base64. */
 MUST_CHECK enum err source_sasl_write(struct source_dialogue *d, struct buf *out);
+/* False: the text has a CR, an LF or a NUL. */
+bool source_fits_line(struct slice text);
 /* Whether the login has to use LOGIN or USER, and can: SASL is not offered, and the texts fit into a line. */
 bool source_needs_no_sasl(const struct source_dialogue *d);
 
@@ -33,8 +35,6 @@ bool source_client_of(const struct source_dialogue *d, struct source_client *out
 MUST_CHECK enum err source_xclient_send(struct source_dialogue *d, const struct source_client *client,
                                         source_step then);
 
-/* Cuts the first word off the text. */
-struct slice source_word(struct slice *io_text);
 bool source_has_word(struct slice text, const char *word);
 /* What stands between the brackets if the text begins with "[", and cuts it off. Else empty. */
 struct slice source_code(struct slice *io_text);

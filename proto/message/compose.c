@@ -3,6 +3,7 @@
 #include "proto/base/b64.h"
 #include "proto/base/hex.h"
 #include "proto/base/piece.h"
+#include "proto/base/quoted.h"
 #include "proto/message/utf8.h"
 
 #define COLUMNS_MAX 76       /* of a line with an encoded word, and of quoted-printable */
@@ -151,14 +152,7 @@ enum err msg_compose_phrase(struct buf *out, struct slice text)
         return put_encoded_words(out, text);
     }
     TRY(begin_word(out, text.n + 2));
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '"' || text.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, text.p[i]));
-    }
-    return buf_append_u8(out, '"');
+    return quoted_append(out, text);
 }
 
 /* --- bodies --- */

@@ -1,5 +1,6 @@
 #include "proto/message/mail_address.h"
 
+#include "proto/base/quoted.h"
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
 #include "proto/message/normal.h"
@@ -146,14 +147,7 @@ static enum err local_write(struct slice local, enum mail_quoting quoting, struc
     if (mail_local_is_dot_string(local) || (quoting == MAIL_QUOTE_KEEP_DOTS && plain_bytes(local) == local.n)) {
         return buf_append_slice(out, local);
     }
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < local.n; i++) {
-        if (local.p[i] == '"' || local.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, local.p[i]));
-    }
-    return buf_append_u8(out, '"');
+    return quoted_append(out, local);
 }
 
 /* --- checking --- */

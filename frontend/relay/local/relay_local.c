@@ -106,12 +106,6 @@ static enum err find_junk_folder(const struct local_delivery *d, struct script_d
 
 /* --- the message --- */
 
-static enum err append_bytes(void *mail, struct slice bytes)
-{
-    struct slice body;
-    return spooled_write(mail, bytes, &body);
-}
-
 static enum err spool_first_fields(const Pb__QueueMessage *info, struct spooled_message *mail)
 {
     SCOPED_BUF(return_path, RETURN_PATH_BYTES_MAX);
@@ -119,8 +113,8 @@ static enum err spool_first_fields(const Pb__QueueMessage *info, struct spooled_
         return OK;
     }
     TRY(buf_printf(&return_path, "Return-Path: <%s>\r\n", info->reverse_path));
-    TRY(append_bytes(mail, buf_slice(&return_path)));
-    return append_bytes(mail, slice_make(info->prefix.data, info->prefix.len));
+    TRY(spooled_append(mail, buf_slice(&return_path)));
+    return spooled_append(mail, slice_make(info->prefix.data, info->prefix.len));
 }
 
 static enum err spool_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
@@ -128,13 +122,13 @@ static enum err spool_queued_message(const struct relay_parcel *p, struct spoole
     const struct relay_message m = relay_parcel_message(p);
     TRY(spool_first_fields(m.info, mail));
     if (m.body.n == m.body_bytes) {
-        return append_bytes(mail, m.body);
+        return spooled_append(mail, m.body);
     }
     for (uint32_t offset = 0; offset < m.body_bytes;) {
         if (relay_scheduler_must_release(p)) {
             return ERR_SHUTDOWN;
         }
-        TRY(relay_parcel_read_body(p, &offset, append_bytes, mail));
+        TRY(relay_parcel_read_body(p, &offset, spooled_append, mail));
     }
     return OK;
 }

@@ -122,12 +122,6 @@ static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     return OK;
 }
 
-static enum err spool_text(struct spooled_message *mail, struct slice text)
-{
-    struct slice body;
-    return spooled_write(mail, text, &body);
-}
-
 static enum err spool_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t *io_offset,
                             struct spooled_message *mail)
 {
@@ -139,7 +133,7 @@ static enum err spool_piece(struct backend *b, const Pb__QueueWork *notice, uint
         return ERR_CORRUPT;
     }
     *io_offset += (uint32_t)piece.n;
-    return spool_text(mail, piece);
+    return spooled_append(mail, piece);
 }
 
 static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct spooled_message *mail)
@@ -147,7 +141,7 @@ static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct
     const Pb__QueueWork *first = dsn->notices[0];
     SCOPED_BUF(text, dsn->brief ? QUEUE_SHORT_NOTICE_BYTES_MAX : DSN_BYTES_MAX);
     TRY(relay_dsn_write(dsn, &text));
-    TRY(spool_text(mail, buf_slice(&text)));
+    TRY(spooled_append(mail, buf_slice(&text)));
     if (!dsn->open) {
         return OK;
     }
@@ -156,7 +150,7 @@ static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct
     }
     buf_reset(&text);
     TRY(relay_dsn_close(dsn, &text));
-    return spool_text(mail, buf_slice(&text));
+    return spooled_append(mail, buf_slice(&text));
 }
 
 /* --- one entry stores it and removes the notices --- */

@@ -2,6 +2,7 @@
  *        [":fcc" string ...] <method: string> (RFC 5435, 5436, 8580) */
 #include "frontend/sieve/calls/generated_call.h"
 #include "frontend/sieve/compose/generated_mailto.h"
+#include "proto/base/quoted.h"
 #include "proto/base/scope.h"
 
 #define SUBMITTED_BYTES_MAX 4096
@@ -166,14 +167,9 @@ static enum err put_notify_submitted(struct buf *out, const char *author, struct
 {
     struct slice address;
     TRY(generated_address_ascii(slice_str(author), arena, &address));
-    TRY(buf_append_str(out, "auto-notified; owner-email=\""));
-    for (size_t i = 0; i < address.n; i++) {
-        if (address.p[i] == '"' || address.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, address.p[i]));
-    }
-    return buf_append(out, "\"", sizeof("\""));
+    TRY(buf_append_str(out, "auto-notified; owner-email="));
+    TRY(quoted_append(out, address));
+    return buf_append_u8(out, '\0');
 }
 
 static enum err put_notify_head(struct buf *out, struct sieve_call *call, const struct mailto *uri,

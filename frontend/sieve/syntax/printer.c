@@ -1,25 +1,14 @@
 #include "frontend/sieve/syntax/syntax.h"
+#include "proto/base/quoted.h"
 
 #define INDENT_COLUMNS 4
-
-static enum err print_literal(struct slice text, struct buf *out)
-{
-    TRY(buf_append_u8(out, '"'));
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '"' || text.p[i] == '\\') {
-            TRY(buf_append_u8(out, '\\'));
-        }
-        TRY(buf_append_u8(out, text.p[i]));
-    }
-    return buf_append_u8(out, '"');
-}
 
 static enum err print_literal_list(const struct sieve_literal *strings, struct buf *out)
 {
     const char *before = "[";
     for (const struct sieve_literal *literal = strings; literal != NULL; literal = literal->next) {
         TRY(buf_append_str(out, before));
-        TRY(print_literal(literal->text, out));
+        TRY(quoted_append(out, literal->text));
         before = ", ";
     }
     return buf_append_u8(out, ']');
@@ -46,7 +35,7 @@ static enum err print_word(const struct sieve_word *word, struct buf *out)
     case SIEVE_WORD_NUMBER:
         return print_quantity(word->number, out);
     case SIEVE_WORD_STRING:
-        return print_literal(word->strings->text, out);
+        return quoted_append(out, word->strings->text);
     case SIEVE_WORD_LIST:
         break;
     }
