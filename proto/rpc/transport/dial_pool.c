@@ -168,16 +168,6 @@ void dial_pool_wake(struct dial_job *job)
     (void)pthread_mutex_unlock(&pool.mutex);
 }
 
-void dial_pool_interrupt(struct dial_job *job)
-{
-    (void)pthread_mutex_lock(&pool.mutex);
-    job_queue(job, 0);
-    if (job->running != NULL) {
-        rpc_poller_wake(job->running);
-    }
-    (void)pthread_mutex_unlock(&pool.mutex);
-}
-
 void dial_pool_stay(struct dial_job *job)
 {
     (void)pthread_mutex_lock(&pool.mutex);

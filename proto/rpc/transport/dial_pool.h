@@ -25,8 +25,6 @@ struct dial_job {
 MUST_CHECK int dial_pool_add(struct dial_job *job);
 /* Runs it again as soon as possible, but not before a run that is under way has ended. */
 void dial_pool_wake(struct dial_job *job);
-/* The same, and wakes the poller of a run that is under way. */
-void dial_pool_interrupt(struct dial_job *job);
 /* From within a run that may last for ever: its thread does not count towards DIAL_THREADS_MAX. */
 void dial_pool_stay(struct dial_job *job);
 /* Interrupts a run and waits for its end. Later wakes do nothing. */
