@@ -22,8 +22,10 @@ struct slice response_frame_text(const struct response_frame *f)
 static bool ends_in_free_text(const struct response_frame *f)
 {
     struct slice text = response_frame_text(f);
-    (void)piece_cut(&text, ' ');
-    return f->syntax == RESPONSE_IMAP && slice_iamong(piece_cut(&text, ' '), "OK NO BAD BYE ");
+    if (f->syntax != RESPONSE_IMAP) {
+        return f->syntax == RESPONSE_POP3;
+    }
+    return slice_eq_str(piece_cut(&text, ' '), "+") || slice_iamong(piece_cut(&text, ' '), "OK NO BAD BYE PREAUTH ");
 }
 
 static enum err literal_announced(struct response_frame *f)

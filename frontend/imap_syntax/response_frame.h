@@ -1,5 +1,5 @@
-/* Cuts the bytes of an IMAP or ManageSieve server into responses: lines with their literals. Pure and resumable: any
- * split of the input gives the same responses. */
+/* Cuts the bytes of an IMAP, ManageSieve or POP3 server into responses: lines with their literals. Pure and resumable:
+ * any split of the input gives the same responses. */
 #pragma once
 
 #include "frontend/imap_syntax/imap_frame.h"
@@ -7,8 +7,9 @@
 #define RESPONSE_LINES_BYTES_MAX (1024 * 1024) /* of one response, without its literals */
 
 enum response_syntax {
-    RESPONSE_IMAP, /* the text behind OK, NO, BAD and BYE has no literal, even if it ends in "{5}" */
+    RESPONSE_IMAP, /* the text behind "+" or a status has no literal, even if it ends in "{5}" */
     RESPONSE_MANAGESIEVE,
+    RESPONSE_POP3, /* no line has a literal */
 };
 
 struct response_frame {

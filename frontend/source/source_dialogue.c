@@ -20,77 +20,43 @@ void source_dialogue_init(struct source_dialogue *d, const Pb__Source *source, c
                                   .why = why,
                                   .step = login->protocol->greeted,
                                   .secure = secure};
+    response_frame_init(&d->frame, login->protocol->syntax, SOURCE_RESPONSE_BYTES_MAX);
     buf_init(&d->commands, COMMANDS_BYTES_MAX);
     buf_init(&d->capabilities, SOURCE_RESPONSE_BYTES_MAX);
 }
 
 void source_dialogue_fini(struct source_dialogue *d)
 {
+    response_frame_fini(&d->frame);
     buf_wipe(&d->commands);
     buf_fini(&d->capabilities);
 }
 
 /* --- responses --- */
 
-static struct slice without_line_end(struct slice line)
+/* Takes bytes up to the end of one response. The frame bounds lines and literals apart, and this their sum. */
+static enum err response_feed(struct source_dialogue *d, struct slice in, size_t *out_consumed)
 {
-    line.n--;
-    line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
-    return line;
-}
-
-/* literal = "{" number ["+"] "}" CRLF *OCTET */
-static bool announces_literal(struct slice line, uint64_t *out_bytes)
-{
-    if (line.n == 0 || line.p[line.n - 1] != '}') {
-        return false;
+    const size_t room = SOURCE_RESPONSE_BYTES_MAX - d->response_bytes;
+    const enum err e = response_frame_feed(&d->frame, slice_sub(in, 0, room), out_consumed);
+    if (e == ERR_LIMIT || (e == OK && !d->frame.complete && *out_consumed == room)) {
+        return EXPLAIN(d->why, ERR_LIMIT, "a response of the server is too long");
     }
-    size_t end = line.n - 1;
-    end -= end > 0 && line.p[end - 1] == '+';
-    size_t start = end;
-    while (start > 0 && line.p[start - 1] != '{') {
-        start--;
-    }
-    return start > 0 && slice_u64(slice_sub(line, start, end), out_bytes) == OK;
-}
-
-/* The length of the first response with its line end. 0: it does not end within `in`. */
-static size_t response_bytes(const struct source_protocol *protocol, struct slice in)
-{
-    for (size_t at = 0; at < in.n;) {
-        struct slice rest = slice_sub(in, at, in.n);
-        size_t line_bytes = slice_find(rest, '\n') + 1;
-        uint64_t literal_bytes = 0;
-        if (line_bytes > rest.n) {
-            return 0;
-        }
-        at += line_bytes;
-        if (protocol->has_literals == NULL || !protocol->has_literals(slice_sub(in, 0, at)) ||
-            !announces_literal(without_line_end(slice_sub(rest, 0, line_bytes)), &literal_bytes)) {
-            return at;
-        }
-        if (literal_bytes > in.n - at) {
-            return 0;
-        }
-        at += (size_t)literal_bytes;
-    }
-    return 0;
+    TRY(e);
+    d->response_bytes = d->frame.complete ? 0 : d->response_bytes + *out_consumed;
+    return OK;
 }
 
 enum err source_dialogue_feed(struct source_dialogue *d, struct slice in, size_t *out_consumed)
 {
     size_t at = 0;
-    while (d->next == SOURCE_READ) {
-        struct slice rest = slice_sub(in, at, at + SOURCE_RESPONSE_BYTES_MAX);
-        size_t n = response_bytes(d->login->protocol, rest);
-        if (n == 0 && rest.n == SOURCE_RESPONSE_BYTES_MAX) {
-            return EXPLAIN(d->why, ERR_LIMIT, "a response of the server is too long");
-        }
-        if (n == 0) {
-            break;
-        }
-        TRY(d->step(d, without_line_end(slice_sub(rest, 0, n))));
+    while (d->next == SOURCE_READ && at < in.n) {
+        size_t n = 0;
+        TRY(response_feed(d, slice_sub(in, at, in.n), &n));
         at += n;
+        if (d->frame.complete) {
+            TRY(d->step(d, response_frame_text(&d->frame)));
+        }
     }
     *out_consumed = at;
     return OK;

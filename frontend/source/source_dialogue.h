@@ -4,6 +4,7 @@
 
 #include <sys/socket.h>
 
+#include "frontend/imap_syntax/response_frame.h"
 #include "proto/base/buf.h"
 #include "proto/schema/setting.pb-c.h"
 
@@ -16,8 +17,7 @@ struct source_protocol {
     const char *name; /* "IMAP" */
     /* NULL: the source has none. */
     const Pb__SourceServer *(*server)(const Pb__Source *source);
-    /* Whether "{n}" at the end of a line of this response announces a literal. NULL: it never does. */
-    bool (*has_literals)(struct slice response);
+    enum response_syntax syntax;
     /* Takes the first response. */
     enum err (*greeted)(struct source_dialogue *d, struct slice response);
     /* Goes on after the handshake of STARTTLS. */
@@ -49,6 +49,8 @@ struct source_dialogue {
     const struct source_login *login;
     struct buf *answer;
     struct buf *why;
+    struct response_frame frame;
+    size_t response_bytes; /* that have come of the response in the frame */
     /* Takes the next response, without its line end. */
     enum err (*step)(struct source_dialogue *d, struct slice response);
     struct buf capabilities; /* IMAP */
@@ -64,7 +66,7 @@ struct source_dialogue {
 void source_dialogue_init(struct source_dialogue *d, const Pb__Source *source, const struct source_login *login,
                           bool secure, struct buf *answer, struct buf *why);
 void source_dialogue_fini(struct source_dialogue *d);
-/* Takes the complete responses at the beginning of `in`, as long as `next` is SOURCE_READ. Any error ends the dialogue.
+/* Takes the bytes of `in`, and acts on each response, as long as `next` is SOURCE_READ. Any error ends the dialogue.
  * ERR_AUTH: the server has refused the name or the password. ERR_LOCKED: the maildrop is in use. ERR_UNAVAILABLE: it
  * has refused for another reason. ERR_TLS: it has no STARTTLS. ERR_PROTOCOL, ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err source_dialogue_feed(struct source_dialogue *d, struct slice in, size_t *out_consumed);

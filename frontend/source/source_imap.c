@@ -227,11 +227,6 @@ static enum err imap_greeted(struct source_dialogue *d, struct slice response)
     return imap_begin(d);
 }
 
-static bool imap_has_literals(struct slice response)
-{
-    return slice_istarts_with(response, "* ID ");
-}
-
 static const Pb__SourceServer *imap_server_of(const Pb__Source *source)
 {
     return source->imap;
@@ -240,7 +235,7 @@ static const Pb__SourceServer *imap_server_of(const Pb__Source *source)
 const struct source_protocol source_imap = {
     .name = "IMAP",
     .server = imap_server_of,
-    .has_literals = imap_has_literals,
+    .syntax = RESPONSE_IMAP,
     .greeted = imap_greeted,
     .secured = imap_capabilities_ask,
 };

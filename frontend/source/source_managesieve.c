@@ -94,12 +94,6 @@ static enum err sieve_secured(struct source_dialogue *d)
     return OK;
 }
 
-static bool sieve_has_literals(struct slice response)
-{
-    (void)response;
-    return true;
-}
-
 static const Pb__SourceServer *sieve_server_of(const Pb__Source *source)
 {
     return source->managesieve;
@@ -108,7 +102,7 @@ static const Pb__SourceServer *sieve_server_of(const Pb__Source *source)
 const struct source_protocol source_managesieve = {
     .name = "ManageSieve",
     .server = sieve_server_of,
-    .has_literals = sieve_has_literals,
+    .syntax = RESPONSE_MANAGESIEVE,
     .greeted = sieve_greeted,
     .secured = sieve_secured,
 };

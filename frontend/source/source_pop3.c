@@ -133,6 +133,7 @@ static const Pb__SourceServer *pop3_server_of(const Pb__Source *source)
 const struct source_protocol source_pop3 = {
     .name = "POP3",
     .server = pop3_server_of,
+    .syntax = RESPONSE_POP3,
     .greeted = pop3_greeted,
     .secured = pop3_capabilities_ask,
 };

@@ -1,5 +1,6 @@
 #include "frontend/source/source_search.h"
 
+#include "frontend/imap_syntax/imap_parse.h"
 #include "frontend/source/source_internal.h"
 #include "frontend/source/source_steps.h"
 #include "proto/base/calendar.h"
@@ -92,64 +93,37 @@ static enum err folder_examine(struct source_dialogue *d)
 
 /* --- the list of folders --- */
 
-static enum err quoted_take(struct slice *io_text, struct buf *out)
+/* An astring or NIL. Servers also leave names without quotes that would need them. */
+static bool loose_astring_parse(struct imap_cursor *c, struct slice *out)
 {
-    const struct slice text = *io_text;
-    size_t i = 1;
-    for (; i < text.n && text.p[i] != '"'; i++) {
-        i += text.p[i] == '\\' && i + 1 < text.n;
-        TRY(buf_append_u8(out, text.p[i]));
+    if (imap_peek(c) == '"' || imap_peek(c) == '{') {
+        return imap_parse_string(c, out);
     }
-    if (i == text.n) {
-        return ERR_PROTOCOL;
-    }
-    *io_text = slice_sub(text, i + 2, text.n);
-    return OK;
-}
-
-/* literal = "{" number "}" CRLF *CHAR8 */
-static enum err literal_take(struct slice *io_text, struct buf *out)
-{
-    uint64_t bytes;
-    struct slice head = piece_cut(io_text, '\n');
-    if (slice_u64(slice_sub(head, 1, slice_find(head, '}')), &bytes) != OK || bytes > io_text->n) {
-        return ERR_PROTOCOL;
-    }
-    TRY(buf_append_slice(out, slice_sub(*io_text, 0, (size_t)bytes)));
-    *io_text = slice_sub(*io_text, (size_t)bytes + 1, io_text->n);
-    return OK;
-}
-
-/* Cuts an astring or NIL off the text, with the space behind it. */
-static enum err astring_take(struct slice *io_text, struct buf *out)
-{
-    buf_reset(out);
-    if (io_text->n == 0) {
-        return ERR_PROTOCOL;
-    }
-    if (io_text->p[0] == '"') {
-        return quoted_take(io_text, out);
-    }
-    if (io_text->p[0] == '{') {
-        return literal_take(io_text, out);
-    }
-    return buf_append_slice(out, source_word(io_text));
+    const struct slice rest = slice_make(c->p, (size_t)(c->end - c->p));
+    *out = slice_sub(rest, 0, slice_find(rest, ' '));
+    c->p += out->n;
+    return rest.n > 0;
 }
 
 /* mailbox-list = "(" [mbx-list-flags] ")" SP (DQUOTE QUOTED-CHAR DQUOTE / nil) SP mailbox */
 static enum err folder_keep(struct source_search_dialogue *s, struct slice rest)
 {
-    SCOPED_BUF(name, SOURCE_RESPONSE_BYTES_MAX);
+    SCOPED_ARENA(arena, 4 * SOURCE_RESPONSE_BYTES_MAX);
+    struct imap_cursor c;
+    struct slice separator;
+    struct slice name;
     struct slice flags = piece_cut(&rest, ')');
     flags = slice_sub(flags, 1, flags.n);
-    rest = slice_sub(rest, 1, rest.n);
-    TRY(astring_take(&rest, &name)); /* the separator */
-    TRY(astring_take(&rest, &name));
+    imap_cursor_init(&c, rest, &arena, &imap_limits_default);
+    if (!imap_parse_sp(&c) || !loose_astring_parse(&c, &separator) || !imap_parse_sp(&c) ||
+        !loose_astring_parse(&c, &name)) {
+        return ERR_PROTOCOL;
+    }
     if (source_has_word(flags, "\\Noselect") || source_has_word(flags, "\\NonExistent") ||
-        slice_ieq_str(buf_slice(&name), "INBOX")) {
+        slice_ieq_str(name, "INBOX")) {
         return OK;
     }
-    TRY(append_quoted(&s->folders, buf_slice(&name)));
+    TRY(append_quoted(&s->folders, name));
     return buf_append_u8(&s->folders, '\n');
 }
 
@@ -174,15 +148,10 @@ static enum err list_answered(struct source_dialogue *d, struct slice response)
     return OK;
 }
 
-static bool list_has_literals(struct slice response)
-{
-    return slice_istarts_with(response, "* LIST ");
-}
-
 /* INBOX comes first, so that a message which the user files meanwhile is seen in one place or the other. */
 enum err source_search_begin(struct source_search_dialogue *d, const struct header_search *header, struct buf *why)
 {
-    static const struct source_protocol protocol = {.name = "IMAP", .has_literals = list_has_literals};
+    static const struct source_protocol protocol = {.name = "IMAP", .syntax = RESPONSE_IMAP};
     static const struct source_login login = {.protocol = &protocol};
     *d = (struct source_search_dialogue){.header = header};
     source_dialogue_init(&d->dialogue, NULL, &login, false, NULL, why);

@@ -136,7 +136,7 @@ EDGES = {
     "frontend/managesieve/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/",
                               "frontend/sieve_host/", "frontend/proxy/proxy.h", "frontend/managesieve/"],
     "frontend/source/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/",
-                         "frontend/external/external_url.h", "frontend/source/"],
+                         "frontend/external/external_url.h", "frontend/imap_syntax/", "frontend/source/"],
     "frontend/dns/": ["proto/", "frontend/net/", "frontend/dns/"],
     "frontend/verify/": VERIFY,
     **layers("frontend/verify/", VERIFY, "spf dmarc", "dkim"),

@@ -2,6 +2,7 @@
 
 extern "C" {
 #include "frontend/source/source_name.h"
+#include "frontend/source/source_search.h"
 #include "proto/base/mem.h"
 }
 
@@ -149,6 +150,54 @@ TEST(SourceDialogue, a_response_has_a_limit)
     const std::string much(SOURCE_RESPONSE_BYTES_MAX, 'x');
     EXPECT_EQ(ERR_LIMIT, run({&source_pop3}, "+OK " + much + "\r\n", 0, 1000).error);
     EXPECT_EQ(ERR_LIMIT, run({&source_managesieve}, "OK {18446744073709551615}\r\n" + much, 0, 1000).error);
+}
+
+TEST(SourceDialogue, the_limit_counts_lines_and_literals_together)
+{
+    const std::string head = "OK {9000}\r\n" + std::string(9000, 'x');
+    const std::string longest = head + std::string(SOURCE_RESPONSE_BYTES_MAX - head.size() - 2, 'y');
+    for (size_t piece : {1U, 1000U, 100000U}) {
+        EXPECT_TRUE(run({&source_managesieve}, "OK\r\n" + longest + "\r\n", 0, piece).logged_in);
+        EXPECT_EQ(ERR_LIMIT, run({&source_managesieve}, "OK\r\n" + longest + "y\r\n", 0, piece).error);
+    }
+}
+
+TEST(SourceDialogue, a_text_that_ends_in_braces_announces_no_literal)
+{
+    EXPECT_TRUE(talk({&source_imap}, kImapGreeting + "+ go {5}\r\npb OK [CAPABILITY IMAP4rev1] {5}\r\n").logged_in);
+    EXPECT_EQ("+OK in {5}\r\n", talk({&source_pop3}, "+OK {5}\r\n-ERR\r\n+ \r\n+OK in {5}\r\n").answer);
+}
+
+/* The commands of a search after LIST, for a server that may not open any folder. */
+std::string examined(const std::string &list, enum err expected = OK)
+{
+    const header_search header = {"Field", slice_str("value"), 0};
+    SCOPED_BUF(why, SOURCE_WHY_BYTES);
+    SCOPED(source_search_fini) source_search_dialogue d = {};
+    EXPECT_EQ(OK, source_search_begin(&d, &header, &why));
+    buf_reset(&d.dialogue.commands);
+    std::string server = list + "ps OK\r\n";
+    for (int i = 0; i < 9; i++) {
+        server += "ps NO [NOPERM] no\r\n";
+    }
+    size_t n = 0;
+    EXPECT_EQ(expected, source_dialogue_feed(&d.dialogue, slice_make(server.data(), server.size()), &n));
+    return text_of(d.dialogue.commands);
+}
+
+TEST(SourceSearch, names_of_folders_come_quoted_as_literals_or_bare)
+{
+    EXPECT_EQ("ps EXAMINE INBOX\r\nps EXAMINE \"a\\\"b\"\r\nps EXAMINE \"c \\\\\"\r\nps EXAMINE \"d(1)\"\r\n",
+              examined("* LIST () \"\\\\\" \"a\\\"b\"\r\n* LIST () NIL {3}\r\nc \\\r\n* LIST () \"/\" d(1)\r\n"
+                       "* LIST (\\Noselect) \"/\" e\r\n* LIST () \"/\" inbox\r\n"));
+    EXPECT_EQ("", examined("* LIST () \"/\" \"a\r\n", ERR_PROTOCOL));
+    EXPECT_EQ("", examined("* LIST () \"/\" {4}\r\na\r\nb\r\n", ERR_PROTOCOL));
+}
+
+TEST(SourceSearch, the_literal_of_another_response_does_not_end_the_list)
+{
+    EXPECT_EQ("ps EXAMINE INBOX\r\nps EXAMINE \"a\"\r\n",
+              examined("* STATUS {7}\r\nps OK\r\n (MESSAGES 1)\r\n* LIST () \"/\" a\r\n"));
 }
 
 TEST(SourceDialogue, a_failed_allocation_comes_back_as_its_error)
