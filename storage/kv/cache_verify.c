@@ -249,11 +249,11 @@ static enum err free_row_verify(struct cache_verify *v, const uint8_t *node)
         TRY(overflow_verify(v, node));
         list = lmdb_map_page(v->map, get_le64(list)) + PAGE_HEAD;
     }
-    TRY(require(node_value_bytes(node) >= 8 && get_le64(list) < node_value_bytes(node) / 8));
-    const uint64_t n = get_le64(list);
+    TRY(require(free_row_fits(list, node_value_bytes(node))));
+    const uint64_t n = free_row_pages(list);
     uint64_t before = NO_PAGE;
-    for (uint64_t i = 1; i <= n; i++) {
-        const uint64_t number = get_le64(list + 8 * i);
+    for (uint64_t i = 0; i < n; i++) {
+        const uint64_t number = free_row_page(list, i);
         TRY(require(number < before));
         TRY(mark_set(v, number, FREE));
         before = number;

@@ -10,6 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
+#include "storage/kv/lmdb_page.h"
 
 /* A slot: magic(4) crc32c(4, of what follows) generation(8) store(8) seq(8) txnid(8) page bytes(4) 0(4) meta(256) */
 #define SLOT_AT_BYTES 4096
@@ -18,16 +19,9 @@
 #define SLOT_BYTES (SLOT_META_AT + CHECKPOINT_META_BYTES)
 #define SLOT_CRC_FROM 8
 
-/* LMDB 0.9's meta page: page number(8) pad(2) flags(2) 0(4), then magic(4) version(4) ... transaction(8) at the end. */
-#define META_FLAGS_AT 10
-#define META_FLAG 0x08
-#define META_MAGIC_AT 16
-#define META_MAGIC UINT32_C(0xBEEFC0DE)
-#define META_VERSION_AT 20
-#define META_VERSION 1
-#define META_TXNID_AT 144
-/* The first meta page's rest is empty and stays so: LMDB writes the struct only. */
-#define STAMP_AT 2048
+#define STAMP_AT 2048 /* in the first meta page, behind what LMDB writes */
+
+_Static_assert(META_BYTES <= CHECKPOINT_META_BYTES && CHECKPOINT_META_BYTES <= STAMP_AT, "a slot holds a meta page");
 
 enum err checkpoint_open(const char *path, bool create, struct checkpoint_file *out, struct buf *why)
 {
@@ -141,19 +135,13 @@ enum err checkpoint_write(struct checkpoint_file *f, const struct checkpoint *c)
 
 /* --- LMDB's meta pages --- */
 
-static bool is_meta(const uint8_t *p)
-{
-    return (get_le16(p + META_FLAGS_AT) & META_FLAG) != 0 && get_le32(p + META_MAGIC_AT) == META_MAGIC &&
-           get_le32(p + META_VERSION_AT) == META_VERSION;
-}
-
 static enum err meta_pread(int fd, uint64_t page, uint32_t page_bytes, uint8_t *out)
 {
     ssize_t n = pread(fd, out, CHECKPOINT_META_BYTES, (off_t)(page * page_bytes));
     if (n < 0) {
         return ERR_IO;
     }
-    if (n != CHECKPOINT_META_BYTES || !is_meta(out)) {
+    if (n != CHECKPOINT_META_BYTES || (page_flags(out) & P_META) == 0 || !meta_has_magic(out)) {
         return ERR_CORRUPT;
     }
     return OK;
@@ -162,7 +150,7 @@ static enum err meta_pread(int fd, uint64_t page, uint32_t page_bytes, uint8_t *
 enum err checkpoint_meta_read(int fd, uint64_t txnid, uint32_t page_bytes, uint8_t *out_meta)
 {
     TRY(meta_pread(fd, txnid & 1, page_bytes, out_meta));
-    if (get_le64(out_meta + META_TXNID_AT) != txnid) {
+    if (meta_txn(out_meta) != txnid) {
         return ERR_CORRUPT;
     }
     return OK;
@@ -195,12 +183,12 @@ static enum err meta_put(int fd, const struct checkpoint *c, uint64_t page, cons
 {
     uint8_t meta[CHECKPOINT_META_BYTES];
     bool its_own = page == (c->txnid & 1);
-    if (!its_own && get_le64(now + META_TXNID_AT) < c->txnid) {
+    if (!its_own && meta_txn(now) < c->txnid) {
         return OK;
     }
     memcpy(meta, c->meta, sizeof(meta));
-    put_le64(meta, page);
-    put_le64(meta + META_TXNID_AT, its_own || c->txnid == 0 ? c->txnid : c->txnid - 1);
+    page_number_put(meta, page);
+    meta_txn_put(meta, its_own || c->txnid == 0 ? c->txnid : c->txnid - 1);
     if (memcmp(now, meta, sizeof(meta)) == 0) {
         return OK;
     }
@@ -222,7 +210,7 @@ enum err checkpoint_restore(int fd, const struct checkpoint *c)
     for (uint64_t i = 0; i < 2; i++) {
         TRY(meta_pread(fd, i, c->page_bytes, now[i]));
     }
-    if (get_le64(now[0] + META_TXNID_AT) < c->txnid && get_le64(now[1] + META_TXNID_AT) < c->txnid) {
+    if (meta_txn(now[0]) < c->txnid && meta_txn(now[1]) < c->txnid) {
         return ERR_CORRUPT; /* the file is older than the checkpoint */
     }
     /* The page of the checkpoint's transaction comes first: until it is written, the other one is still the newer. */

@@ -15,7 +15,7 @@
 
 #include "proto/base/buf.h"
 
-/* Of LMDB 0.9's meta page: its header and struct MDB_meta, padded. */
+/* What a slot has of LMDB's meta page (lmdb_page.h). */
 #define CHECKPOINT_META_BYTES 256
 
 struct checkpoint {

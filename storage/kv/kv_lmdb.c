@@ -353,7 +353,7 @@ static void lmdb_stat(struct kv *base, struct kv_stat *out)
     memset(out, 0, sizeof(*out));
     lmdb_space_stat(kv, out);
     if (lmdb_begin_published(base, &t) == OK) {
-        used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, 0) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
+        used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, FREE_LIST_DBI) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
         lmdb_abort(t);
     }
     ASSERT(mdb_env_info(kv->env, &info) == MDB_SUCCESS);

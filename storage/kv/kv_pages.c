@@ -62,8 +62,8 @@ static bool page_read(struct walk *w, uint64_t page, uint8_t *out)
 /* Marks pages as used. False: they lie outside the file, or are used already. */
 static bool pages_take(struct walk *w, uint64_t first, uint64_t n, uint64_t referrer)
 {
-    if (n == 0 || first < 2 || first > w->last_page || n > w->last_page - first + 1 || first >= w->file_pages ||
-        n > w->file_pages - first) {
+    if (n == 0 || first < META_PAGES || first > w->last_page || n > w->last_page - first + 1 ||
+        first >= w->file_pages || n > w->file_pages - first) {
         finding(w, referrer, "refers to a page outside the file");
         return false;
     }
@@ -163,12 +163,12 @@ static bool overflow_check(struct walk *w, uint64_t number, uint64_t first, uint
 }
 
 /* Free pages may lie beyond the file: allocated and given back before they were written. */
-static void free_list_check(struct walk *w, uint64_t number, const uint8_t *list, uint64_t n)
+static void free_list_check(struct walk *w, uint64_t number, const uint8_t *list)
 {
     uint64_t before = NO_PAGE;
-    for (uint64_t i = 1; i <= n; i++) {
-        uint64_t page = get_le64(list + 8 * i);
-        if (page >= before || page < 2 || page > w->last_page) {
+    for (uint64_t i = 0; i < free_row_pages(list); i++) {
+        uint64_t page = free_row_page(list, i);
+        if (page >= before || page < META_PAGES || page > w->last_page) {
             finding(w, number, "has a damaged list of free pages");
             return;
         }
@@ -197,10 +197,10 @@ static void free_row_check(struct walk *w, uint64_t number, const uint8_t *value
     } else if (pread(w->fd, list, value_n, at) != (ssize_t)value_n) {
         value_n = 0;
     }
-    if (value_n < 8 || get_le64(list) > value_n / 8 - 1) {
+    if (!free_row_fits(list, value_n)) {
         finding(w, number, "has a damaged list of free pages");
     } else {
-        free_list_check(w, number, list, get_le64(list));
+        free_list_check(w, number, list);
     }
     mem_free(list);
 }
@@ -331,7 +331,7 @@ static bool metas_read(struct walk *w, struct lmdb_meta out[2])
 static enum err walk_all(struct walk *w, const struct lmdb_meta *newest, uint64_t meta_page)
 {
     w->last_page = newest->last_page;
-    w->totals->pages = 2;
+    w->totals->pages = META_PAGES;
     w->seen = mem_zalloc((size_t)(w->file_pages / 8 + 1));
     w->levels = mem_calloc(DEPTH_MAX + 1, w->page_bytes);
     if (w->seen == NULL || w->levels == NULL) {

@@ -141,12 +141,6 @@ static int make_env(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
     return rc;
 }
 
-#define META_MAGIC UINT32_C(0xBEEFC0DE)
-#define META_MAGIC_AT 16 /* behind the page's header */
-/* LMDB gives a store the page size of the system that makes it, within these bounds. */
-#define STORE_PAGE_BYTES_MIN 4096
-#define STORE_PAGE_BYTES_MAX 32768
-
 /* Whether a file that is no store was left by a power cut while a store was made. Such a file is no longer than the two
  * meta pages, each of which is LMDB's or empty, and it never had a row. A store of a system with smaller pages has its
  * second meta page in between. */

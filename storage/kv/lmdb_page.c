@@ -1,20 +1,11 @@
 #include "storage/kv/lmdb_page.h"
 
-#include <lmdb.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "proto/base/kv.h"
 
-#define META_DBS 24
-#define DB_BYTES 48
-#define MAGIC 0xBEEFC0DEU
-#define VERSION 1
-#define P_META 0x08
-#define INTEGER_KEYS 0x08
 #define PAGE_BYTES_MIN 512
 #define PAGE_BYTES_MAX 65536
-#define ENV_WORDS 12 /* of MDB_env, among which its path is */
 
 int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b)
 {
@@ -28,31 +19,15 @@ int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice 
 
 /* --- meta pages --- */
 
-static struct lmdb_tree tree_decode(const uint8_t *db, bool free_list)
-{
-    return (struct lmdb_tree){
-        .free_list = free_list,
-        .depth = get_le16(db + 6),
-        .branches = get_le64(db + 8),
-        .leaves = get_le64(db + 16),
-        .overflow = get_le64(db + 24),
-        .rows = get_le64(db + 32),
-        .root = get_le64(db + 40),
-    };
-}
-
 bool lmdb_meta_decode(const uint8_t *page, struct lmdb_meta *out)
 {
-    const uint8_t *m = page + PAGE_HEAD;
-    const uint8_t *dbs = m + META_DBS;
-    out->page_bytes = get_le32(dbs);
-    out->free_list = tree_decode(dbs, true);
-    out->rows = tree_decode(dbs + DB_BYTES, false);
-    out->last_page = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES);
-    out->txn = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES + 8);
-    return page_flags(page) == P_META && get_le32(m) == MAGIC && get_le32(m + 4) == VERSION &&
-           (get_le16(dbs + 4) & INTEGER_KEYS) != 0 && get_le16(dbs + DB_BYTES + 4) == 0 &&
-           out->page_bytes >= PAGE_BYTES_MIN && out->page_bytes <= PAGE_BYTES_MAX &&
+    out->page_bytes = meta_page_bytes(page);
+    out->free_list = meta_tree(page, true);
+    out->rows = meta_tree(page, false);
+    out->last_page = meta_last_page(page);
+    out->txn = meta_txn(page);
+    return page_flags(page) == P_META && meta_has_magic(page) && (out->free_list.flags & MDB_INTEGERKEY) != 0 &&
+           out->rows.flags == 0 && out->page_bytes >= PAGE_BYTES_MIN && out->page_bytes <= PAGE_BYTES_MAX &&
            (out->page_bytes & (out->page_bytes - 1)) == 0;
 }
 
@@ -109,27 +84,12 @@ bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes)
 
 /* --- the map --- */
 
-/* No call of LMDB gives the map's address. In MDB_env it follows the path, which a call does give. */
-static const uint8_t *map_base(MDB_env *env)
-{
-    const void *words[ENV_WORDS];
-    const char *path = NULL;
-    (void)mdb_env_get_path(env, &path);
-    memcpy(words, env, sizeof(words));
-    for (size_t i = 0; i + 1 < ENV_WORDS; i++) {
-        if (words[i] == path) {
-            return words[i + 1];
-        }
-    }
-    return NULL;
-}
-
 bool lmdb_map_find(MDB_env *env, struct lmdb_map *out)
 {
     MDB_envinfo info;
     MDB_stat st;
-    out->base = map_base(env);
-    if (out->base == NULL || get_le32(out->base + PAGE_HEAD) != MAGIC || mdb_env_info(env, &info) != MDB_SUCCESS ||
+    out->base = lmdb_env_map(env);
+    if (out->base == NULL || !meta_has_magic(out->base) || mdb_env_info(env, &info) != MDB_SUCCESS ||
         mdb_env_stat(env, &st) != MDB_SUCCESS || mdb_env_get_fd(env, &out->fd) != MDB_SUCCESS) {
         return false;
     }

@@ -1,6 +1,6 @@
-/* The pages of LMDB 0.9 on 64 bits (struct MDB_page, MDB_node, MDB_meta and MDB_db in mdb.c), for the code that
- * verifies them. They have no checksums, and LMDB trusts them: to change a page it copies it to the heap and follows
- * its offsets and sizes there.
+/* All that we know of LMDB's private layout, on 64 bits: its pages (struct MDB_page, MDB_node, MDB_meta and MDB_db in
+ * mdb.c), one field of MDB_env, and the end of MDB_cursor. Pages have no checksums, and LMDB trusts them: to change a
+ * page it copies it to the heap and follows its offsets and sizes there.
  *
  *   page      number(8) pad(2) flags(2) lower(2) upper(2), node offsets (2 each) up to lower, nodes from upper on
  *   overflow  number(8) pad(2) flags(2) pages(4), a large value
@@ -14,27 +14,44 @@
  * descending (8 each). */
 #pragma once
 
+#include <lmdb.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/slice.h"
 
+#if MDB_VERSION_FULL < MDB_VERINT(0, 9, 24) || MDB_VERSION_FULL > MDB_VERINT(0, 9, 32)
+#error "lmdb_page.h describes the private layout of LMDB 0.9.24 to 0.9.32."
+#endif
+
 #define PAGE_HEAD 16
 #define NODE_HEAD 8
 #define META_PAGES 2
-#define META_BYTES (PAGE_HEAD + 136)
+#define META_MAGIC UINT32_C(0xBEEFC0DE)
+#define META_MAGIC_AT PAGE_HEAD
+#define META_VERSION 1
+#define META_DBS_AT (PAGE_HEAD + 24)
+#define META_DB_BYTES 48
+#define META_LAST_PAGE_AT (META_DBS_AT + 2 * META_DB_BYTES)
+#define META_TXN_AT (META_LAST_PAGE_AT + 8)
+#define META_BYTES (META_TXN_AT + 8) /* LMDB never writes the rest of a meta page again */
+/* LMDB gives a store the page size of the system that makes it, within these bounds. */
+#define STORE_PAGE_BYTES_MIN 4096
+#define STORE_PAGE_BYTES_MAX 32768
 #define P_BRANCH 0x01
 #define P_LEAF 0x02
 #define P_OVERFLOW 0x04
+#define P_META 0x08
 #define F_BIGDATA 0x01
 #define NO_PAGE UINT64_MAX
 #define DEPTH_MAX 32
-
-struct MDB_cursor;
-struct MDB_env;
+#define FREE_LIST_DBI 0
+#define ENV_WORDS 12 /* of MDB_env, among which its path is */
 
 struct lmdb_tree {
     bool free_list;
+    uint16_t flags;
     uint16_t depth;
     uint64_t branches;
     uint64_t leaves;
@@ -70,14 +87,33 @@ struct __attribute__((may_alias)) lmdb_path {
 };
 
 /* Of a cursor that stands at a row. No call of LMDB gives it; eight pointers come before it. */
-static inline const struct lmdb_path *lmdb_cursor_path(const struct MDB_cursor *cursor)
+static inline const struct lmdb_path *lmdb_cursor_path(const MDB_cursor *cursor)
 {
     return (const void *)((const char *)cursor + 8 * sizeof(void *));
+}
+
+/* No call of LMDB gives the map's address. In MDB_env it follows the path, which a call does give. */
+static inline const uint8_t *lmdb_env_map(MDB_env *env)
+{
+    const void *words[ENV_WORDS];
+    const char *path = NULL;
+    (void)mdb_env_get_path(env, &path);
+    memcpy(words, env, sizeof(words));
+    for (size_t i = 0; i + 1 < ENV_WORDS; i++) {
+        if (words[i] == path) {
+            return words[i + 1];
+        }
+    }
+    return NULL;
 }
 
 static inline uint64_t page_number(const uint8_t *page)
 {
     return get_le64(page);
+}
+static inline void page_number_put(uint8_t *page, uint64_t number)
+{
+    put_le64(page, number);
 }
 static inline uint16_t page_flags(const uint8_t *page)
 {
@@ -139,6 +175,55 @@ static inline uint64_t overflow_pages_needed(uint32_t page_bytes, uint64_t value
     return (PAGE_HEAD - 1 + value_n) / page_bytes + 1;
 }
 
+/* Of the value of a row of the free list. */
+static inline uint64_t free_row_pages(const uint8_t *value)
+{
+    return get_le64(value);
+}
+static inline uint64_t free_row_page(const uint8_t *value, uint64_t i)
+{
+    return get_le64(value + 8 * (i + 1));
+}
+static inline bool free_row_fits(const uint8_t *value, uint32_t value_n)
+{
+    return value_n >= 8 && free_row_pages(value) < value_n / 8;
+}
+
+static inline bool meta_has_magic(const uint8_t *page)
+{
+    return get_le32(page + META_MAGIC_AT) == META_MAGIC && get_le32(page + META_MAGIC_AT + 4) == META_VERSION;
+}
+static inline uint32_t meta_page_bytes(const uint8_t *page)
+{
+    return get_le32(page + META_DBS_AT);
+}
+static inline struct lmdb_tree meta_tree(const uint8_t *page, bool free_list)
+{
+    const uint8_t *db = page + META_DBS_AT + (free_list ? 0 : META_DB_BYTES);
+    return (struct lmdb_tree){
+        .free_list = free_list,
+        .flags = get_le16(db + 4),
+        .depth = get_le16(db + 6),
+        .branches = get_le64(db + 8),
+        .leaves = get_le64(db + 16),
+        .overflow = get_le64(db + 24),
+        .rows = get_le64(db + 32),
+        .root = get_le64(db + 40),
+    };
+}
+static inline uint64_t meta_last_page(const uint8_t *page)
+{
+    return get_le64(page + META_LAST_PAGE_AT);
+}
+static inline uint64_t meta_txn(const uint8_t *page)
+{
+    return get_le64(page + META_TXN_AT);
+}
+static inline void meta_txn_put(uint8_t *page, uint64_t txn)
+{
+    put_le64(page + META_TXN_AT, txn);
+}
+
 /* The order of a tree's keys. Those of the free list must have 8 bytes. */
 int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b);
 /* Reads META_BYTES. False: it is no meta page of a store of ours. */
@@ -150,7 +235,7 @@ bool lmdb_page_has_bounds(const uint8_t *page, uint32_t page_bytes);
 bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes);
 
 /* False: the library is not LMDB 0.9. */
-bool lmdb_map_find(struct MDB_env *env, struct lmdb_map *out);
+bool lmdb_map_find(MDB_env *env, struct lmdb_map *out);
 static inline const uint8_t *lmdb_map_page(const struct lmdb_map *map, uint64_t number)
 {
     return map->base + number * map->page_bytes;
