@@ -90,6 +90,8 @@ pkg_check_modules(IDN2 REQUIRED IMPORTED_TARGET libidn2)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 find_library(NNG_ARCHIVE libnng.a REQUIRED) # linked in, because proto/rpc patches it and gives it a TLS engine
+find_library(LMDB_ARCHIVE liblmdb.a HINTS ${LMDB_LIBRARY_DIRS} REQUIRED) # linked in, because storage/kv/lmdb_page.h knows its private layout
+set_target_properties(PkgConfig::LMDB PROPERTIES INTERFACE_LINK_LIBRARIES ${LMDB_ARCHIVE})
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 find_package(BZip2 REQUIRED) # Debian 12 has no pkg-config file for it
 

@@ -38,6 +38,8 @@ resolver() { # a process of its own, since it loads OpenSSL
 }
 
 notices() { # of the libraries that are linked into the program
+  install -D -m 0644 "$(dirname "$0")/../package/copyright.lmdb" "$out/usr/share/doc/pillarbox/copyright"
+  install -D -m 0644 /usr/share/doc/liblmdb-dev/copyright "$out/usr/share/doc/pillarbox/copyright.lmdb"
   copy 0644 /usr/share/doc/libnng-dev/copyright
   copy 0644 /usr/share/doc/libraft-dev/copyright
 }

@@ -12,8 +12,8 @@ from unpacked import mirror
 
 SCRIPT = "deploy/scripts/package.sh"
 INSTALLED = "systemd-sysv,dbus,sudo,ca-certificates,curl,iproute2,man-db,bash-completion"
-# Debian's usual mail server, and what an older program needs: nng, and the libraries of raft.
-FETCHED = ["exim4-daemon-light", "libnng1", "libuv1", "liblz4-1"]
+# Debian's usual mail server, and what an older program needs: LMDB, nng, and the libraries of raft.
+FETCHED = ["exim4-daemon-light", "liblmdb0", "libnng1", "libuv1", "liblz4-1"]
 
 
 def output(*argv):
@@ -29,14 +29,14 @@ def package():
 
 
 def older_package(deb, program):
-    """The same package with a lower version and another program, which may load nng and raft as shared libraries."""
+    """The same package with a lower version and another program, which may load LMDB, nng and raft as shared libraries."""
     tree, made = SCRATCH + "/older", SCRATCH + "/pillarbox_older.deb"
     output("dpkg-deb", "--raw-extract", deb, tree)
     output("strip", "-o", tree + "/usr/bin/pillarbox", program)
     for library in (word for word in output("ldd", program).split() if "/libraft.so" in word):
         if "libraft" not in output("dpkg-deb", "--field", deb, "Depends"):
             output("install", "-D", library, tree + "/usr/lib/" + os.path.basename(library))
-    output("sed", "-i", "s/^Version: .*/&~older/; s/^Depends: /&libnng1, libuv1, liblz4-1, /", tree + "/DEBIAN/control")
+    output("sed", "-i", "s/^Version: .*/&~older/; s/^Depends: /&liblmdb0, libnng1, libuv1, liblz4-1, /", tree + "/DEBIAN/control")
     if not has_managesieve(program):
         output("sed", "-i", "/^managesieve/d", tree + "/etc/pillarbox/pillarbox.yaml")
     os.remove(tree + "/DEBIAN/md5sums")

@@ -96,11 +96,12 @@ class Release(unittest.TestCase):
         self.assertEqual(sbom["metadata"]["component"]["version"], self.version)
         libraries = {c["name"]: c for c in sbom["components"] if c["type"] == "library"}
         uses = {name: [p["value"] for p in c["properties"]] for name, c in libraries.items()}
-        self.assertEqual(uses["libnng-dev"], ["linked into pillarbox"])
+        self.assertEqual([uses[name] for name in ("liblmdb-dev", "libnng-dev")], [["linked into pillarbox"]] * 2)
         self.assertEqual(uses["android-libboringssl"], ["loaded by pillarbox", "in the image"])
         self.assertEqual([uses[name] for name in ("unbound", "dns-root-data", "ca-certificates")], [["in the image"]] * 3)
         self.assertTrue(any(name.startswith("libldap") and "loaded by pillarbox-ldap" in use for name, use in uses.items()))
         self.assertIn({"license": {"id": "MIT"}}, libraries["libnng-dev"]["licenses"])
+        self.assertIn({"license": {"id": "OLDAP-2.8"}}, libraries["liblmdb-dev"]["licenses"])
         for name, c in libraries.items():
             self.assertEqual(c["version"], output("dpkg-query", "--show", "--showformat=${Version}\n", name).split()[0])
             self.assertTrue(c["licenses"] and c["purl"].startswith("pkg:deb/debian/"), c)

@@ -97,6 +97,7 @@ class FirstDay(Case):
             self.assertIn(words, self.sh("man " + page))
         self.assertEqual(self.sh("cat /usr/share/doc/pillarbox/operating/install.md"), read(os.path.join(ROOT, INSTALL)))
         self.assertIn("Permission is hereby granted", self.sh("cat /usr/share/doc/pillarbox/copyright.nng"))
+        self.assertIn("The OpenLDAP Public License", self.sh("cat /usr/share/doc/pillarbox/copyright.lmdb"))
         offered = self.sh("""set +e; . /usr/share/bash-completion/bash_completion; __load_completion pillarbox
             COMP_LINE='pillarbox ctl doma' COMP_POINT=18 COMP_WORDS=(pillarbox ctl doma) COMP_CWORD=2
             $(complete -p pillarbox | sed 's/.*-F \\([^ ]*\\).*/\\1/') pillarbox doma ctl; echo "${COMPREPLY[@]}" """)

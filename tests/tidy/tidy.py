@@ -4,7 +4,7 @@
     tidy.py [--root DIR] text                   the rules that read text only
     tidy.py [--root DIR] layout                 clang-format
     tidy.py [--root DIR] headers BUILD          every header alone, as C and as C++
-    tidy.py [--root DIR] openssl BINARY         what the program loads
+    tidy.py [--root DIR] libraries BINARY       what the program loads
 
 Prints one problem a line; exit 0 clean, 1 problems, 77 when a tool is missing.
 """
@@ -35,16 +35,16 @@ def problems_of(tree, what, argument):
     elif what == "headers":
         yield from tools.headers(tree, argument)
     else:
-        yield from tools.openssl(tree, argument)
+        yield from tools.libraries(tree, argument)
 
 
 def main():
     parser = argparse.ArgumentParser(description="Checks the source tree.")
     parser.add_argument("--root", default=os.path.dirname(os.path.dirname(HERE)))
-    parser.add_argument("what", choices=["text", "layout", "headers", "openssl"])
+    parser.add_argument("what", choices=["text", "layout", "headers", "libraries"])
     parser.add_argument("argument", nargs="?")
     a = parser.parse_args()
-    if a.what in ("headers", "openssl") and a.argument is None:
+    if a.what in ("headers", "libraries") and a.argument is None:
         parser.error(f"{a.what} needs its argument")
     tree = Tree(a.root)
     try:

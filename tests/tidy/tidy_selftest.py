@@ -467,13 +467,14 @@ class Tools(Case):
             self.put("build/z.h", text)
             self.assertEqual(len(self.found(tools.headers, os.path.join(self.root, "build"))), problems)
 
-    def test_a_program_that_loads_openssl_is_found(self):
+    def test_a_program_that_loads_openssl_or_lmdb_is_found(self):
         program = os.path.join(self.root, "program.sh")
-        self.assertIn("not built", self.found(tools.openssl, program)[0])
-        self.assertEqual(self.found(tools.openssl, "/bin/sh"), [])
-        with unittest.mock.patch.object(tools, "run", return_value=subprocess.CompletedProcess(
-                [], 0, "\tlibc.so.6 => x\n\tlibcrypto.so.3 => /lib/libcrypto.so.3 (0x0)\n")):
-            self.assertIn("libcrypto.so.3", self.found(tools.openssl, "/bin/sh")[0])
+        self.assertIn("not built", self.found(tools.libraries, program)[0])
+        self.assertEqual(self.found(tools.libraries, "/bin/sh"), [])
+        for library in ("libcrypto.so.3", "liblmdb.so.0"):
+            loaded = subprocess.CompletedProcess([], 0, f"\tlibc.so.6 => x\n\t{library} => /lib/{library} (0x0)\n")
+            with unittest.mock.patch.object(tools, "run", return_value=loaded):
+                self.assertIn(library, self.found(tools.libraries, "/bin/sh")[0])
 
 
 if __name__ == "__main__":

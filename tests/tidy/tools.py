@@ -11,7 +11,7 @@ from tree import PROGRAM
 
 JOBS = 2
 CLANG_FORMAT = 14
-OPENSSL = re.compile(r"\blib(ssl|crypto)\.so\.[1-9]")  # Debian's BoringSSL is .so.0
+NOT_LOADED = re.compile(r"\blib(ssl|crypto)\.so\.[1-9]|\bliblmdb\.so")  # Debian's BoringSSL is .so.0
 
 
 class Unavailable(Exception):
@@ -95,8 +95,8 @@ def headers(tree, build):
     yield from parallel(check, work)
 
 
-def openssl(tree, binary):
-    """The program loads BoringSSL and no OpenSSL (deploy/docs/ARCHITECTURE.md, section 4)."""
+def libraries(tree, binary):
+    """The program loads neither OpenSSL beside BoringSSL, nor an LMDB that an update could replace (deploy/docs/ARCHITECTURE.md, section 4)."""
     if not os.path.exists(binary):
         yield f"{binary}: not built"
         return
@@ -104,5 +104,5 @@ def openssl(tree, binary):
     if r.returncode != 0 or "libc.so" not in r.stdout:
         yield f"{binary}: ldd says {r.stdout.strip()}"
     for line in r.stdout.splitlines():
-        if OPENSSL.search(line):
+        if NOT_LOADED.search(line):
             yield f"{binary}: loads {line.strip()}"
