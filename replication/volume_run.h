@@ -17,11 +17,13 @@
  *   volume_abstain.c  no votes from a volume that is an older copy of itself
  *   volume_health.c   their part of a turn; checksums for an older store; what others may ask
  *   volume_start.c    from loaded to running
+ *   volume_garbage.c  the rows of old replicas are deleted
  *   volume_commit.c   the turn's transaction, and what follows it
  *   volume_leave.c    a replica is thrown away
- *   volume_space.c     the watermark, and what gives way before it
+ *   volume_space.c    the watermark, and what gives way before it
  *   volume_turn.c     the turn: what arrives, timers
- *   volume_control.c  calls between turns */
+ *   volume_control.c  calls between turns
+ *   volume_skip.c     a log goes on from a far higher index, for a restore */
 #pragma once
 
 #include "replication/copy/copy.h"
