@@ -46,7 +46,9 @@ static enum err scrub_row(struct walk *w, struct slice key, struct slice row)
         }
     } else if (key.p[4] == 'S' && s->state_row != NULL) {
         enum err e = s->state_row(s->ctx, w->t, w->prefix, key, row);
-        TRY(e == ERR_CORRUPT ? OK : e);
+        if (e != ERR_CORRUPT) {
+            TRY(e);
+        }
     }
     s->bytes += key.n + row.n + ROW_COST_BYTES;
     if (!sound) {

@@ -155,7 +155,10 @@ static enum err skip_compacted(const struct group *g, struct repl_message *m, co
     m->n_entries -= skip;
     m->index = base;
     m->index_term = g->meta.snapshot_term;
-    return m->n_entries > 0 && (*entries)[0].head.term < m->index_term ? ERR_CORRUPT : OK;
+    if (m->n_entries > 0 && (*entries)[0].head.term < m->index_term) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 /* The library keeps one uncommitted configuration only. A leader proposes a change only when the one before is

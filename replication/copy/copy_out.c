@@ -373,7 +373,10 @@ static enum err backup_find(struct copy_scheduler *t, struct group *g, const str
         group_stats_backed_up(g);
     }
     *out = c;
-    return p->arrived < c->done || p->arrived >= c->next ? ERR_STALE : OK;
+    if (p->arrived < c->done || p->arrived >= c->next) {
+        return ERR_STALE;
+    }
+    return OK;
 }
 
 void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pull *p, uint64_t now_ms)

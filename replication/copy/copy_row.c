@@ -37,7 +37,10 @@ enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice 
     *out_key = reader_bytes(r, key_n);
     *out_value = reader_bytes(r, value_n);
     *out_gone = (flags & COPY_ROW_GONE) != 0;
-    return r->failed || out_key->n == 0 || out_key->n > KEY_REST_BYTES_MAX ? ERR_CORRUPT : OK;
+    if (r->failed || out_key->n == 0 || out_key->n > KEY_REST_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)

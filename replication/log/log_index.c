@@ -89,7 +89,10 @@ static enum err load_ranges(struct kv_cursor *c, uint32_t replica, const struct 
     if (m->log_first > m->log_last) {
         return OK; /* an empty log has none, or the one that its end was cut off from */
     }
-    return x->n_ranges > 0 && x->ranges[x->n_ranges - 1].term == m->last_term ? OK : ERR_CORRUPT;
+    if (x->n_ranges == 0 || x->ranges[x->n_ranges - 1].term != m->last_term) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 /* The bytes move with buf's growth: offsets first, pointers when all are there. */
@@ -130,7 +133,10 @@ static enum err point_changes(const struct repl_meta *m, struct log_index *x)
         at += x->changes[i].configuration.n;
     }
     if (m->snapshot_configuration == 0) {
-        return m->log_last == 0 || (x->n_changes > 0 && x->changes[0].index == 1) ? OK : ERR_CORRUPT;
+        if (m->log_last > 0 && (x->n_changes == 0 || x->changes[0].index != 1)) {
+            return ERR_CORRUPT;
+        }
+        return OK;
     }
     if (x->n_changes == 0 || x->changes[0].index != m->snapshot_configuration) {
         return ERR_CORRUPT;

@@ -24,7 +24,10 @@ static enum err replica_counts(struct kv_txn *t, uint32_t replica, bool follows,
     struct repl_meta meta;
     TRY(row_required(log_meta_get(t, replica, &meta)));
     *out = follows && meta.applied > 0;
-    return *out ? OK : has_state(t, replica, out);
+    if (*out) {
+        return OK;
+    }
+    return has_state(t, replica, out);
 }
 
 enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards)

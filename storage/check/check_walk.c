@@ -1,4 +1,5 @@
 /* Reads rows, and records findings. */
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/check/check.h"
 #include "storage/check/check_internal.h"
@@ -16,7 +17,7 @@ void check_problem_row(struct check_run *r, const struct key *prefix, struct sli
 {
     struct key k = *prefix;
     size_t room = sizeof(k.b) - k.n;
-    key_bytes(&k, rest.p, rest.n < room ? rest.n : room);
+    key_bytes(&k, rest.p, size_min(rest.n, room));
     check_problem(r, &k, what);
 }
 

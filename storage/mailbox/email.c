@@ -1,5 +1,6 @@
 #include "storage/mailbox/email.h"
 
+#include "proto/base/minmax.h"
 #include "replication/volume.h"
 
 #define FIRST_CHUNK_RECORD (KV_CHUNK_BYTES - sizeof(struct email_row))
@@ -143,7 +144,7 @@ static enum err email_decode(struct slice value, struct email_row *out)
         return ERR_CORRUPT;
     }
     memcpy(&row, value.p, sizeof(row));
-    size_t first = row.record_bytes < FIRST_CHUNK_RECORD ? row.record_bytes : FIRST_CHUNK_RECORD;
+    size_t first = size_min(row.record_bytes, FIRST_CHUNK_RECORD);
     if (row.version != version_of(&row) || value.n != sizeof(row) + first || (row.packed & ~PACKED_ALL) != 0 ||
         row.record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES) {
         return ERR_CORRUPT;

@@ -2,6 +2,7 @@
  * message is parsed again. */
 #include "storage/search/search_internal.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define RANGE_BYTES ((uint32_t)64 * 1024)
@@ -46,7 +47,7 @@ enum err search_load_parts(struct search *s, struct search_message *m)
     while (msg_parser_at(p) < m->email->body_bytes) {
         uint32_t left = m->email->body_bytes - msg_parser_at(p);
         buf_reset(&s->raw);
-        TRY(search_read(s, m, msg_parser_at(p), left < RANGE_BYTES ? left : RANGE_BYTES, &s->raw));
+        TRY(search_read(s, m, msg_parser_at(p), u32_min(left, RANGE_BYTES), &s->raw));
         TRY(msg_parser_feed(p, buf_slice(&s->raw)));
         TRY(search_spend(s, SEARCH_COST_CLOCK));
     }

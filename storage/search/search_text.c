@@ -2,6 +2,7 @@
 #include "storage/search/search_text.h"
 
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/view.h"
 #include "storage/search/search_internal.h"
@@ -129,7 +130,7 @@ static enum err put_view(struct search_pass *p, const struct msg_part *part, enu
     uint32_t off = part->body_off;
     TRY(msg_view_open(&view, kind, part->encoding, part->charset));
     for (uint32_t left = part->body_bytes; left > 0 && !p->done;) {
-        uint32_t n = left < RANGE_BYTES ? left : RANGE_BYTES;
+        uint32_t n = u32_min(left, RANGE_BYTES);
         buf_reset(&s->raw);
         buf_reset(&s->decoded);
         TRY(search_read(s, p->m, off, n, &s->raw));

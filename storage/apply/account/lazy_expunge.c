@@ -1,5 +1,6 @@
 #include "storage/apply/account/lazy_expunge.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 /* --- keeping --- */
@@ -91,7 +92,7 @@ struct bound {
 static void bound_take(struct bound *b, uint32_t size)
 {
     b->rows--;
-    b->bytes -= size < b->bytes ? size : b->bytes;
+    b->bytes = u64_minus(b->bytes, size);
 }
 
 /* The first kept rows of an account: those of one time, or (NULL) of any. ERR_CORRUPT when there is none of that time.

@@ -1,5 +1,6 @@
 #include "storage/apply/context/dedupe.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 static uint32_t bucket_of(uint64_t ms)
@@ -29,8 +30,8 @@ enum err dedupe_find(const struct store *s, struct account_id a, const struct ac
     uint32_t now = bucket_of(entry_ms);
     uint32_t last = now > UINT32_MAX - DEDUPE_BUCKETS_AHEAD ? UINT32_MAX : now + DEDUPE_BUCKETS_AHEAD;
     *out_found = false;
-    first = first < row->dedupe_from ? row->dedupe_from : first;
-    last = last > row->dedupe_to ? row->dedupe_to : last;
+    first = u32_max(first, row->dedupe_from);
+    last = u32_min(last, row->dedupe_to);
     for (uint32_t bucket = last; bucket >= first && bucket > 0; bucket--) {
         struct key k;
         record_key(&k, s, a, bucket, request_id);

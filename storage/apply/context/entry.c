@@ -1,6 +1,7 @@
 #include "storage/apply/context/entry.h"
 
 #include "proto/base/bytes.h"
+#include "proto/base/minmax.h"
 #include "proto/cluster/level.h"
 
 #define ENTRY_VERSION 1
@@ -10,9 +11,9 @@
 
 void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES])
 {
-    int level = h->level == 0 ? 1 : h->level < ENTRY_LEVELS ? h->level : ENTRY_LEVELS;
+    const uint32_t level = u32_min(u32_max(h->level, 1), ENTRY_LEVELS);
     out[0] = ENTRY_VERSION;
-    out[1] = (uint8_t)((level - 1) | (h->keep ? ENTRY_KEEP : 0));
+    out[1] = (uint8_t)((level - 1) | (h->keep ? ENTRY_KEEP : 0u));
     put_le16(out + 2, h->method);
     put_le32(out + 4, h->shard.v);
     put_le64(out + 8, h->account.v);

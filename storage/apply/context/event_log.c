@@ -1,6 +1,7 @@
 #include "storage/apply/context/event_log.h"
 
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 #define CAP_MIN 64
 
@@ -24,7 +25,7 @@ static void drop_first(struct event_log *l, size_t n)
     memmove(l->events, l->events + n, (l->n - n) * sizeof(*l->events));
     l->n -= n;
     l->committed -= n;
-    l->taken -= n < l->taken ? n : l->taken;
+    l->taken -= size_min(n, l->taken);
 }
 
 static enum err make_room(struct event_log *l)

@@ -1,5 +1,6 @@
 #include "storage/apply/copy/copy_record.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/account/rows.h"
 #include "storage/mailbox/changes.h"
@@ -129,7 +130,7 @@ static enum err take_last(struct copy_record *r, struct uidset *out)
     while (r->n > 0 && left > 0) {
         struct copy_run *run = &r->runs[r->n - 1];
         uint32_t count = run->last - run->first + 1;
-        uint32_t take = count < left ? count : left;
+        uint32_t take = u32_min(count, left);
         TRY(uidset_add_range(out, run->last - take + 1, run->last));
         left -= take;
         if (take == count) {

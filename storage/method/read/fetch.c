@@ -1,6 +1,7 @@
 /* ReadFetch: rows of a mailbox as columns, a page at a time. Nothing is allocated or parsed per row: columns have room
  * for a page, texts are copied from the records, which are decoded only as far as the columns need. ERR_NOTFOUND,
  * ERR_INVAL. */
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/fetch_columns.h"
 #include "proto/message/preview.h"
@@ -109,7 +110,7 @@ static enum err record_of(struct fetch *f, uint64_t email, struct email_row *out
 
 static void page_spend(struct fetch *f, size_t bytes)
 {
-    f->budget -= bytes < f->budget ? bytes : f->budget;
+    f->budget -= size_min(bytes, f->budget);
 }
 
 struct preview_source {

@@ -3,6 +3,7 @@
  * takes longer than a read may), ERR_TIMEOUT. */
 #include "storage/search/search.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/restoring.h"
 #include "storage/method/read.h"
@@ -13,19 +14,14 @@
 /* A read transaction is shorter than a second, unless one large message takes longer. */
 #define HARD_MS 900
 
-static uint64_t at_most(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Only the time left until the deadline is used: rc's clock may be another one than ours. */
 static struct search_budget search_budget_of(const struct read_context *rc, uint32_t wanted_ms)
 {
     uint64_t left_ms = ms_minus(rc->deadline_ms, rc->now_ms);
-    uint64_t want_ms = wanted_ms == 0 ? BUDGET_MS_DEFAULT : at_most(wanted_ms, BUDGET_MS_MAX);
+    uint64_t want_ms = wanted_ms == 0 ? BUDGET_MS_DEFAULT : u64_min(wanted_ms, BUDGET_MS_MAX);
     struct search_budget b = {.clock = clock_system()};
     uint64_t now_ms = clock_mono_ms(b.clock);
-    b.end_ms = now_ms + at_most(want_ms, left_ms - left_ms / 8); /* the reply takes time, too */
+    b.end_ms = now_ms + u64_min(want_ms, left_ms - left_ms / 8); /* the reply takes time, too */
     b.hard_ms = now_ms + HARD_MS;
     b.deadline_ms = now_ms + left_ms;
     return b;
