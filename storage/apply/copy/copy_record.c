@@ -27,7 +27,8 @@ enum err copy_record_decode(struct slice value, struct copy_record *out)
     return OK;
 }
 
-enum err copy_record_get(const struct store *s, struct account_id a, const uint8_t id[16], struct copy_record *out)
+static enum err copy_record_get(const struct store *s, struct account_id a, const uint8_t id[16],
+                                struct copy_record *out)
 {
     struct key k;
     struct slice v;
@@ -36,7 +37,8 @@ enum err copy_record_get(const struct store *s, struct account_id a, const uint8
     return copy_record_decode(v, out);
 }
 
-enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16], const struct copy_record *r)
+static enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16],
+                                const struct copy_record *r)
 {
     struct key k;
     record_key(&k, s, a, id);

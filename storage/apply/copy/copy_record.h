@@ -26,11 +26,6 @@ struct copy_record {
     struct copy_run runs[COPY_RUNS_MAX]; /* of destination UIDs, ascending */
 };
 
-/* ERR_NOTFOUND. */
-MUST_CHECK enum err copy_record_get(const struct store *s, struct account_id a, const uint8_t id[16],
-                                    struct copy_record *out);
-MUST_CHECK enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16],
-                                    const struct copy_record *r);
 MUST_CHECK enum err copy_record_del(const struct store *s, struct account_id a, const uint8_t id[16]);
 MUST_CHECK enum err copy_record_decode(struct slice value, struct copy_record *out);
 /* Is it time for an OpPurge of this level to end it? */

@@ -333,18 +333,6 @@ void balancer_take(struct balancer *b, struct rpc_request *r)
 
 /* --- other threads --- */
 
-enum err balancer_shard_bytes(struct balancer *b, uint64_t *out_by_shard, uint32_t n)
-{
-    pthread_mutex_lock(&b->planning);
-    const bool runs = b->planner != NULL;
-    for (uint32_t i = 0; i < n && runs; i++) {
-        const struct shard_load *load = planner_shard(b->planner, (struct shard_id){i});
-        out_by_shard[i] = load->sized ? load->bytes : BALANCER_UNKNOWN;
-    }
-    pthread_mutex_unlock(&b->planning);
-    return runs ? OK : ERR_UNAVAILABLE;
-}
-
 /* The last round must have seen all shards, or those that were added since would not count. */
 enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding)
 {

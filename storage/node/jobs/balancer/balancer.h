@@ -5,8 +5,6 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/worker.h"
 
-#define BALANCER_UNKNOWN UINT64_MAX
-
 struct balancer;
 struct own_location;
 
@@ -23,9 +21,6 @@ void balancer_free(struct balancer *b);
 /* Takes over a request of LOAD_REPORT or BALANCE. It does not block. */
 void balancer_take(struct balancer *b, struct rpc_request *r);
 
-/* Both may wait for a round of the planner. ERR_UNAVAILABLE: the planner does not run here, or not yet. */
-
-/* The sizes of the first n shards; BALANCER_UNKNOWN for one that was not reported. */
-MUST_CHECK enum err balancer_shard_bytes(struct balancer *b, uint64_t *out_by_shard, uint32_t n);
-/* As planner_place_new. */
+/* As planner_place_new. It may wait for a round of the planner. ERR_UNAVAILABLE: the planner does not run here, or not
+ * yet. */
 MUST_CHECK enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding);
