@@ -50,3 +50,5 @@ static inline enum err ctl_fail_with_error(struct verb *v, enum err e, const str
 
 /* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
 const struct verb_def *ctl_command_next(const struct verb_def *after);
+/* The headings of `ctl help`. GROUP_UNSET has none. */
+extern const char *const ctl_group_titles[GROUP_COUNT];

@@ -24,6 +24,17 @@ static const char usage_text[] =
     "  --json       one JSON document, where a command names it\n"
     "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
 
+const char *const ctl_group_titles[GROUP_COUNT] = {
+    [GROUP_START] = "Start",
+    [GROUP_MOVING_IN] = "Move in from another server",
+    [GROUP_RECEIVING] = "Receive mail",
+    [GROUP_SENDING] = "Send mail",
+    [GROUP_USERS] = "Serve users",
+    [GROUP_CUSTOMERS] = "Serve customers",
+    [GROUP_CLUSTER] = "Run a cluster",
+    [GROUP_RUNNING] = "Keep it running",
+};
+
 const struct verb_def *ctl_command_next(const struct verb_def *after)
 {
     const struct verb_def *const *tables[] = {verbs_table, ctl_table};
@@ -40,7 +51,7 @@ const struct verb_def *ctl_command_next(const struct verb_def *after)
 }
 
 /* Whether the words begin like the command's name: "user", "user add" and "user add ALICE" for "user add". */
-static bool in_group(const char *name, int argc, char **argv)
+static bool may_mean(const char *name, int argc, char **argv)
 {
     for (int i = 0; i < argc; i++) {
         size_t n = strcspn(name, " ");
@@ -52,28 +63,46 @@ static bool in_group(const char *name, int argc, char **argv)
     return true;
 }
 
+static void command_print(FILE *out, const struct verb_def *cmd)
+{
+    char room[CTL_USAGE_BYTES];
+    const char *args = ctl_usage(cmd, room);
+    fprintf(out, "  %s%s%s\n      %s\n", cmd->name, args[0] != '\0' ? " " : "", args, cmd->help);
+}
+
 /* The commands that the words may mean; false when there is none. */
 static bool main_list(FILE *out, const char *head, int argc, char **argv)
 {
     bool any = false;
     for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-        if (in_group(p->name, argc, argv)) {
+        if (may_mean(p->name, argc, argv)) {
             if (!any) {
                 fputs(head, out);
             }
-            char room[CTL_USAGE_BYTES];
-            const char *args = ctl_usage(p, room);
-            fprintf(out, "  %s%s%s\n      %s\n", p->name, args[0] != '\0' ? " " : "", args, p->help);
+            command_print(out, p);
             any = true;
         }
     }
     return any;
 }
 
+static void groups_print(void)
+{
+    fputs(usage_text, stdout);
+    for (enum verb_group group = GROUP_START; group < GROUP_COUNT; group++) {
+        printf("%s%s:\n", group == GROUP_START ? "" : "\n", ctl_group_titles[group]);
+        for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
+            if (p->group == group) {
+                command_print(stdout, p);
+            }
+        }
+    }
+}
+
 static int main_help(int argc, char **argv)
 {
-    if (!main_list(stdout, usage_text, argc, argv)) {
-        main_list(stdout, usage_text, 0, NULL);
+    if (argc == 0 || !main_list(stdout, usage_text, argc, argv)) {
+        groups_print();
     }
     return fflush(stdout) != 0 || ferror(stdout);
 }

@@ -176,6 +176,7 @@ static enum err account_switch_run(struct verb *v)
 
 CTL_CMD(account_switch) = {
     .name = "account switch",
+    .group = GROUP_MOVING_IN,
     .help =
         "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
     .params = params,

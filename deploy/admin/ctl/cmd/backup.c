@@ -45,6 +45,7 @@ static enum err backup_run(struct verb *v)
 
 CTL_CMD(backup) = {
     .name = "backup",
+    .group = GROUP_RUNNING,
     .help = "back up the cluster, one shard, or the shards that a node leads, while mail goes on; see `backup verify`, "
             "`restore`",
     .params = params,

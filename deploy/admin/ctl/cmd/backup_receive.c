@@ -40,6 +40,7 @@ static enum err backup_receive_run(struct verb *v)
 
 CTL_CMD(backup_receive) = {
     .name = "backup receive",
+    .group = GROUP_RUNNING,
     .help = "write what `backup -` sends, from stdin, to a directory that is new or empty",
     .params = params,
     .run = backup_receive_run,

@@ -334,6 +334,7 @@ static enum err backup_rotate_run(struct verb *v)
 
 CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
+    .group = GROUP_RUNNING,
     .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
     .params = params,
     .run = backup_rotate_run,

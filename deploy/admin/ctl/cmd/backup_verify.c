@@ -54,6 +54,7 @@ static enum err backup_verify_run(struct verb *v)
 
 CTL_CMD(backup_verify) = {
     .name = "backup verify",
+    .group = GROUP_RUNNING,
     .help = "read a whole backup and check it, without restoring",
     .params = params,
     .run = backup_verify_run,

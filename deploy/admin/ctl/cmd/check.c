@@ -229,6 +229,7 @@ static enum err check_run(struct verb *v)
 
 CTL_CMD(check) = {
     .name = "check",
+    .group = GROUP_RUNNING,
     .help = "verify a stopped node's data directory: checksums, references, counters, indexes",
     .run = check_run,
 };

@@ -60,6 +60,7 @@ static enum err cluster_init_run(struct verb *v)
 
 CTL_CMD(cluster_init) = {
     .name = "cluster init",
+    .group = GROUP_CLUSTER,
     .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself. "
             "Refused if a seed has a cluster",
     .params = params,

@@ -207,6 +207,7 @@ static enum err cluster_recover_run(struct verb *v)
 
 CTL_CMD(cluster_recover) = {
     .name = "cluster recover",
+    .group = GROUP_CLUSTER,
     .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
     .params = params,
     .run = cluster_recover_run,

@@ -37,6 +37,7 @@ static enum err mail_compare_run(struct verb *v)
 
 CTL_CMD(mail_compare) = {
     .name = "mail compare",
+    .group = GROUP_MOVING_IN,
     .help = "compare accounts with their sources: folders, UIDs, flags, dates, subscriptions, POP3 and scripts",
     .params = params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets]" LEFT_BEHIND_USAGE " [--json]",

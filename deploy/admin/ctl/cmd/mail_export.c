@@ -189,6 +189,7 @@ static enum err mail_export_run(struct verb *v)
 
 CTL_CMD(mail_export) = {
     .name = "mail export",
+    .group = GROUP_MOVING_IN,
     .help = "write a user's mail and scripts as a Maildir for Dovecot",
     .params = params,
     .fields = fields,

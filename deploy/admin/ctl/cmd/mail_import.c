@@ -84,6 +84,7 @@ static enum err mail_import_run(struct verb *v)
 
 CTL_CMD(mail_import) = {
     .name = "mail import",
+    .group = GROUP_MOVING_IN,
     .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
     .params = params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE

@@ -166,6 +166,7 @@ static enum err restore_run(struct verb *v)
 
 CTL_CMD(restore) = {
     .name = "restore",
+    .group = GROUP_RUNNING,
     .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
             "Restored, or what is damaged there",

@@ -216,6 +216,7 @@ static enum err account_export_run(struct verb *v)
 
 VERB(account_export) = {
     .name = "account export",
+    .group = GROUP_MOVING_IN,
     .help = "write users with their password hashes, and aliases, as `account import` reads them",
     .params = params,
     .missing = VERB_NO_SUCH_DOMAIN,

@@ -37,6 +37,7 @@ static enum err account_hashes_run(struct verb *v)
 
 VERB(account_hashes) = {
     .name = "account hashes",
+    .group = GROUP_MOVING_IN,
     .help = "list the users who still have an imported password hash; --weak: only those that are quick to guess",
     .params = params,
     .rows = rows,

@@ -475,6 +475,7 @@ static enum err account_import_run(struct verb *v)
 
 VERB(account_import) = {
     .name = "account import",
+    .group = GROUP_MOVING_IN,
     .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
     .params = params,
     .fields = fields,

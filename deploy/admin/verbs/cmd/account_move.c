@@ -221,6 +221,7 @@ static enum err account_move_run(struct verb *v)
 
 VERB(account_move) = {
     .name = "account move",
+    .group = GROUP_CLUSTER,
     .help = "move an account to another shard while its devices work, and wait for it; or list what is moving",
     .params = params,
     .usage = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",

@@ -239,6 +239,7 @@ static enum err account_undelete_run(struct verb *v)
 
 VERB(account_undelete) = {
     .name = "account undelete",
+    .group = GROUP_RUNNING,
     .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
     .params = params,
     .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",

@@ -26,6 +26,7 @@ static enum err admin_list_run(struct verb *v)
 
 VERB(admin_list) = {
     .name = "admin list",
+    .group = GROUP_CUSTOMERS,
     .help = "list the users who have a role in the console",
     .params = params,
     .rows = rows,

@@ -21,6 +21,7 @@ static enum err admin_remove_run(struct verb *v)
 
 VERB(admin_remove) = {
     .name = "admin remove",
+    .group = GROUP_CUSTOMERS,
     .help = "take a user's role in the console away, and end the sessions that have it",
     .params = params,
     .missing = "there is no such administrator",

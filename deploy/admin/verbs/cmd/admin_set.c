@@ -62,6 +62,7 @@ static enum err admin_set_run(struct verb *v)
 
 VERB(admin_set) = {
     .name = "admin set",
+    .group = GROUP_CUSTOMERS,
     .help = "give a user a role in the console, from the next sign-in on",
     .params = params,
     .fields = fields,

@@ -24,6 +24,7 @@ static enum err alias_add_run(struct verb *v)
 
 VERB(alias_add) = {
     .name = "alias add",
+    .group = GROUP_USERS,
     .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
     .params = verb_alias_targets_params,
     .fields = verb_alias_targets_fields,

@@ -35,6 +35,7 @@ static enum err alias_list_run(struct verb *v)
 
 VERB(alias_list) = {
     .name = "alias list",
+    .group = GROUP_USERS,
     .help = "list aliases",
     .params = params,
     .rows = rows,

@@ -26,6 +26,7 @@ static enum err alias_remove_run(struct verb *v)
 
 VERB(alias_remove) = {
     .name = "alias remove",
+    .group = GROUP_USERS,
     .help = "remove an alias",
     .params = params,
     .missing = VERB_NO_ALIAS,

@@ -52,6 +52,7 @@ static enum err alias_remove_target_run(struct verb *v)
 
 VERB(alias_remove_target) = {
     .name = "alias remove-target",
+    .group = GROUP_USERS,
     .help = "take targets from an alias or a forward; with the last one it is removed",
     .params = params,
     .fields = fields,

@@ -34,6 +34,7 @@ static enum err alias_show_run(struct verb *v)
 
 VERB(alias_show) = {
     .name = "alias show",
+    .group = GROUP_USERS,
     .help = "show the targets of an alias or a forward",
     .params = params,
     .fields = fields,

@@ -173,6 +173,7 @@ static enum err apply_run(struct verb *v)
 
 VERB(apply) = {
     .name = "apply",
+    .group = GROUP_CUSTOMERS,
     .help = "show how a tenant differs from a JSON document of its domains, users and aliases (-: stdin); --write "
             "changes it",
     .params = params,

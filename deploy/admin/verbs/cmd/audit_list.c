@@ -268,6 +268,7 @@ static enum err audit_list_run(struct verb *v)
 
 VERB(audit_list) = {
     .name = "audit list",
+    .group = GROUP_CUSTOMERS,
     .help = "list who has changed what, the newest first",
     .params = params,
     .rows = rows,

@@ -107,6 +107,7 @@ static enum err balance_status_run(struct verb *v)
 
 VERB(balance_status) = {
     .name = "balance status",
+    .group = GROUP_CLUSTER,
     .help = "show each node's fill, replicas, leaders and load, the moves that are planned or under way and why, and "
             "what keeps the cluster from being evened out",
     .fields = fields,

@@ -99,6 +99,7 @@ static enum err certificate_list_run(struct verb *v)
 
 VERB(certificate_list) = {
     .name = "certificate list",
+    .group = GROUP_START,
     .help = "list the names that ACME looks after, with expiry, next try and last error",
     .params = params,
     .rows = rows,

@@ -109,6 +109,7 @@ static enum err certificate_renew_run(struct verb *v)
 
 VERB(certificate_renew) = {
     .name = "certificate renew",
+    .group = GROUP_START,
     .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
     .params = params,
     .missing = "ACME looks after no such name (see `pillarbox ctl certificate list`)",

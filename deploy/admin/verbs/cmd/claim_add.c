@@ -191,6 +191,7 @@ static enum err claim_add_run(struct verb *v)
 
 VERB(claim_add) = {
     .name = "claim add",
+    .group = GROUP_CUSTOMERS,
     .help = "claim a domain for a tenant, and give the TXT record that proves it; run again, it adds the domain if DNS "
             "has that record",
     .params = params,

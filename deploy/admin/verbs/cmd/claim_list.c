@@ -79,6 +79,7 @@ static enum err claim_list_run(struct verb *v)
 
 VERB(claim_list) = {
     .name = "claim list",
+    .group = GROUP_CUSTOMERS,
     .help = "list the domains that tenants have claimed and not yet proven",
     .params = params,
     .rows = verb_claim_cells,

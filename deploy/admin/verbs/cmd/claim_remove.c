@@ -19,6 +19,7 @@ static enum err claim_remove_run(struct verb *v)
 
 VERB(claim_remove) = {
     .name = "claim remove",
+    .group = GROUP_CUSTOMERS,
     .help = "withdraw a tenant's claim of a domain",
     .params = params,
     .missing = "there is no such claim",

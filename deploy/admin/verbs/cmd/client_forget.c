@@ -23,6 +23,7 @@ static enum err client_forget_run(struct verb *v)
 
 VERB(client_forget) = {
     .name = "client forget",
+    .group = GROUP_RECEIVING,
     .help = "make an address unknown again; after an hour it can become known good anew",
     .params = verb_client_params,
     .run = client_forget_run,

@@ -64,6 +64,7 @@ static enum err client_show_run(struct verb *v)
 
 VERB(client_show) = {
     .name = "client show",
+    .group = GROUP_RECEIVING,
     .help = "show whether an address is known good, and what the frontends have counted of it and of its network",
     .params = verb_client_params,
     .fields = fields,

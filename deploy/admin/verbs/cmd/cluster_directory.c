@@ -33,6 +33,7 @@ static enum err cluster_directory_run(struct verb *v)
 
 VERB(cluster_directory) = {
     .name = "cluster directory",
+    .group = GROUP_CLUSTER,
     .help = "set on how many nodes the directory lies, if there are as many (16 at first); it never has fewer replicas "
             "than other shards",
     .params = params,

@@ -145,6 +145,7 @@ static enum err cluster_history_run(struct verb *v)
 
 VERB(cluster_history) = {
     .name = "cluster history",
+    .group = GROUP_RUNNING,
     .help = "show the mail and the latency of each minute of the last hour",
     .fields = fields,
     .forms = FORMS_ALL,

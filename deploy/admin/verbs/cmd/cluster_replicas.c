@@ -28,6 +28,7 @@ static enum err cluster_replicas_run(struct verb *v)
 
 VERB(cluster_replicas) = {
     .name = "cluster replicas",
+    .group = GROUP_CLUSTER,
     .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
     .params = params,
     .run = cluster_replicas_run,

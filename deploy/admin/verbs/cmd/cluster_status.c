@@ -207,6 +207,7 @@ static enum err cluster_status_run(struct verb *v)
 
 VERB(cluster_status) = {
     .name = "cluster status",
+    .group = GROUP_CLUSTER,
     .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
             "down or damaged)",
     .params = params,

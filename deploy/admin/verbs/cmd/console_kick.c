@@ -12,6 +12,7 @@ static enum err console_kick_run(struct verb *v)
 
 VERB(console_kick) = {
     .name = "console kick",
+    .group = GROUP_CUSTOMERS,
     .help = "end a session of the console",
     .params = params,
     .missing = "there is no such session",

@@ -118,6 +118,7 @@ static enum err console_link_run(struct verb *v)
 
 VERB(console_link) = {
     .name = "console link",
+    .group = GROUP_CUSTOMERS,
     .help = "print a link that signs in to the console, once",
     .params = params,
     .fields = fields,

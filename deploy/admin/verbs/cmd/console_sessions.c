@@ -56,6 +56,7 @@ static enum err console_sessions_run(struct verb *v)
 
 VERB(console_sessions) = {
     .name = "console sessions",
+    .group = GROUP_CUSTOMERS,
     .help = "show who is signed in to the console",
     .params = params,
     .rows = rows,

@@ -105,6 +105,7 @@ static enum err deleted_list_run(struct verb *v)
 
 VERB(deleted_list) = {
     .name = "deleted list",
+    .group = GROUP_RUNNING,
     .help = "count a user's deleted mail that `account undelete` can bring back, by folder and time",
     .params = params,
     .fields = fields,

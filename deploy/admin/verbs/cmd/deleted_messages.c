@@ -79,6 +79,7 @@ static enum err deleted_messages_run(struct verb *v)
 
 VERB(deleted_messages) = {
     .name = "deleted messages",
+    .group = GROUP_RUNNING,
     .help = "list a user's deleted messages with their ids, senders and subjects, in the order of their deletion",
     .params = params,
     .rows = rows,

@@ -86,6 +86,7 @@ static enum err dkim_activate_run(struct verb *v)
 
 VERB(dkim_activate) = {
     .name = "dkim activate",
+    .group = GROUP_START,
     .help = "let the pending keys, or this one, sign in place of the present ones, if DNS has them (or with --force)",
     .params = params,
     .rows = verb_dkim_key_cells,

@@ -57,6 +57,7 @@ static enum err dkim_import_run(struct verb *v)
 
 VERB(dkim_import) = {
     .name = "dkim import",
+    .group = GROUP_START,
     .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
     .params = params,
     .rows = verb_zone_cells,

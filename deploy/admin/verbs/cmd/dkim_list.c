@@ -30,6 +30,7 @@ static enum err dkim_list_run(struct verb *v)
 
 VERB(dkim_list) = {
     .name = "dkim list",
+    .group = GROUP_START,
     .help = "list DKIM keys with their states",
     .params = params,
     .rows = verb_dkim_key_cells,

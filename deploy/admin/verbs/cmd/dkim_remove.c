@@ -37,6 +37,7 @@ static enum err dkim_remove_run(struct verb *v)
 
 VERB(dkim_remove) = {
     .name = "dkim remove",
+    .group = GROUP_START,
     .help = "delete a DKIM key; --force: also one that signs or is retired",
     .params = params,
     .errors = {VERB_DKIM_ERRORS},

@@ -23,6 +23,7 @@ static enum err dkim_rotate_run(struct verb *v)
 
 VERB(dkim_rotate) = {
     .name = "dkim rotate",
+    .group = GROUP_START,
     .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
     .params = params,
     .rows = verb_zone_cells,

@@ -19,6 +19,7 @@ static enum err domain_add_run(struct verb *v)
 
 VERB(domain_add) = {
     .name = "domain add",
+    .group = GROUP_USERS,
     .help = "accept mail for a domain, and make its DKIM keys; `domain dns` then prints what to publish",
     .params = params,
     .run = domain_add_run,

@@ -35,6 +35,7 @@ static enum err domain_alias_run(struct verb *v)
 
 VERB(domain_alias) = {
     .name = "domain alias",
+    .group = GROUP_RECEIVING,
     .help = "let a domain's addresses that nobody has stand for the same names in another domain",
     .params = params,
     .run = domain_alias_run,

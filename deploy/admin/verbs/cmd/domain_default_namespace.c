@@ -43,6 +43,7 @@ static enum err domain_default_namespace_run(struct verb *v)
 
 VERB(domain_default_namespace) = {
     .name = "domain default-namespace",
+    .group = GROUP_MOVING_IN,
     .help = "show or set the prefix and the separator that a domain's new users get for their folder names",
     .params = params,
     .fields = fields,

@@ -96,6 +96,7 @@ static enum err domain_default_quota_run(struct verb *v)
 
 VERB(domain_default_quota) = {
     .name = "domain default-quota",
+    .group = GROUP_USERS,
     .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
             "default",
     .params = params,

@@ -28,6 +28,7 @@ static enum err domain_dmarc_run(struct verb *v)
 
 VERB(domain_dmarc) = {
     .name = "domain dmarc",
+    .group = GROUP_RECEIVING,
     .help = "show or set the most that is done with mail for a domain that fails DMARC",
     .params = params,
     .fields = fields,

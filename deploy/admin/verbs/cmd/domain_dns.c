@@ -253,6 +253,7 @@ static enum err domain_dns_run(struct verb *v)
 
 VERB(domain_dns) = {
     .name = "domain dns",
+    .group = GROUP_START,
     .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
     .params = params,
     .usage = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",

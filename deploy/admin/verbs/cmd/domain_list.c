@@ -143,6 +143,7 @@ static enum err domain_list_run(struct verb *v)
 
 VERB(domain_list) = {
     .name = "domain list",
+    .group = GROUP_USERS,
     .help = "list domains",
     .params = params,
     .rows = rows,

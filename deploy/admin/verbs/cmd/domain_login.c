@@ -93,6 +93,7 @@ static enum err domain_login_run(struct verb *v)
 
 VERB(domain_login) = {
     .name = "domain login",
+    .group = GROUP_USERS,
     .help = "show or set the URL that checks the passwords of a domain's users, such as that of a panel or of "
             "pillarbox-ldap",
     .params = params,

@@ -220,6 +220,7 @@ static enum err domain_relay_run(struct verb *v)
 
 VERB(domain_relay) = {
     .name = "domain relay",
+    .group = GROUP_RECEIVING,
     .help = "show or set which addresses go on to another server if they are not users or aliases: all, or those of a "
             "list",
     .params = params,

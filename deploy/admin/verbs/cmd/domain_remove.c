@@ -40,6 +40,7 @@ static enum err domain_remove_run(struct verb *v)
 
 VERB(domain_remove) = {
     .name = "domain remove",
+    .group = GROUP_USERS,
     .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases, unless "
             "--recursive)",
     .params = params,

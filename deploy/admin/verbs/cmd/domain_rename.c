@@ -648,6 +648,7 @@ static enum err domain_rename_run(struct verb *v)
 
 VERB(domain_rename) = {
     .name = "domain rename",
+    .group = GROUP_USERS,
     .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
             "--no-alias",
     .params = params,

@@ -257,6 +257,7 @@ static enum err domain_set_run(struct verb *v)
 
 VERB(domain_set) = {
     .name = "domain set",
+    .group = GROUP_USERS,
     .help = "add a domain, give it to a tenant, or change its main settings",
     .params = params,
     .fields = verb_domain_cells,

@@ -14,6 +14,7 @@ static enum err domain_show_run(struct verb *v)
 
 VERB(domain_show) = {
     .name = "domain show",
+    .group = GROUP_USERS,
     .help = "show a domain's owner and main settings",
     .params = params,
     .fields = verb_domain_cells,

@@ -25,6 +25,7 @@ static enum err forward_remove_run(struct verb *v)
 
 VERB(forward_remove) = {
     .name = "forward remove",
+    .group = GROUP_USERS,
     .help = "stop forwarding a user's mail",
     .params = params,
     .missing = VERB_NO_USER,

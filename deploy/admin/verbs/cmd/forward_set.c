@@ -102,6 +102,7 @@ static enum err forward_set_run(struct verb *v)
 
 VERB(forward_set) = {
     .name = "forward set",
+    .group = GROUP_USERS,
     .help = "forward a user's mail to these addresses, in place of the earlier ones",
     .params = params,
     .fields = verb_forward_fields,

@@ -20,6 +20,7 @@ static enum err forward_show_run(struct verb *v)
 
 VERB(forward_show) = {
     .name = "forward show",
+    .group = GROUP_USERS,
     .help = "show where a user's mail is forwarded",
     .params = params,
     .fields = verb_forward_fields,

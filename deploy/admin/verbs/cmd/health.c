@@ -163,6 +163,7 @@ static enum err health_run(struct verb *v)
 
 VERB(health) = {
     .name = "health",
+    .group = GROUP_RUNNING,
     .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
             "no node answers)",
     .params = params,

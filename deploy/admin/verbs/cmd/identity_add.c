@@ -21,6 +21,7 @@ static enum err identity_add_run(struct verb *v)
 
 VERB(identity_add) = {
     .name = "identity add",
+    .group = GROUP_SENDING,
     .help = "let a user send as another address, or as all of a domain",
     .params = verb_identity_params,
     .missing = VERB_NO_USER,

@@ -67,6 +67,7 @@ static enum err identity_list_run(struct verb *v)
 
 VERB(identity_list) = {
     .name = "identity list",
+    .group = GROUP_SENDING,
     .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
     .params = params,
     .rows = rows,

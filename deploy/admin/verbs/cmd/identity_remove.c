@@ -19,6 +19,7 @@ static enum err identity_remove_run(struct verb *v)
 
 VERB(identity_remove) = {
     .name = "identity remove",
+    .group = GROUP_SENDING,
     .help = "take back what `identity add` has granted",
     .params = verb_identity_params,
     .missing = VERB_NO_USER,

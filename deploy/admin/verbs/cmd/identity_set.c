@@ -15,6 +15,7 @@ static enum err identity_set_run(struct verb *v)
 
 VERB(identity_set) = {
     .name = "identity set",
+    .group = GROUP_SENDING,
     .help = "replace the addresses that a user is granted to send as; without any, take all back",
     .params = params,
     .fields = verb_identity_fields,

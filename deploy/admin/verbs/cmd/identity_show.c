@@ -15,6 +15,7 @@ static enum err identity_show_run(struct verb *v)
 
 VERB(identity_show) = {
     .name = "identity show",
+    .group = GROUP_SENDING,
     .help = "show the addresses that a user is granted to send as",
     .params = params,
     .fields = verb_identity_fields,

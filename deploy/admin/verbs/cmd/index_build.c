@@ -68,6 +68,7 @@ static enum err index_build_run(struct verb *v)
 
 VERB(index_build) = {
     .name = "index build",
+    .group = GROUP_USERS,
     .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
     .params = params,
     .run = index_build_run,

@@ -89,6 +89,7 @@ static enum err index_status_run(struct verb *v)
 
 VERB(index_status) = {
     .name = "index status",
+    .group = GROUP_USERS,
     .help = "show each node's full-text index, or one user's part of it: messages indexed and waiting, and its size",
     .params = params,
     .rows = rows,

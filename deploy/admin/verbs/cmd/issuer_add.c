@@ -199,6 +199,7 @@ static enum err issuer_add_run(struct verb *v)
 
 VERB(issuer_add) = {
     .name = "issuer add",
+    .group = GROUP_USERS,
     .help = "let the users of some domains log in with the OAuth tokens of an issuer",
     .params = params,
     .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "

@@ -39,6 +39,7 @@ static enum err issuer_list_run(struct verb *v)
 
 VERB(issuer_list) = {
     .name = "issuer list",
+    .group = GROUP_USERS,
     .help = "list the issuers of OAuth tokens, without passwords",
     .rows = rows,
     .forms = FORMS_ALL,

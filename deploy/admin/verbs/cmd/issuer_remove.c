@@ -42,6 +42,7 @@ static enum err issuer_remove_run(struct verb *v)
 
 VERB(issuer_remove) = {
     .name = "issuer remove",
+    .group = GROUP_USERS,
     .help = "remove an issuer; its tokens log nobody in from then on, and sessions go on",
     .params = params,
     .missing = "there is no such issuer (see `pillarbox ctl issuer list`)",

@@ -30,6 +30,7 @@ static enum err limit_remove_run(struct verb *v)
 
 VERB(limit_remove) = {
     .name = "limit remove",
+    .group = GROUP_SENDING,
     .help = "undo `limit set` for the limits that are named, or for all five; users inherit them again",
     .params = params,
     .errors = {VERB_SETTING_TOO_LARGE},

@@ -74,6 +74,7 @@ static enum err limit_set_run(struct verb *v)
 
 VERB(limit_set) = {
     .name = "limit set",
+    .group = GROUP_SENDING,
     .help =
         "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
     .params = params,

@@ -60,6 +60,7 @@ static enum err limit_show_run(struct verb *v)
 
 VERB(limit_show) = {
     .name = "limit show",
+    .group = GROUP_SENDING,
     .help = "show the limits that apply, where each is set, and how much of it is used",
     .params = params,
     .fields = fields,

@@ -232,6 +232,7 @@ static enum err mail_expunge_run(struct verb *v)
 
 VERB(mail_expunge) = {
     .name = "mail expunge",
+    .group = GROUP_RUNNING,
     .help = "remove messages that arrived before a time (--saved: that were put into their mailbox before it); "
             "`account undelete` brings them back within storage.undelete_retention",
     .params = params,

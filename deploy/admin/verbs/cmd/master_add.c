@@ -106,6 +106,7 @@ static enum err master_add_run(struct verb *v)
 
 VERB(master_add) = {
     .name = "master add",
+    .group = GROUP_USERS,
     .help = "add a master user, who logs in as other users; its password comes from a prompt or stdin",
     .params = params,
     .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},

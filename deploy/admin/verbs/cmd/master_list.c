@@ -35,6 +35,7 @@ static enum err master_list_run(struct verb *v)
 
 VERB(master_list) = {
     .name = "master list",
+    .group = GROUP_USERS,
     .help = "list the master users",
     .rows = rows,
     .forms = FORMS_ALL,

@@ -37,6 +37,7 @@ static enum err master_remove_run(struct verb *v)
 
 VERB(master_remove) = {
     .name = "master remove",
+    .group = GROUP_USERS,
     .help = "remove a master user, and end its sessions",
     .params = params,
     .missing = "there is no such master (see `pillarbox ctl master list`)",

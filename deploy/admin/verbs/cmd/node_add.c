@@ -87,6 +87,7 @@ static enum err node_add_run(struct verb *v)
 
 VERB(node_add) = {
     .name = "node add",
+    .group = GROUP_CLUSTER,
     .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
             "--once: no error if it has been added",
     .params = params,

@@ -45,6 +45,7 @@ static enum err node_drain_run(struct verb *v)
 
 VERB(node_drain) = {
     .name = "node drain",
+    .group = GROUP_CLUSTER,
     .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
     .params = params,
     .run = node_drain_run,

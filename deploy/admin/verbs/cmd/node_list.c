@@ -31,6 +31,7 @@ static enum err node_list_run(struct verb *v)
 
 VERB(node_list) = {
     .name = "node list",
+    .group = GROUP_CLUSTER,
     .help = "list the nodes of the cluster, as the asked node knows them",
     .rows = rows,
     .forms = FORMS_ALL,

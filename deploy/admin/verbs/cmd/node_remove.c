@@ -24,6 +24,7 @@ static enum err node_remove_run(struct verb *v)
 
 VERB(node_remove) = {
     .name = "node remove",
+    .group = GROUP_CLUSTER,
     .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
     .params = params,
     .run = node_remove_run,

@@ -19,6 +19,7 @@ static enum err node_zone_run(struct verb *v)
 
 VERB(node_zone) = {
     .name = "node zone",
+    .group = GROUP_CLUSTER,
     .help = "say in which zone (rack, building) a node is, in place of its cluster.zone; a shard's replicas are spread "
             "over the zones",
     .params = params,

@@ -45,6 +45,7 @@ static enum err password_add_run(struct verb *v)
 
 VERB(password_add) = {
     .name = "password add",
+    .group = GROUP_USERS,
     .help = "make an application password for a user, and print it once",
     .params = params,
     .fields = fields,

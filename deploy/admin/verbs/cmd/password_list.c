@@ -34,6 +34,7 @@ static enum err password_list_run(struct verb *v)
 
 VERB(password_list) = {
     .name = "password list",
+    .group = GROUP_USERS,
     .help = "list a user's application passwords",
     .params = params,
     .rows = rows,

@@ -25,6 +25,7 @@ static enum err password_remove_run(struct verb *v)
 
 VERB(password_remove) = {
     .name = "password remove",
+    .group = GROUP_USERS,
     .help = "remove an application password, and end its sessions",
     .params = params,
     .missing = "the user has no such application password (see `pillarbox ctl password list`)",

@@ -27,6 +27,7 @@ static enum err public_remove_run(struct verb *v)
 
 VERB(public_remove) = {
     .name = "public remove",
+    .group = GROUP_START,
     .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
     .params = params,
     .run = public_remove_run,

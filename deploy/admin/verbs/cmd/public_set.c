@@ -66,6 +66,7 @@ static enum err public_set_run(struct verb *v)
 
 VERB(public_set) = {
     .name = "public set",
+    .group = GROUP_START,
     .help = "set what `domain dns` and mail programs get, written as the keys public.*; \"\" unsets one",
     .params = params,
     .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},

@@ -44,6 +44,7 @@ static enum err public_show_run(struct verb *v)
 
 VERB(public_show) = {
     .name = "public show",
+    .group = GROUP_START,
     .help = "show the host name, ports and other values that `domain dns` and mail programs get, and who has set them",
     .rows = rows,
     .forms = FORMS_ALL,

@@ -8,6 +8,7 @@ static enum err queue_bounce_run(struct verb *v)
 
 VERB(queue_bounce) = {
     .name = "queue bounce",
+    .group = GROUP_SENDING,
     .help = "return queued mail to its senders (filters: see `queue list`)",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,

@@ -39,6 +39,7 @@ static enum err queue_hold_run(struct verb *v)
 
 VERB(queue_hold) = {
     .name = "queue hold",
+    .group = GROUP_SENDING,
     .help =
         "keep queued mail from leaving; with --account also all that the user sends later (filters: see `queue list`)",
     .params = params,

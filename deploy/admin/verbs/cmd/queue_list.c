@@ -40,6 +40,7 @@ static enum err queue_list_run(struct verb *v)
 
 VERB(queue_list) = {
     .name = "queue list",
+    .group = GROUP_SENDING,
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice; and what "
             "waits for our own mailboxes: handoff, scheduled, quota",
     .params = params,

@@ -158,6 +158,7 @@ static enum err queue_reclaim_run(struct verb *v)
 
 VERB(queue_reclaim) = {
     .name = "queue reclaim",
+    .group = GROUP_SENDING,
     .help = "give the mail of a relay that you know to be dead to other relays, without waiting for relay.lease; if it "
             "is only cut off, mail can arrive twice",
     .params = params,

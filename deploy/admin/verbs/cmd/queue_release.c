@@ -8,6 +8,7 @@ static enum err queue_release_run(struct verb *v)
 
 VERB(queue_release) = {
     .name = "queue release",
+    .group = GROUP_SENDING,
     .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
             "see `queue list`)",
     .params = verb_queue_change_params,

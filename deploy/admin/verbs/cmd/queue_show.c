@@ -93,6 +93,7 @@ static enum err queue_show_run(struct verb *v)
 
 VERB(queue_show) = {
     .name = "queue show",
+    .group = GROUP_SENDING,
     .help = "show queued mail in full: envelope, last reply, next attempt, expiry (filters: see `queue list`)",
     .params = verb_queue_filter_params,
     .usage = "(ID | FILTER...) [--json]",

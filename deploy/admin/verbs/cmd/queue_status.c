@@ -282,6 +282,7 @@ static enum err queue_status_run(struct verb *v)
 
 VERB(queue_status) = {
     .name = "queue status",
+    .group = GROUP_SENDING,
     .help = "count the queued recipients by state, and name held accounts and stopped shards",
     .fields = fields,
     .forms = FORM_TABLE | FORM_JSON,

@@ -20,6 +20,7 @@ static enum err queue_stop_run(struct verb *v)
 
 VERB(queue_stop) = {
     .name = "queue stop",
+    .group = GROUP_SENDING,
     .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
     .params = params,
     .run = queue_stop_run,

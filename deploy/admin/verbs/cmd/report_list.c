@@ -46,6 +46,7 @@ static enum err report_list_run(struct verb *v)
 
 VERB(report_list) = {
     .name = "report list",
+    .group = GROUP_RECEIVING,
     .help = "list the DMARC and TLS reports that are not sent yet: day, kind, domain, messages or sessions, messages "
             "left out",
     .params = params,

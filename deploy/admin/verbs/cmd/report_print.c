@@ -61,6 +61,7 @@ static enum err report_print_run(struct verb *v)
 
 VERB(report_print) = {
     .name = "report print",
+    .group = GROUP_RECEIVING,
     .help = "print a report that is not sent yet, as XML or JSON",
     .params = params,
     .missing = "no such report waits; one that was sent is not kept",

@@ -231,6 +231,7 @@ static enum err route_add_run(struct verb *v)
 
 VERB(route_add) = {
     .name = "route add",
+    .group = GROUP_SENDING,
     .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
             "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
             "has them",

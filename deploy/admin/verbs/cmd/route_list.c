@@ -54,6 +54,7 @@ static enum err route_list_run(struct verb *v)
 
 VERB(route_list) = {
     .name = "route list",
+    .group = GROUP_SENDING,
     .help = "list the routes in the order in which they are looked at, without passwords",
     .rows = rows,
     .forms = FORMS_ALL,

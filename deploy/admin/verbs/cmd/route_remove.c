@@ -23,6 +23,7 @@ static enum err route_remove_run(struct verb *v)
 
 VERB(route_remove) = {
     .name = "route remove",
+    .group = GROUP_SENDING,
     .help = "remove a route; queued mail follows the other routes from its next attempt on",
     .params = params,
     .missing = "there is no such route (see `pillarbox ctl route list`)",

@@ -121,6 +121,7 @@ static enum err scrub_start_run(struct verb *v)
 
 VERB(scrub_start) = {
     .name = "scrub start",
+    .group = GROUP_RUNNING,
     .help = "have each node read and check all that it stores, at storage.scrub_rate; what is damaged is repaired from "
             "other replicas",
     .params = params,

@@ -14,6 +14,7 @@ static enum err scrub_status_run(struct verb *v)
 
 VERB(scrub_status) = {
     .name = "scrub status",
+    .group = GROUP_RUNNING,
     .help = "show each node's scrub, the damage that was found, and whose mail it concerns (exit status 1 while some "
             "is not repaired)",
     .params = params,

@@ -32,6 +32,7 @@ static enum err scrub_stop_run(struct verb *v)
 
 VERB(scrub_stop) = {
     .name = "scrub stop",
+    .group = GROUP_RUNNING,
     .help = "end the passes of the scrub that are under way; the next ones begin after storage.scrub_interval",
     .params = params,
     .run = scrub_stop_run,

@@ -8,6 +8,7 @@ static enum err sender_allow_run(struct verb *v)
 
 VERB(sender_allow) = {
     .name = "sender allow",
+    .group = GROUP_RECEIVING,
     .help = "keep these senders' authenticated mail out of a user's Junk; --file: those of a file (-: stdin)",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,

@@ -8,6 +8,7 @@ static enum err sender_block_run(struct verb *v)
 
 VERB(sender_block) = {
     .name = "sender block",
+    .group = GROUP_RECEIVING,
     .help = "refuse these senders' mail for a user, or put it into Junk; --file: those of a file (-: stdin)",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,

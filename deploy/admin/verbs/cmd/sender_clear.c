@@ -24,6 +24,7 @@ static enum err sender_clear_run(struct verb *v)
 
 VERB(sender_clear) = {
     .name = "sender clear",
+    .group = GROUP_RECEIVING,
     .help = "empty a user's lists of blocked and allowed senders",
     .params = params,
     .missing = VERB_NO_USER,

@@ -45,6 +45,7 @@ static enum err sender_list_run(struct verb *v)
 
 VERB(sender_list) = {
     .name = "sender list",
+    .group = GROUP_RECEIVING,
     .help = "list the senders that a user, or each user, has blocked and allowed",
     .params = params,
     .rows = rows,

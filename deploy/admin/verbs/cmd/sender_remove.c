@@ -20,6 +20,7 @@ static enum err sender_remove_run(struct verb *v)
 
 VERB(sender_remove) = {
     .name = "sender remove",
+    .group = GROUP_RECEIVING,
     .help = "take senders off a user's lists of blocked and allowed ones",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,

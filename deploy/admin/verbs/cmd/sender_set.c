@@ -65,6 +65,7 @@ static enum err sender_set_run(struct verb *v)
 
 VERB(sender_set) = {
     .name = "sender set",
+    .group = GROUP_RECEIVING,
     .help = "replace a user's list of blocked senders, that of allowed ones, or both",
     .params = params,
     .fields = verb_senders_fields,

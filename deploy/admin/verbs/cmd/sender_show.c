@@ -19,6 +19,7 @@ static enum err sender_show_run(struct verb *v)
 
 VERB(sender_show) = {
     .name = "sender show",
+    .group = GROUP_RECEIVING,
     .help = "show a user's lists of blocked and allowed senders",
     .params = params,
     .fields = verb_senders_fields,

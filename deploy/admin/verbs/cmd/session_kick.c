@@ -41,6 +41,7 @@ static enum err session_kick_run(struct verb *v)
 
 VERB(session_kick) = {
     .name = "session kick",
+    .group = GROUP_USERS,
     .help = "end a user's sessions on all frontends; the user may log in again",
     .params = params,
     .run = session_kick_run,

@@ -38,6 +38,7 @@ static enum err session_list_run(struct verb *v)
 
 VERB(session_list) = {
     .name = "session list",
+    .group = GROUP_USERS,
     .help = "show who is logged in on all frontends: protocol, client, TLS, since when, which frontend",
     .params = params,
     .rows = verb_session_cells,

@@ -54,6 +54,7 @@ static enum err shard_add_run(struct verb *v)
 
 VERB(shard_add) = {
     .name = "shard add",
+    .group = GROUP_CLUSTER,
     .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
     .params = params,
     .fields = fields,

@@ -41,6 +41,7 @@ static enum err shard_list_run(struct verb *v)
 
 VERB(shard_list) = {
     .name = "shard list",
+    .group = GROUP_CLUSTER,
     .help = "list each shard's size, load and leader, the nodes that it is planned on, and whether it is pinned",
     .rows = rows,
     .forms = FORMS_ALL,

@@ -72,6 +72,7 @@ static enum err shard_move_run(struct verb *v)
 
 VERB(shard_move) = {
     .name = "shard move",
+    .group = GROUP_CLUSTER,
     .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
     .params = params,
     .rows = verb_shard_cells,

@@ -69,6 +69,7 @@ static enum err shard_repair_run(struct verb *v)
 
 VERB(shard_repair) = {
     .name = "shard repair",
+    .group = GROUP_RUNNING,
     .help = "replace all other replicas of a shard by copies of one, when they differ and no majority agrees; what "
             "only they have is lost",
     .params = params,

@@ -198,6 +198,7 @@ static enum err shard_split_run(struct verb *v)
 
 VERB(shard_split) = {
     .name = "shard split",
+    .group = GROUP_CLUSTER,
     .help = "move half of a shard to a new one; or show, stop or set the size of the splits that the cluster makes by "
             "itself",
     .params = params,

@@ -154,6 +154,7 @@ static enum err shard_spread_run(struct verb *v)
 
 VERB(shard_spread) = {
     .name = "shard spread",
+    .group = GROUP_CLUSTER,
     .help = "move accounts until all shards are about equally large, as after `shard add`",
     .params = params,
     .rows = rows,

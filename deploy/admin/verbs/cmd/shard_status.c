@@ -36,6 +36,7 @@ static enum err shard_status_run(struct verb *v)
 
 VERB(shard_status) = {
     .name = "shard status",
+    .group = GROUP_CLUSTER,
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
             "status 1 unless all are settled, up and sound)",
     .params = params,

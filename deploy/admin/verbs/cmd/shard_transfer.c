@@ -34,6 +34,7 @@ static enum err shard_transfer_run(struct verb *v)
 
 VERB(shard_transfer) = {
     .name = "shard transfer",
+    .group = GROUP_CLUSTER,
     .help = "let a voter lead a shard, now and whenever it is up",
     .params = params,
     .rows = verb_shard_cells,

@@ -15,6 +15,7 @@ static enum err shard_unpin_run(struct verb *v)
 
 VERB(shard_unpin) = {
     .name = "shard unpin",
+    .group = GROUP_CLUSTER,
     .help = "return a moved or transferred shard to automatic placement",
     .params = params,
     .run = shard_unpin_run,

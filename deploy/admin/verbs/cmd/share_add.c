@@ -23,6 +23,7 @@ static enum err share_add_run(struct verb *v)
 
 VERB(share_add) = {
     .name = "share add",
+    .group = GROUP_USERS,
     .help = "give a user, or anyone of the domain, rights on another's folder, in place of earlier ones; default: read",
     .params = params,
     .run = share_add_run,

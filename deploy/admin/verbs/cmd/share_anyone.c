@@ -90,6 +90,7 @@ static enum err share_anyone_run(struct verb *v)
 
 VERB(share_anyone) = {
     .name = "share anyone",
+    .group = GROUP_USERS,
     .help = "show or limit how many users of a domain may share with all the others; without DOMAIN, of each domain "
             "that has no limit of its own",
     .params = params,

@@ -24,6 +24,7 @@ static enum err share_list_run(struct verb *v)
 
 VERB(share_list) = {
     .name = "share list",
+    .group = GROUP_USERS,
     .help = "list the rights that a user has given, and then those that others have given the user or anyone",
     .params = params,
     .rows = verb_share_cells,

@@ -20,6 +20,7 @@ static enum err share_remove_run(struct verb *v)
 
 VERB(share_remove) = {
     .name = "share remove",
+    .group = GROUP_USERS,
     .help = "take a grantee's rights away, also in running sessions; without FOLDER, on all of the owner's folders",
     .params = params,
     .run = share_remove_run,

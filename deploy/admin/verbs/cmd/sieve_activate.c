@@ -25,6 +25,7 @@ static enum err sieve_activate_run(struct verb *v)
 
 VERB(sieve_activate) = {
     .name = "sieve activate",
+    .group = GROUP_USERS,
     .help = "choose the Sieve script that runs for a user's mail; for a user's first script that takes up to 5 s",
     .params = params,
     .run = sieve_activate_run,

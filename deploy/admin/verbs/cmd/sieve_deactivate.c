@@ -22,6 +22,7 @@ static enum err sieve_deactivate_run(struct verb *v)
 
 VERB(sieve_deactivate) = {
     .name = "sieve deactivate",
+    .group = GROUP_USERS,
     .help = "let none of a user's Sieve scripts run; they are kept",
     .params = params,
     .run = sieve_deactivate_run,

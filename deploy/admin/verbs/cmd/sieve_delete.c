@@ -43,6 +43,7 @@ static enum err sieve_delete_run(struct verb *v)
 
 VERB(sieve_delete) = {
     .name = "sieve delete",
+    .group = GROUP_USERS,
     .help = "delete a Sieve script: a global one, or one of a user that is not active",
     .params = params,
     .run = sieve_delete_run,

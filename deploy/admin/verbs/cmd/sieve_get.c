@@ -47,6 +47,7 @@ static enum err sieve_get_run(struct verb *v)
 
 VERB(sieve_get) = {
     .name = "sieve get",
+    .group = GROUP_USERS,
     .help = "print a Sieve script as it was put; without a name the active one, or the only one",
     .params = params,
     .fields = fields,

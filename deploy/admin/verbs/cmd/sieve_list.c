@@ -30,6 +30,7 @@ static enum err sieve_list_run(struct verb *v)
 
 VERB(sieve_list) = {
     .name = "sieve list",
+    .group = GROUP_USERS,
     .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
     .params = params,
     .rows = rows,

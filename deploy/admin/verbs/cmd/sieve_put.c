@@ -141,6 +141,7 @@ static enum err sieve_put_run(struct verb *v)
 
 VERB(sieve_put) = {
     .name = "sieve put",
+    .group = GROUP_USERS,
     .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
             "delivery",
     .params = params,

@@ -25,6 +25,7 @@ static enum err sieve_redirects_run(struct verb *v)
 
 VERB(sieve_redirects) = {
     .name = "sieve redirects",
+    .group = GROUP_USERS,
     .help = "show where a user's active script, and scripts that IMAPSIEVE runs, can send mail",
     .params = params,
     .rows = verb_running_script_cells,

@@ -140,6 +140,7 @@ static enum err sieve_test_run(struct verb *v)
 
 VERB(sieve_test) = {
     .name = "sieve test",
+    .group = GROUP_USERS,
     .help = "say what the Sieve scripts would do with the message in FILE or on stdin, and why; nothing is changed",
     .params = params,
     .fields = verb_sieve_test_fields,

@@ -376,6 +376,7 @@ static enum err source_add_run(struct verb *v)
 
 VERB(source_add) = {
     .name = "source add",
+    .group = GROUP_MOVING_IN,
     .help = "describe an old server from which accounts move in, by its servers, its Maildirs or both, and try the "
             "servers; one that does not answer gives a warning",
     .params = params,

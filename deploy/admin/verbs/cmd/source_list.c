@@ -56,6 +56,7 @@ static enum err source_list_run(struct verb *v)
 
 VERB(source_list) = {
     .name = "source list",
+    .group = GROUP_MOVING_IN,
     .help = "list the old servers from which accounts move in, without passwords",
     .rows = rows,
     .forms = FORMS_ALL,

@@ -92,6 +92,7 @@ static enum err source_remove_run(struct verb *v)
 
 VERB(source_remove) = {
     .name = "source remove",
+    .group = GROUP_MOVING_IN,
     .help = "forget an old server, once all its accounts are switched",
     .params = params,
     .missing = VERB_NO_SOURCE,

@@ -82,6 +82,7 @@ static enum err status_run(struct verb *v)
 
 VERB(status) = {
     .name = "status",
+    .group = GROUP_RUNNING,
     .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
     .fields = fields,
     .forms = FORMS_ALL,

@@ -198,6 +198,7 @@ static enum err team_add_run(struct verb *v)
 
 VERB(team_add) = {
     .name = "team add",
+    .group = GROUP_USERS,
     .help = "make a mailbox that its members share and may send as, or add members and folders to one; default "
             "rights: write",
     .params = params,

@@ -27,6 +27,7 @@ static enum err team_remove_run(struct verb *v)
 
 VERB(team_remove) = {
     .name = "team remove",
+    .group = GROUP_USERS,
     .help = "take members out of a team: they lose its folders and may not send as it; the mailbox stays",
     .params = params,
     .run = team_remove_run,

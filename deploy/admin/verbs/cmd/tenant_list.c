@@ -56,6 +56,7 @@ static enum err tenant_list_run(struct verb *v)
 
 VERB(tenant_list) = {
     .name = "tenant list",
+    .group = GROUP_CUSTOMERS,
     .help = "list tenants with what they have, and their limits",
     .params = params,
     .rows = verb_tenant_cells,

@@ -61,6 +61,7 @@ static enum err tenant_remove_run(struct verb *v)
 
 VERB(tenant_remove) = {
     .name = "tenant remove",
+    .group = GROUP_CUSTOMERS,
     .help = "remove a tenant, and end its tokens; --recursive: also its domains, users and mail",
     .params = params,
     .missing = VERB_NO_TENANT,

@@ -97,6 +97,7 @@ static enum err tenant_set_run(struct verb *v)
 
 VERB(tenant_set) = {
     .name = "tenant set",
+    .group = GROUP_CUSTOMERS,
     .help = "make a tenant, change its limits, or suspend it",
     .params = params,
     .fields = verb_tenant_cells,

@@ -17,6 +17,7 @@ static enum err tenant_show_run(struct verb *v)
 
 VERB(tenant_show) = {
     .name = "tenant show",
+    .group = GROUP_CUSTOMERS,
     .help = "show a tenant's limits, and what it has",
     .params = params,
     .fields = verb_tenant_cells,

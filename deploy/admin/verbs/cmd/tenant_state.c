@@ -61,6 +61,7 @@ static enum err tenant_state_run(struct verb *v)
 
 VERB(tenant_state) = {
     .name = "tenant state",
+    .group = GROUP_CUSTOMERS,
     .help = "print a tenant with its domains, users, aliases and identities, as `apply` takes them; without passwords",
     .params = params,
     .missing = VERB_NO_TENANT,

@@ -56,6 +56,7 @@ static enum err tenant_usage_run(struct verb *v)
 
 VERB(tenant_usage) = {
     .name = "tenant usage",
+    .group = GROUP_CUSTOMERS,
     .help = "add up what a tenant has, with the mail of all its users",
     .params = params,
     .fields = fields,

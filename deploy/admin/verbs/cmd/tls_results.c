@@ -49,6 +49,7 @@ static enum err tls_results_run(struct verb *v)
 
 VERB(tls_results) = {
     .name = "tls results",
+    .group = GROUP_SENDING,
     .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
             "host",
     .params = params,

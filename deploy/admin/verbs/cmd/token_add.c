@@ -47,6 +47,7 @@ static enum err token_add_run(struct verb *v)
 
 VERB(token_add) = {
     .name = "token add",
+    .group = GROUP_CUSTOMERS,
     .help = "make a token for the HTTP API, and print it once",
     .params = params,
     .fields = fields,

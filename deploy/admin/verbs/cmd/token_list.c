@@ -31,6 +31,7 @@ static enum err token_list_run(struct verb *v)
 
 VERB(token_list) = {
     .name = "token list",
+    .group = GROUP_CUSTOMERS,
     .help = "list the tokens of the HTTP API, without their secrets",
     .params = params,
     .rows = rows,

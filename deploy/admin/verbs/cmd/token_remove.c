@@ -12,6 +12,7 @@ static enum err token_remove_run(struct verb *v)
 
 VERB(token_remove) = {
     .name = "token remove",
+    .group = GROUP_CUSTOMERS,
     .help = "revoke a token at once, with the links and sessions that it has made",
     .params = params,
     .missing = "there is no such token",

@@ -16,6 +16,7 @@ static enum err totp_remove_run(struct verb *v)
 
 VERB(totp_remove) = {
     .name = "totp remove",
+    .group = GROUP_CUSTOMERS,
     .help = "let a user who has lost the authenticator sign in to the console with the password alone",
     .params = params,
     .missing = "the user has no authenticator",

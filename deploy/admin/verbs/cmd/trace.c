@@ -87,6 +87,7 @@ static enum err trace_run(struct verb *v)
 
 VERB(trace) = {
     .name = "trace",
+    .group = GROUP_RUNNING,
     .help = "say what became of a message, or of all mail from and to an address; with --limit the newest come first",
     .params = params,
     .rows = verb_trace_cells,

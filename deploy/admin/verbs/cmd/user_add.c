@@ -29,6 +29,7 @@ static enum err user_add_run(struct verb *v)
 
 VERB(user_add) = {
     .name = "user add",
+    .group = GROUP_USERS,
     .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
     .params = params,
     .missing = VERB_NO_DOMAIN,

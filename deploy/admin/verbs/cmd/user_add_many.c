@@ -68,6 +68,7 @@ static enum err user_add_many_run(struct verb *v)
 
 VERB(user_add_many) = {
     .name = "user add-many",
+    .group = GROUP_USERS,
     .help = "make u0001..uCOUNT with one password from stdin, for load tests",
     .params = params,
     .fields = fields,

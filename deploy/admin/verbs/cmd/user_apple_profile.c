@@ -24,6 +24,7 @@ static enum err user_apple_profile_run(struct verb *v)
 
 VERB(user_apple_profile) = {
     .name = "user apple-profile",
+    .group = GROUP_USERS,
     .help = "print a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
     .params = params,
     .missing = VERB_NO_USER,

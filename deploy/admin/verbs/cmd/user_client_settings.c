@@ -40,6 +40,7 @@ static enum err user_client_settings_run(struct verb *v)
 
 VERB(user_client_settings) = {
     .name = "user client-settings",
+    .group = GROUP_USERS,
     .help = "show what a user enters in a mail program",
     .params = params,
     .fields = fields,

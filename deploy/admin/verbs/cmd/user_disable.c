@@ -15,6 +15,7 @@ static enum err user_disable_run(struct verb *v)
 
 VERB(user_disable) = {
     .name = "user disable",
+    .group = GROUP_USERS,
     .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
     .params = params,
     .run = user_disable_run,

@@ -15,6 +15,7 @@ static enum err user_enable_run(struct verb *v)
 
 VERB(user_enable) = {
     .name = "user enable",
+    .group = GROUP_USERS,
     .help = "let a disabled user log in again",
     .params = params,
     .run = user_enable_run,

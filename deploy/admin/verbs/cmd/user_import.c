@@ -22,6 +22,7 @@ static enum err user_import_run(struct verb *v)
 
 VERB(user_import) = {
     .name = "user import",
+    .group = GROUP_MOVING_IN,
     .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
     .params = params,
     .missing = VERB_NO_DOMAIN,

@@ -50,6 +50,7 @@ static enum err user_index_run(struct verb *v)
 
 VERB(user_index) = {
     .name = "user index",
+    .group = GROUP_USERS,
     .help = "show or set whether the nodes keep a full-text index of a user's mail; searches find the same without it",
     .params = params,
     .fields = fields,

@@ -85,6 +85,7 @@ static enum err user_list_run(struct verb *v)
 
 VERB(user_list) = {
     .name = "user list",
+    .group = GROUP_USERS,
     .help = "list users",
     .params = params,
     .rows = rows,

@@ -96,6 +96,7 @@ static enum err user_login_run(struct verb *v)
 
 VERB(user_login) = {
     .name = "user login",
+    .group = GROUP_USERS,
     .help = "show or set further names under which a user logs in; they receive no mail",
     .params = params,
     .fields = fields,

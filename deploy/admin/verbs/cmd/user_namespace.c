@@ -67,6 +67,7 @@ static enum err user_namespace_run(struct verb *v)
 
 VERB(user_namespace) = {
     .name = "user namespace",
+    .group = GROUP_MOVING_IN,
     .help = "show or set the prefix and the separator of a user's folder names; a change ends the user's sessions",
     .params = params,
     .fields = fields,

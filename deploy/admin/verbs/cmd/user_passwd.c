@@ -50,6 +50,7 @@ static enum err user_passwd_run(struct verb *v)
 
 VERB(user_passwd) = {
     .name = "user passwd",
+    .group = GROUP_USERS,
     .help = "set a password from a prompt or stdin; sessions under the old one end",
     .params = params,
     .missing = VERB_NO_USER,

@@ -44,6 +44,7 @@ static enum err user_quota_run(struct verb *v)
 
 VERB(user_quota) = {
     .name = "user quota",
+    .group = GROUP_USERS,
     .help = "show or set an account's quota in bytes (or 5GiB) and messages; 0: none",
     .params = params,
     .fields = fields,

@@ -78,6 +78,7 @@ static enum err user_remove_run(struct verb *v)
 
 VERB(user_remove) = {
     .name = "user remove",
+    .group = GROUP_USERS,
     .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
             "`user restore`; --from-aliases: also take it off its tenant's aliases and forwards",
     .params = params,

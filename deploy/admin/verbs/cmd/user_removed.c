@@ -40,6 +40,7 @@ static enum err user_removed_run(struct verb *v)
 
 VERB(user_removed) = {
     .name = "user removed",
+    .group = GROUP_RUNNING,
     .help = "list the removed accounts that `user restore` can bring back",
     .params = params,
     .rows = rows,

@@ -133,6 +133,7 @@ static enum err user_rename_run(struct verb *v)
 
 VERB(user_rename) = {
     .name = "user rename",
+    .group = GROUP_USERS,
     .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
     .params = params,
     .fields = fields,

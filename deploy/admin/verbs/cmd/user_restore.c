@@ -280,6 +280,7 @@ static enum err user_restore_run(struct verb *v)
 
 VERB(user_restore) = {
     .name = "user restore",
+    .group = GROUP_RUNNING,
     .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
     .params = params,
     .fields = fields,

@@ -188,6 +188,7 @@ static enum err user_secure_run(struct verb *v)
 
 VERB(user_secure) = {
     .name = "user secure",
+    .group = GROUP_SENDING,
     .help = "take a stolen account back: set a new password, end all other ways in and all that passes mail on, and "
             "hold the queued mail",
     .params = params,

@@ -157,6 +157,7 @@ static enum err user_set_run(struct verb *v)
 
 VERB(user_set) = {
     .name = "user set",
+    .group = GROUP_USERS,
     .help = "make a user, or change one; the same password, or the same hash, ends no session",
     .params = params,
     .fields = fields,

@@ -247,6 +247,7 @@ static enum err user_show_run(struct verb *v)
 
 VERB(user_show) = {
     .name = "user show",
+    .group = GROUP_USERS,
     .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
             "sessions",
     .params = params,

@@ -218,6 +218,7 @@ static enum err user_usage_run(struct verb *v)
 
 VERB(user_usage) = {
     .name = "user usage",
+    .group = GROUP_USERS,
     .help = "report what users store, with totals; --over 90% or 5GiB: only those who use that much or more",
     .params = params,
     .fields = fields,

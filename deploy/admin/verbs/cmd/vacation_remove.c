@@ -22,6 +22,7 @@ static enum err vacation_remove_run(struct verb *v)
 
 VERB(vacation_remove) = {
     .name = "vacation remove",
+    .group = GROUP_USERS,
     .help = "end a user's automatic reply, and forget its text",
     .params = params,
     .missing = VERB_NO_USER,

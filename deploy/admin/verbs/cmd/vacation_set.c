@@ -73,6 +73,7 @@ static enum err vacation_set_run(struct verb *v)
 
 VERB(vacation_set) = {
     .name = "vacation set",
+    .group = GROUP_USERS,
     .help = "have a user's mail answered automatically; each sender gets one reply in 7 days",
     .params = params,
     .fields = verb_vacation_fields,

@@ -18,6 +18,7 @@ static enum err vacation_show_run(struct verb *v)
 
 VERB(vacation_show) = {
     .name = "vacation show",
+    .group = GROUP_USERS,
     .help = "show a user's automatic reply",
     .params = params,
     .fields = verb_vacation_fields,

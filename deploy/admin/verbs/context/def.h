@@ -152,8 +152,23 @@ enum {
     VERB_WITHOUT_MAJORITY = 1 << 3,
 };
 
+/* The tasks of deploy/docs/OPERATING.md, in its order. `ctl help` and the manual list a verb under its own. */
+enum verb_group {
+    GROUP_UNSET, /* only for what the API alone has */
+    GROUP_START,
+    GROUP_MOVING_IN,
+    GROUP_RECEIVING,
+    GROUP_SENDING,
+    GROUP_USERS,
+    GROUP_CUSTOMERS,
+    GROUP_CLUSTER,
+    GROUP_RUNNING,
+    GROUP_COUNT,
+};
+
 struct verb_def {
     const char *name; /* "user add" */
+    enum verb_group group;
     const char *help;
     const struct verb_param *params; /* may be NULL */
     const char *usage;               /* only where the line that ctl makes from the parameters will not do */
