@@ -9,6 +9,7 @@
 #include "deploy/program/launch.h"
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
+#include "deploy/program/manual/reference.h"
 #include "deploy/program/probe.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/prestop.h"
@@ -48,6 +49,9 @@ const struct command commands[] = {
     {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
      NULL},
     {"openapi", "", "prints the OpenAPI document of the HTTP API", NULL, role_openapi, NULL},
+    {"metrics", "", "prints the name, help and labels of every metric", NULL, reference_metrics_run, NULL},
+    {"commands", "", "prints these commands and those of ctl with their options, as JSON", NULL, reference_commands_run,
+     NULL},
     {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "prints a manual page, as roff", NULL, manual_run, NULL},
     {"completion", "bash|zsh|fish", "prints a script that completes these commands in a shell", NULL, completion_run,
      NULL},

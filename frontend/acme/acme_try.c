@@ -26,7 +26,8 @@
 #define ORDERS_HELP "Orders of certificates, by how they ended"
 METRIC_COUNTER_L(metric_issued, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"issued\"");
 METRIC_COUNTER_L(metric_failed, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"failed\"");
-METRIC_COUNTER(metric_elsewhere, "pillarbox_acme_elsewhere_total", "Tries of names that do not lead here");
+METRIC_COUNTER(metric_elsewhere, "pillarbox_acme_elsewhere_total",
+               "Attempts skipped because the name does not reach this server");
 
 void acme_try_metrics_register(void)
 {

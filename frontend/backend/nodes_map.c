@@ -10,7 +10,7 @@
 #define TOLD_MS 10000
 #define WHY_BYTES_MAX 512
 
-METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total", "Shards that another node was seen to lead");
+METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total", "Changes of a shard's leader that were observed");
 
 /* --- nodes --- */
 

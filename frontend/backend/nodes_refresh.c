@@ -23,7 +23,7 @@
 #define ARENA_BYTES (8 * 1024 * 1024)
 
 METRIC_COUNTER(metric_circuits, "pillarbox_circuit_opens_total",
-               "Storage nodes that stopped answering although their link is up");
+               "Times that a connected storage node stopped answering");
 
 static void probe_done(struct rpc_call *c)
 {

@@ -7,8 +7,8 @@
 
 #define FAILOVER_MS 5000 /* in this time others take over the shards of a node that has died */
 
-METRIC_TOP(metric_unreached, "pillarbox_backend_unreached_shards", "Shards whose leader does not answer this process",
-           "node");
+METRIC_TOP(metric_unreached, "pillarbox_backend_unreached_shards",
+           "Shards whose leader has not answered this process for 5 s", "node");
 
 struct unreached {
     size_t n;

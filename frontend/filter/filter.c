@@ -35,11 +35,15 @@ struct kind {
             KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds", "Time that a filter took for a message",    \
                         KIND),                                                                                         \
             KIND_METRIC(METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                        \
-                        "Messages that a filter did not judge", KIND)                                                  \
+                        "Messages without a verdict, also those skipped while the filter was down", KIND)              \
     }
 
 static struct kind milter_kind = KIND(milter);
 static struct kind rspamd_kind = KIND(rspamd);
+METRIC_LIST(milter_kind.seconds);
+METRIC_LIST(milter_kind.failures);
+METRIC_LIST(rspamd_kind.seconds);
+METRIC_LIST(rspamd_kind.failures);
 
 struct filter {
     struct kind *kind;

@@ -12,6 +12,9 @@
 METRIC_GAUGE(sessions, "pillarbox_imap_sessions", "IMAP connections now");
 METRIC_COUNTER_L(logins_ok, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"ok\"");
 METRIC_COUNTER_L(logins_failed, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"failed\"");
+/* Each command has a copy of this one. */
+METRIC_HISTOGRAM_L(any_command, "pillarbox_imap_command_seconds", "Time from a complete command to its tagged reply",
+                   "command=\"\"");
 
 static struct metric commands[COMMANDS_MAX];
 static char labels[COMMANDS_MAX][48];
@@ -35,9 +38,7 @@ static void init_all(void)
     for (size_t i = 0; imap_cmd_table[i] != NULL; i++) {
         ASSERT(i < COMMANDS_MAX);
         label_set(labels[i], imap_cmd_table[i]->name);
-        commands[i].type = METRIC_TYPE_HISTOGRAM;
-        commands[i].name = "pillarbox_imap_command_seconds";
-        commands[i].help = "Time from a complete command to its tagged reply";
+        commands[i] = any_command;
         commands[i].labels = labels[i];
         metric_register(&commands[i]);
     }

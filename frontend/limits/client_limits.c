@@ -27,6 +27,7 @@ static struct {
     [CLIENT_MESSAGES] = MEASURE(ABUSE_TOPIC_MESSAGES, COUNT_MINUTE_MS, "messages_per_minute"),
     [CLIENT_BAD_RECIPIENTS] = MEASURE(ABUSE_TOPIC_BAD_RECIPIENTS, COUNT_MINUTE_MS, "bad_recipients_per_minute"),
 };
+METRIC_LIST_COLUMN(measures, refusals);
 
 static const char *const subject_names[] = {
     [ABUSE_ADDRESS] = "address", [ABUSE_NETWORK] = "network", [ABUSE_USER] = "user"};

@@ -5,7 +5,8 @@
 #define LOG_EVERY_MS 60000
 
 #define DEFINE(var, kind, metric_name, metric_help, metric_labels)                                                     \
-    struct metric var = {kind, metric_name, metric_help, metric_labels, 0, 0, 0, {0}, NULL, 0}
+    struct metric var = {kind, metric_name, metric_help, metric_labels, 0, 0, 0, {0}, NULL, 0};                        \
+    METRIC_LIST(var)
 
 DEFINE(net_metric_connections, METRIC_TYPE_GAUGE, "pillarbox_connections", "Client connections open now", NULL);
 DEFINE(net_metric_accepted, METRIC_TYPE_COUNTER, "pillarbox_connections_accepted_total", "Client connections accepted",
@@ -17,7 +18,7 @@ DEFINE(net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_t
 DEFINE(net_metric_buffer_bytes, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_bytes",
        "Memory of downloads and uploads, and of output that waits", NULL);
 DEFINE(net_metric_buffer_budget, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_budget_bytes",
-       "Beyond it commands wait, and silent clients are cut (frontend.buffer_budget)", NULL);
+       "The limit of the connections' buffers (frontend.buffer_budget)", NULL);
 DEFINE(net_metric_proxy_client, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
        "Connections to the ports for balancers", "result=\"client\"");
 DEFINE(net_metric_proxy_local, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
@@ -32,10 +33,10 @@ DEFINE(net_metric_tls_failures, METRIC_TYPE_COUNTER, "pillarbox_tls_failures_tot
        "TLS handshakes and sessions that failed", NULL);
 DEFINE(net_metric_bytes_in, METRIC_TYPE_COUNTER, "pillarbox_bytes_in_total", "Bytes received from clients", NULL);
 DEFINE(net_metric_bytes_out, METRIC_TYPE_COUNTER, "pillarbox_bytes_out_total", "Bytes sent to clients", NULL);
-DEFINE(net_metric_fibers, METRIC_TYPE_GAUGE, "pillarbox_fibers", "Fibers running or parked now", NULL);
-DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "The I/O backend in use",
+DEFINE(net_metric_fibers, METRIC_TYPE_GAUGE, "pillarbox_fibers", "Commands in progress", NULL);
+DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use",
        "backend=\"io_uring\"");
-DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "The I/O backend in use",
+DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use",
        "backend=\"epoll\"");
 
 void net_metrics_register(void)

@@ -28,6 +28,7 @@ static struct metric outcomes[][OUTCOMES] = {
     [PB__REPORT__KIND__DMARC] = {OUTCOME("dmarc", "sent"), OUTCOME("dmarc", "unwanted"), OUTCOME("dmarc", "deferred")},
     [PB__REPORT__KIND__TLS] = {OUTCOME("tls", "sent"), OUTCOME("tls", "unwanted"), OUTCOME("tls", "deferred")},
 };
+METRIC_LIST(outcomes);
 
 struct attempt {
     const struct report_queue *queue;

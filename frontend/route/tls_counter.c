@@ -26,6 +26,8 @@ static struct {
     [ROUTE_POLICY_STS] = POLICY("sts"),
     [ROUTE_POLICY_DANE] = POLICY("tlsa"),
 };
+METRIC_LIST_COLUMN(policies, successes);
+METRIC_LIST_COLUMN(policies, failures);
 
 METRIC_COUNTER(metric_dropped, "pillarbox_relay_tls_results_dropped_total",
                "TLS results for reports that did not reach the directory");

@@ -32,13 +32,14 @@ static struct {
 } counted_actions[ACTION_KIND_COUNT] = {ACTION_KIND("keep"),     ACTION_KIND("fileinto"), ACTION_KIND("redirect"),
                                         ACTION_KIND("vacation"), ACTION_KIND("notify"),   ACTION_KIND("reject"),
                                         ACTION_KIND("discard")};
+METRIC_LIST_COLUMN(counted_actions, metric);
 
 METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total", "Messages that the Sieve scripts of a user were run on");
 METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
                "Runs in which a script went wrong, so that the message was kept");
 METRIC_COUNTER(metric_unsent, "pillarbox_sieve_unsent_total",
                "Replies and notifications of scripts that were left out");
-METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs that had to wait for their turn");
+METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs of scripts delayed by the concurrency limit");
 
 void script_metrics_register(void)
 {

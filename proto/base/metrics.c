@@ -4,13 +4,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/base/mem.h"
 #include "proto/base/metrics_find.h"
 #include "proto/base/metrics_process.h"
 #include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 
 #define BUCKET_US_MIN 32
+#define LIST_BYTES_MAX (1024 * 1024)
+
+/* The linker defines these symbols for the section. */
+extern const struct metric_span spans_begin[] __asm__("__start_pb_metrics");
+extern const struct metric_span spans_end[] __asm__("__stop_pb_metrics");
 
 static struct metric *registry; /* atomic; newest first; only ever grows */
 
@@ -88,7 +93,7 @@ static const char *type_name(enum metric_type type)
     return "untyped";
 }
 
-static enum err render_head(const struct metric *m, struct buf *out)
+enum err metric_head_render(const struct metric *m, struct buf *out)
 {
     return buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", m->name, m->help, m->name, type_name(m->type));
 }
@@ -101,7 +106,7 @@ static enum err render_labels(const struct metric *m, struct buf *out)
     return buf_printf(out, "{%s}", m->labels);
 }
 
-static enum err render_value(struct metric *m, struct buf *out)
+static enum err render_value(const struct metric *m, struct buf *out)
 {
     int64_t value = __atomic_load_n(&m->value, __ATOMIC_RELAXED);
     TRY(buf_append_str(out, m->name));
@@ -147,8 +152,8 @@ static enum err render_histogram(const struct metric *m, struct buf *out)
 
 static int by_name_then_labels(const void *a, const void *b)
 {
-    const struct metric *x = *(struct metric *const *)a;
-    const struct metric *y = *(struct metric *const *)b;
+    const struct metric *x = *(const struct metric *const *)a;
+    const struct metric *y = *(const struct metric *const *)b;
     int order = strcmp(x->name, y->name);
     if (order != 0) {
         return order;
@@ -156,43 +161,70 @@ static int by_name_then_labels(const void *a, const void *b)
     return strcmp(x->labels == NULL ? "" : x->labels, y->labels == NULL ? "" : y->labels);
 }
 
-/* The series of one name must stand together under one head. */
-static enum err render_sorted(struct metric **all, size_t n, struct buf *out)
+static enum err render_series(const struct metric *m, struct buf *out)
 {
+    if (m->type == METRIC_TYPE_HISTOGRAM) {
+        return render_histogram(m, out);
+    }
+    return render_value(m, out);
+}
+
+/* The series of one name must stand together under one head. `list` holds pointers to metrics. */
+static enum err render_sorted(struct buf *list, enum err (*render)(const struct metric *m, struct buf *out),
+                              struct buf *out)
+{
+    const struct metric **all = (const struct metric **)(void *)list->base;
+    const size_t n = list->len / sizeof(const struct metric *);
+    if (n > 0) {
+        qsort(all, n, sizeof(const struct metric *), by_name_then_labels);
+    }
     for (size_t i = 0; i < n; i++) {
         if (i == 0 || strcmp(all[i]->name, all[i - 1]->name) != 0) {
-            TRY(render_head(all[i], out));
+            TRY(metric_head_render(all[i], out));
         }
-        if (all[i]->type == METRIC_TYPE_HISTOGRAM) {
-            TRY(render_histogram(all[i], out));
-        } else {
-            TRY(render_value(all[i], out));
-        }
+        TRY(render(all[i], out));
     }
+    return OK;
+}
+
+static enum err render_registered(struct buf *out)
+{
+    SCOPED_BUF(list, LIST_BYTES_MAX);
+    for (const struct metric *m = __atomic_load_n(&registry, __ATOMIC_ACQUIRE); m != NULL; m = m->next) {
+        TRY(buf_append(&list, &m, sizeof(const struct metric *)));
+    }
+    TRY(render_sorted(&list, render_series, out));
     TRY(metrics_process_render(out));
     return metric_top_render_all(out);
 }
 
 enum err metrics_render(struct buf *out)
 {
-    struct metric *head = __atomic_load_n(&registry, __ATOMIC_ACQUIRE);
-    size_t before = out->len;
-    size_t n = 0;
-    for (struct metric *m = head; m != NULL; m = m->next) {
-        n++;
-    }
-    struct metric **all = mem_calloc(n, sizeof(struct metric *));
-    TRY_ALLOC(all);
-    size_t i = 0;
-    for (struct metric *m = head; m != NULL; m = m->next) {
-        all[i] = m;
-        i++;
-    }
-    qsort(all, n, sizeof(struct metric *), by_name_then_labels);
-    enum err e = render_sorted(all, n, out);
+    const size_t before = out->len;
+    enum err e = render_registered(out);
     if (e != OK) {
         buf_truncate(out, before);
     }
-    mem_free(all);
     return e;
+}
+
+static enum err render_name(const struct metric *m, struct buf *out)
+{
+    TRY(buf_append_str(out, m->name));
+    TRY(render_labels(m, out));
+    return buf_append_u8(out, '\n');
+}
+
+enum err metrics_describe(struct buf *out)
+{
+    SCOPED_BUF(list, LIST_BYTES_MAX);
+    for (const struct metric_span *span = spans_begin; span < spans_end; span++) {
+        for (size_t i = 0; i < span->n; i++) {
+            const struct metric *m = (const void *)((const char *)span->first + i * span->stride_bytes);
+            if (m->name != NULL) { /* a table may have gaps */
+                TRY(buf_append(&list, &m, sizeof(const struct metric *)));
+            }
+        }
+    }
+    return render_sorted(&list, render_name, out);
 }

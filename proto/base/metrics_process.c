@@ -6,10 +6,17 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
+#include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/base/version.h"
 
 #define STATM_BYTES_MAX 8192 /* one short line, but file_read reserves 4 KiB for each read */
+
+/* These are never registered: their values are read for each request. */
+METRIC_GAUGE_L(build_info, "pillarbox_build_info", "1, with the program's version as a label", "version=\"\"");
+METRIC_GAUGE(start_time, "process_start_time_seconds", "Start of the process, in seconds since 1970");
+METRIC_COUNTER(cpu_time, "process_cpu_seconds_total", "Processor time used, in user and system mode");
+METRIC_GAUGE(resident, "process_resident_memory_bytes", "Resident memory, mapped files included");
 
 static uint64_t started_ms;
 
@@ -19,9 +26,10 @@ __attribute__((constructor)) static void start_record(void)
 }
 
 /* The head of a metric with one series, and the name of that series. Its labels and its value follow. */
-static enum err series_begin(const char *name, const char *type, const char *help, struct buf *out)
+static enum err series_begin(const struct metric *m, struct buf *out)
 {
-    return buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s", name, help, name, type, name);
+    TRY(metric_head_render(m, out));
+    return buf_append_str(out, m->name);
 }
 
 static uint64_t timeval_us(struct timeval t)
@@ -36,7 +44,7 @@ static enum err cpu_render(struct buf *out)
         return OK;
     }
     uint64_t us = timeval_us(use.ru_utime) + timeval_us(use.ru_stime);
-    TRY(series_begin("process_cpu_seconds_total", "counter", "Processor time used, in user and system mode", out));
+    TRY(series_begin(&cpu_time, out));
     return buf_printf(out, " %" PRIu64 ".%06" PRIu64 "\n", us / 1000000, us % 1000000);
 }
 
@@ -57,15 +65,15 @@ static enum err memory_render(struct buf *out)
     if (e != OK) {
         return e == ERR_NOMEM ? e : OK;
     }
-    TRY(series_begin("process_resident_memory_bytes", "gauge", "Resident memory, mapped files included", out));
+    TRY(series_begin(&resident, out));
     return buf_printf(out, " %" PRIu64 "\n", pages * (uint64_t)sysconf(_SC_PAGESIZE));
 }
 
 enum err metrics_process_render(struct buf *out)
 {
-    TRY(series_begin("pillarbox_build_info", "gauge", "1, with the program's version as a label", out));
+    TRY(series_begin(&build_info, out));
     TRY(buf_printf(out, "{version=\"%s\"} 1\n", PB_VERSION));
-    TRY(series_begin("process_start_time_seconds", "gauge", "Start of the process, in seconds since 1970", out));
+    TRY(series_begin(&start_time, out));
     TRY(buf_printf(out, " %" PRIu64 "\n", started_ms / 1000));
     TRY(cpu_render(out));
     return memory_render(out);

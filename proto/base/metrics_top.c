@@ -49,7 +49,7 @@ bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_N
 {
     pthread_mutex_lock(&lock);
     const struct metric_top *m = registry;
-    while (m != NULL && strcmp(m->name, name) != 0) {
+    while (m != NULL && strcmp(m->head->name, name) != 0) {
         m = m->next;
     }
     const bool found = m != NULL && index < m->n;
@@ -65,10 +65,10 @@ static enum err registry_render(struct buf *out)
 {
     for (const struct metric_top *m = registry; m != NULL; m = m->next) {
         if (m->n > 0) {
-            TRY(buf_printf(out, "# HELP %s %s\n# TYPE %s gauge\n", m->name, m->help, m->name));
+            TRY(metric_head_render(m->head, out));
         }
         for (size_t i = 0; i < m->n; i++) {
-            TRY(buf_printf(out, "%s{%s=\"%s\"} %" PRIu64 "\n", m->name, m->label, m->names[i], m->values[i]));
+            TRY(buf_printf(out, "%s{%s=\"%s\"} %" PRIu64 "\n", m->head->name, m->label, m->names[i], m->values[i]));
         }
     }
     return OK;

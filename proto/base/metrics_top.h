@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "proto/base/buf.h"
+#include "proto/base/metrics.h"
 
 #define METRIC_TOP_MAX 20
 #define METRIC_TOP_NAME_BYTES 64
@@ -17,8 +17,7 @@ struct metric_top_value {
 };
 
 struct metric_top {
-    const char *name;
-    const char *help;
+    const struct metric *head; /* its name and help */
     const char *label;
     size_t n;
     char names[METRIC_TOP_MAX][METRIC_TOP_NAME_BYTES];
@@ -28,7 +27,8 @@ struct metric_top {
 };
 
 #define METRIC_TOP(var, name, help, label)                                                                             \
-    static struct metric_top var = {name, help, label, 0, {{0}}, {0}, false, NULL}
+    METRIC_GAUGE_L(var##_head, name, help, label "=\"\"");                                                             \
+    static struct metric_top var = {&var##_head, label, 0, {{0}}, {0}, false, NULL}
 
 /* Replaces all series by the first METRIC_TOP_MAX of these. Values of the same name are added up. */
 void metric_top_set(struct metric_top *m, const struct metric_top_value *values, size_t n);

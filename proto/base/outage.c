@@ -8,8 +8,8 @@
 #define MINUTE_MS UINT64_C(60000)
 #define RETRY_MS (300 * MINUTE_MS) /* longer than the default of relay.retry_max */
 
-METRIC_TOP(metric_outages, "pillarbox_outage_seconds", "Time from the first to the latest failure of an outage",
-           "cause");
+METRIC_TOP(metric_outages, "pillarbox_outage_seconds",
+           "Time from the first to the latest failure, while clients are refused or no mail gets out", "cause");
 
 /* Without traffic nobody knows whether a cause persists. Both times count from the latest failure. */
 static const struct {

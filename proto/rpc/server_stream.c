@@ -22,7 +22,7 @@
 #define UNIDENTIFIED_MAX 256
 
 #define METRIC_CONNECTIONS(var, labels)                                                                                \
-    METRIC_GAUGE_L(var, "pillarbox_rpc_connections", "Connections of callers that have greeted", labels)
+    METRIC_GAUGE_L(var, "pillarbox_rpc_connections", "Connections of callers, by nng (sp) or the old protocol", labels)
 METRIC_CONNECTIONS(metric_calls_sp, "port=\"calls\",wire=\"sp\"");
 METRIC_CONNECTIONS(metric_calls_old, "port=\"calls\",wire=\"old\"");
 METRIC_CONNECTIONS(metric_hints_sp, "port=\"hints\",wire=\"sp\"");

@@ -121,6 +121,13 @@ static const struct verb_param *group_add(char line[CTL_USAGE_BYTES], const stru
     return next;
 }
 
+const char *ctl_param_usage(const struct verb_param *p, char room[CTL_USAGE_BYTES])
+{
+    room[0] = '\0';
+    param_add(room, p);
+    return room;
+}
+
 const char *ctl_usage(const struct verb_def *def, char room[CTL_USAGE_BYTES])
 {
     if (def->usage != NULL) {

@@ -8,6 +8,8 @@
 
 /* "ADDRESS [--quota BYTES]". It lies in `room` or in the descriptor. */
 const char *ctl_usage(const struct verb_def *def, char room[CTL_USAGE_BYTES]);
+/* One parameter of that line, "--quota BYTES". Empty if a command line does not have it. */
+const char *ctl_param_usage(const struct verb_param *p, char room[CTL_USAGE_BYTES]);
 
 struct ctl_words {
     struct verb_arg *args; /* the caller's, with room for one for each word. They point into the words */

@@ -29,7 +29,7 @@
 METRIC_GAUGE(metric_api, "pillarbox_kubernetes_api_up",
              "1 if the Kubernetes API told the StatefulSet's scale last time");
 METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
-             "Members whose pods are beyond the StatefulSet's scale");
+             "Nodes beyond the StatefulSet's scale that are not yet removed");
 METRIC_GAUGE(metric_stop_delayed, "pillarbox_node_stop_delayed",
              "1 while this pod is being stopped, and serves on since a shard needs it for its majority");
 

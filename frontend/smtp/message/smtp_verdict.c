@@ -34,12 +34,14 @@ static struct {
     struct metric metric;
 } dispositions[DISPOSITION_COUNT] = {DISPOSITION("accepted"), DISPOSITION("junk"),      DISPOSITION("greylisted"),
                                      DISPOSITION("deferred"), DISPOSITION("discarded"), DISPOSITION("refused")};
+METRIC_LIST_COLUMN(dispositions, metric);
 
 static struct metric dmarc_results[VERDICT_PERMERROR + 1] = {[VERDICT_NONE] = DMARC("none"),
                                                              [VERDICT_PASS] = DMARC("pass"),
                                                              [VERDICT_FAIL] = DMARC("fail"),
                                                              [VERDICT_TEMPERROR] = DMARC("temperror"),
                                                              [VERDICT_PERMERROR] = DMARC("permerror")};
+METRIC_LIST(dmarc_results);
 
 struct decision {
     struct smtp_session *s;

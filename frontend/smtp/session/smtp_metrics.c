@@ -15,7 +15,7 @@
 #define ROLE_COUNTERS(NAME, HELP) ROLE_METRICS(METRIC_TYPE_COUNTER, NAME, HELP)
 
 static struct metric counters[SMTP_METRIC_COUNT][ROLES] = {
-    [SMTP_METRIC_CONNECTIONS] = ROLE_COUNTERS("pillarbox_smtp_connections_total", "Connections of mail receivers"),
+    [SMTP_METRIC_CONNECTIONS] = ROLE_COUNTERS("pillarbox_smtp_connections_total", "Connections by SMTP or LMTP"),
     [SMTP_METRIC_ACCEPTED] =
         ROLE_COUNTERS("pillarbox_smtp_accepted_total", "Replies of 250 after the data (LMTP: one a recipient)"),
     [SMTP_METRIC_DEFERRED] = ROLE_COUNTERS("pillarbox_smtp_deferred_total", "Messages answered 4xx after the data"),
@@ -29,9 +29,11 @@ static struct metric counters[SMTP_METRIC_COUNT][ROLES] = {
     [SMTP_METRIC_BYTES] = ROLE_COUNTERS("pillarbox_smtp_bytes_total", "Bytes of message content received"),
     [SMTP_METRIC_AUTH_FAILURES] = ROLE_COUNTERS("pillarbox_smtp_auth_failures_total", "Failed AUTH commands"),
 };
+METRIC_LIST(counters);
 
 static struct metric deliver[ROLES] =
-    ROLE_METRICS(METRIC_TYPE_HISTOGRAM, "pillarbox_smtp_deliver_seconds", "From the end of the data to the reply");
+    ROLE_METRICS(METRIC_TYPE_HISTOGRAM, "pillarbox_smtp_deliver_seconds", "Time from the end of the data to the reply");
+METRIC_LIST(deliver);
 
 static unsigned role_index(enum smtp_role role)
 {

@@ -12,7 +12,8 @@
 #define SHARE_EVENTS 60
 #define SHARE_MS 60000
 
-METRIC_COUNTER(metric_untraced, "pillarbox_smtp_untraced_refusals_total", "Refusals that only the mail log has");
+METRIC_COUNTER(metric_untraced, "pillarbox_smtp_untraced_refusals_total",
+               "Refusals that the trace lacks; the mail log has them");
 
 struct smtp_refusals {
     struct report_counter *waiting;

@@ -18,10 +18,8 @@
 #define REQUEST_BYTES_MAX 1024
 #define ARENA_BYTES ((size_t)16 << 20)
 
-METRIC_COUNTER_L(metric_sent, "pillarbox_map_bytes_total", "Requests and answers for maps and tables, with their heads",
-                 "way=\"sent\"");
-METRIC_COUNTER_L(metric_received, "pillarbox_map_bytes_total",
-                 "Requests and answers for maps and tables, with their heads", "way=\"received\"");
+METRIC_COUNTER_L(metric_sent, "pillarbox_map_bytes_total", "Bytes of cluster maps and tables", "way=\"sent\"");
+METRIC_COUNTER_L(metric_received, "pillarbox_map_bytes_total", "Bytes of cluster maps and tables", "way=\"received\"");
 
 /* A call to a node. */
 struct ask {

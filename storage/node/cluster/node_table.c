@@ -16,7 +16,7 @@
 #define RETRY_MS 1000
 
 METRIC_GAUGE(metric_version, "pillarbox_tables_version",
-             "The index of the directory's log at which this node's tables of nodes and shards were read");
+             "Version of this node's tables of nodes and shards; all nodes should agree within seconds");
 
 static const struct shard_id directory = {0};
 

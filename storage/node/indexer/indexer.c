@@ -16,7 +16,8 @@
 METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while the node keeps its full-text index up");
 METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the file of the full-text index");
 METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Accounts and shards that the indexer has still to look at");
-METRIC_HISTOGRAM(metric_step, "pillarbox_index_step_seconds", "Steps of the indexer's work");
+METRIC_HISTOGRAM(metric_step, "pillarbox_index_step_seconds",
+                 "Duration of indexing steps; the rate of the sum is the indexer's utilisation");
 METRIC_COUNTER(metric_uncovered, "pillarbox_index_uncovered_total",
                "Messages that searches asked the full-text index about, and that it did not cover");
 METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",

@@ -23,7 +23,7 @@
 
 METRIC_COUNTER_L(metric_done, "pillarbox_account_moves_total", "Accounts that left a shard", "result=\"moved\"");
 METRIC_COUNTER_L(metric_aborted, "pillarbox_account_moves_total", "Accounts that left a shard", "result=\"given up\"");
-METRIC_COUNTER(metric_bytes, "pillarbox_account_move_bytes_total", "Sent to other shards for accounts that move");
+METRIC_COUNTER(metric_bytes, "pillarbox_account_move_bytes_total", "Bytes sent to other shards for accounts that move");
 METRIC_HISTOGRAM(metric_fence, "pillarbox_account_move_fence_seconds", "How long an account that moves is not written");
 
 struct account_moves {

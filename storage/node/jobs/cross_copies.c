@@ -15,7 +15,7 @@
 #define PAUSE_MS 100   /* after a batch that failed */
 #define REMOTE_MS 5000 /* a leader that has died is asked again elsewhere well within CROSS_STALL_MS */
 
-METRIC_COUNTER(metric_bytes, "pillarbox_cross_copy_bytes_total", "Sent for COPY and MOVE between accounts");
+METRIC_COUNTER(metric_bytes, "pillarbox_cross_copy_bytes_total", "Bytes sent for COPY and MOVE between accounts");
 METRIC_COUNTER(metric_retries, "pillarbox_cross_copy_retries_total",
                "Steps of COPY and MOVE between accounts that had to be repeated");
 

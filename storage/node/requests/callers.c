@@ -19,7 +19,7 @@
 #define SETTING_ARENA_BYTES (256 * 1024)
 
 METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total",
-               "Requests of frontends and of the API that only operators may make");
+               "Operators' requests that were refused from frontends and the API");
 
 /* Operators without a CA of their own have the same certificates as frontends. */
 static bool is_frontend(const struct callers *c, const struct rpc_request *r)

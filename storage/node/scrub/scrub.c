@@ -24,10 +24,10 @@
 #define SPREAD_SHARE 8 /* the nodes' intervals differ by up to this share */
 
 METRIC_GAUGE(metric_age, "pillarbox_scrub_age_seconds",
-             "Since the last complete pass of the scrub, or since the node's first start");
+             "Time since the scrub's last complete pass, or since the node's first start");
 METRIC_GAUGE(metric_interval, "pillarbox_scrub_interval_seconds",
-             "Between passes (storage.scrub_interval); 0: by hand");
-METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes", "Read by the pass that is under way; 0: there is none");
+             "Time between passes of the scrub (storage.scrub_interval); 0: by hand");
+METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes", "Bytes read by the scrub's pass that is under way, or 0");
 
 struct scrub {
     const struct node_common *node;

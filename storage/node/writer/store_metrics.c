@@ -15,11 +15,12 @@ METRIC_GAUGE(metric_full, "pillarbox_store_full", "1: less than storage.reserve 
 METRIC_GAUGE(metric_refusals, "pillarbox_store_full_refusals", "Writes refused since the start for want of space");
 METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Synced commits since the start");
 METRIC_GAUGE(metric_entries, "pillarbox_store_entries", "Log entries stored and applied since the start");
-METRIC_GAUGE(metric_elections, "pillarbox_elections", "Elections begun here since the start: no leader was heard");
+METRIC_GAUGE(metric_elections, "pillarbox_elections",
+             "Elections begun here since the start, also those that the other voters refuse");
 METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes", "Bytes sent of copies of replicas since the start");
 METRIC_GAUGE(metric_caught_up, "pillarbox_catch_up_sent_bytes", "Bytes sent from logs to replicas that were behind");
 METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
-             "Used bytes that logs and their deleted mail give back if needed");
+             "Approximate space used by the shards' logs, deleted mail included");
 METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
 METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
 

@@ -11,7 +11,8 @@
 #define STATE(name) PB__QUEUE_ITEM__STATE__##name
 
 #define WAITING(var, state)                                                                                            \
-    METRIC_GAUGE_L(var, "pillarbox_handoffs_waiting", "Handoffs that are not delivered yet", "state=\"" state "\"")
+    METRIC_GAUGE_L(var, "pillarbox_handoffs_waiting", "Messages that wait for our own mailboxes, once for each shard", \
+                   "state=\"" state "\"")
 #define OLDEST(var, state)                                                                                             \
     METRIC_GAUGE_L(var, "pillarbox_handoffs_oldest_seconds", "How long the oldest handoff has been due",               \
                    "state=\"" state "\"")

@@ -18,7 +18,7 @@
 
 METRIC_GAUGE(metric_messages, "pillarbox_store_kept_messages",
              "Expunged messages that can be brought back, of the shards that this node leads");
-METRIC_GAUGE(metric_bytes, "pillarbox_store_kept_bytes", "Their size");
+METRIC_GAUGE(metric_bytes, "pillarbox_store_kept_bytes", "Size of the expunged messages that can be brought back");
 
 static bool pressed(const struct node_common *n)
 {

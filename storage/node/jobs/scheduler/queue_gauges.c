@@ -19,9 +19,9 @@ METRIC_GAUGE(metric_undeliverable, "pillarbox_queue_undeliverable",
              "Parcels that have failed with nobody to tell, and are held");
 METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the queue");
 METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards", "Shards led by this node whose queue is stopped");
-METRIC_GAUGE(metric_relays, "pillarbox_queue_relays", "Relays that take mail from this node");
+METRIC_GAUGE(metric_relays, "pillarbox_queue_relays", "Relays that take mail from this node; at 0 nothing is sent");
 METRIC_GAUGE(metric_unserved, "pillarbox_queue_unserved_parcels", "Parcels that wait because no relay would take them");
-METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels", "Parcels that wait, for the sites with most", "site");
+METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels", "Ready and waiting parcels of the ten largest sites", "site");
 
 static void totals_set(const struct queue_totals *totals)
 {
