@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that Pillarbox needs: `install_deps.sh build` to compile and run it,
+# `install_deps.sh package` for the package and the manual's site as well,
 # `install_deps.sh basic` for the basic tests as well, `install_deps.sh test` for all tests, which need other servers and a browser,
 # `install_deps.sh desktop` for the graphical clients that tests/README.md names,
 # `install_deps.sh release` for release.sh, `install_deps.sh arm64` for the cross build of tests/arm64,
@@ -11,6 +12,7 @@ want=${1:-build}
 build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
   libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
+site_pkgs=(mkdocs python3-cmarkgfm)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 basic_pkgs=(libgtest-dev mold python3 python3-dkim python3-authres python3-nacl) # no server and no browser
 test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
@@ -18,9 +20,9 @@ test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-
   shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
-  chromium fonts-liberation
+  chromium fonts-liberation "${site_pkgs[@]}"
   php-common php-cgi php-curl roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
-release_pkgs=(buildah unbound dns-root-data python3)
+release_pkgs=(buildah unbound dns-root-data python3 "${site_pkgs[@]}")
 arm64_pkgs=("${basic_pkgs[@]}" g++-aarch64-linux-gnu qemu-user)
 desktop_pkgs=(thunderbird xvfb imagemagick fonts-dejavu-core fonts-inter)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound time python3 python3-dkim python3-authres "${text_pkgs[@]}")
@@ -71,6 +73,7 @@ add_backports() {
 }
 
 pkgs=("${build_pkgs[@]}")
+if [ "$want" = package ]; then pkgs+=("${site_pkgs[@]}"); fi
 if [ "$want" = basic ]; then pkgs+=("${basic_pkgs[@]}"); fi
 if [ "$want" = test ]; then
   pkgs+=("${test_pkgs[@]}")
@@ -95,7 +98,7 @@ done
 echo "install_deps: installing ${missing[*]}"
 export DEBIAN_FRONTEND=noninteractive
 # Tests and benchmarks start other servers by themselves, on loopback. Their packages must not start them.
-if [ "$want" != build ] && [ "$want" != basic ] && [ ! -e /usr/sbin/policy-rc.d ]; then
+if [ "$want" != build ] && [ "$want" != package ] && [ "$want" != basic ] && [ ! -e /usr/sbin/policy-rc.d ]; then
   printf '#!/bin/sh\nexit 101\n' | as_root tee /usr/sbin/policy-rc.d >/dev/null
   as_root chmod 755 /usr/sbin/policy-rc.d
   trap 'as_root rm -f /usr/sbin/policy-rc.d' EXIT

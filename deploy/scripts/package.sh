@@ -23,7 +23,7 @@ say() { printf '==> %s\n' "$*"; }
 
 if [ -z "$build" ]; then
   say "packages (installs what is missing)"
-  ./deploy/scripts/install_deps.sh build
+  ./deploy/scripts/install_deps.sh package
 
   say "build (release), some minutes the first time"
   [ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null

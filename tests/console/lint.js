@@ -1,5 +1,5 @@
-// Runs eslint on the console and its tests, and tsc on the console.
-// Covers: deploy/console/**
+// Runs eslint on the console, the site and their tests, and tsc on the console.
+// Covers: deploy/console/** deploy/site/theme
 import { spawnSync } from 'node:child_process';
 import { require, ROOT } from './packages.js';
 
@@ -26,7 +26,7 @@ const CONFIG = [
     },
   },
   {
-    files: ['deploy/console/**'],
+    files: ['deploy/console/**', 'deploy/site/**'],
     languageOptions: { ecmaVersion: 2022, globals: globals.browser },
     rules: {
       'no-alert': 'error',
@@ -41,7 +41,7 @@ const CONFIG = [
 ];
 
 const eslint = new ESLint({ cwd: ROOT, overrideConfigFile: true, overrideConfig: CONFIG });
-const results = await eslint.lintFiles(['deploy/console', 'tests/console']);
+const results = await eslint.lintFiles(['deploy/console', 'deploy/site', 'tests/console']);
 const problems = results.flatMap(({ filePath, messages }) => messages.map((m) => `${filePath}:${m.line}: ${m.message} (${m.ruleId})`));
 console.log([...problems, `eslint: ${results.length} files, ${problems.length} problems`].join('\n'));
 

@@ -239,6 +239,8 @@ endforeach()
 pb_e2e(roundcube roundcube LONG ARGS Webmail)
 pb_e2e(roundcube_oauth roundcube LONG ARGS SingleSignOn)
 pb_e2e(quickstart quickstart)
+pb_e2e(first_cluster first_cluster LONG)
+pb_e2e(site site)
 # Hostile clients; not two at a time, since each measures what another user feels meanwhile.
 function(pb_hostile name suite)
   pb_e2e(hostile_${name} hostile_${suite} ARGS ${ARGN})

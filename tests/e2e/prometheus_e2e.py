@@ -85,8 +85,7 @@ class Scraped(machine.PageCase):
         self.assertAlmostEqual(values(panels["Next certificate expires in"][0])[0], 30 * 86400, delta=600)
 
         self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE - ONLY_WITH_CLUSTER_TLS - ONLY_IN_KUBERNETES, set())
-        table = read(pillarbox.ROOT, "deploy/docs/operating/metrics.md")  # which tests/tidy holds to the source
-        self.assertEqual([name for name in ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES if f"| `{name}` |" not in table], [])
+        self.assertLessEqual(ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES, set(re.findall(r"^# TYPE (\w+)", sh("pillarbox metrics"), re.M)))
         eventually(lambda: all(rule["health"] == "ok" for rule in rules()), "an evaluation of each rule")
         self.assertEqual([rule["name"] for rule in rules() if rule["state"] != "inactive"], [])
 

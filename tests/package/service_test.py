@@ -96,6 +96,7 @@ class FirstDay(Case):
         for page, words in (("pillarbox", "frontend"), ("pillarbox-ctl", "domain add"), ("pillarbox.yaml", "smtp.listen")):
             self.assertIn(words, self.sh("man " + page))
         self.assertEqual(self.sh("cat /usr/share/doc/pillarbox/operating/install.md"), read(os.path.join(ROOT, INSTALL)))
+        self.assertIn("smtp.listen", self.sh("cat /usr/share/doc/pillarbox/html/operating/keys.html"))
         self.assertIn("Permission is hereby granted", self.sh("cat /usr/share/doc/pillarbox/copyright.nng"))
         self.assertIn("The OpenLDAP Public License", self.sh("cat /usr/share/doc/pillarbox/copyright.lmdb"))
         offered = self.sh("""set +e; . /usr/share/bash-completion/bash_completion; __load_completion pillarbox

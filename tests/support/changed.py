@@ -119,7 +119,7 @@ def select(build: str) -> tuple[list[str], list[str]]:
                 names.append(name)
         elif name in ALWAYS or name in suites or script_of(test) in scripts:
             names.append(name)
-    if any(re.match("e2e_|cluster_|console_tasks|kubernetes_|package_", name) for name in names):
+    if any(re.match("e2e_|cluster_|console_tasks|console_site|kubernetes_|package_", name) for name in names):
         targets |= {"pillarbox", "pillarbox-ldap"}
     if "e2e_bench_day" in names:
         targets.add("pb_bench_load")

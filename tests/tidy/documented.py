@@ -1,4 +1,4 @@
-"""What pages and comments say of the source: log events, metrics and threads stand in the operators' tables, links lead somewhere,
+"""What pages and comments say of the source: log events and threads stand in the operators' tables, links lead somewhere,
 and files that are named exist."""
 
 import bisect
@@ -8,7 +8,6 @@ import re
 from tree import line_of
 
 EVENTS = "deploy/docs/operating/log-events.md"
-METRICS = "deploy/docs/operating/metrics.md"
 THREADS = "deploy/docs/operating/trouble.md"
 LEVELS = {"log_debug": "debug", "log_info": "info", "log_warn": "warn", "log_error": "error"}
 
@@ -92,22 +91,6 @@ def addresses(tree):
                 yield f'{path}:{line_of(text, m.start())}: a log line of a session has no "ip"'
 
 
-def metrics(tree):
-    """The table of metrics has each metric of the source, and no other."""
-    known, used = rows(tree, METRICS), set()
-    for path in tree.program_code():
-        text, code = tree.text(path), tree.code(path)
-        for m in STRING.finditer(code):
-            name = text[m.start(1):m.end(1)]
-            if re.fullmatch(r"pillarbox_[a-z0-9_]+", name):
-                used.add(name)
-                if name not in known:
-                    yield f"{path}:{line_of(text, m.start())}: the metric {name} is missing in {METRICS}"
-    for name, (_, at) in known.items():
-        if name not in used:
-            yield f"{at}: there is no metric {name}"
-
-
 def threads(tree):
     """The table of threads has each name of the source, and no other. N stands for a number."""
     known, used = set(re.findall(r"`(pb-[\w-]+)`", tree.text(THREADS) if THREADS in tree.paths else "")), set()
@@ -151,4 +134,4 @@ def paths(tree):
                 yield f"{path}:{line_of(text, m.start())}: there is no {named}"
 
 
-ALL = [events, addresses, metrics, threads, links, paths]
+ALL = [events, addresses, threads, links, paths]

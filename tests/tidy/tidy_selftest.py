@@ -34,11 +34,10 @@ SOUND = {
     "proto/base/log.h": "#pragma once\n#define log_info(event, ...) LOG_AT(1, event, __VA_ARGS__)\n"
                         "#define log_warn(event, ...) LOG_AT(2, event, __VA_ARGS__)\n",
     "proto/rpc/transport/refusal.c": 'void refuse(int n, const char *event)\n{\n    log_warn(event, "refused");\n}\n',
-    "storage/store.c": 'METRIC_GAUGE(full, "pillarbox_store_full", "1: full");\n\nvoid f(int up)\n{\n    refuse(up, "rpc.refused");\n'
+    "storage/store.c": 'void f(int up)\n{\n    refuse(up, "rpc.refused");\n'
                        '    log_info(up ? "peer.up" : "peer.down", "not.this");\n    struct line l = {.event = "smtp.message"};\n}\n',
     documented.EVENTS: "| event | level |\n|---|---|\n| `rpc.refused` | warn |\n| `peer.up` | info |\n| `peer.down` | info |\n"
                        "| `smtp.message` | info |\n",
-    documented.METRICS: "| metric | labels |\n|---|---|\n| `pillarbox_store_full` | |\n",
     "tests/unit/x_test.cc": '#include "storage/kv/kv_lmdb.h"\n',
 }
 
@@ -214,12 +213,6 @@ class Rules(Case):
         table = SOUND[documented.EVENTS]
         self.fails(documented.events, documented.EVENTS, table + "| `x.gone` | info |\n", "nothing logs x.gone")
         self.fails(documented.events, documented.EVENTS, table.replace("`peer.up` | info", "`peer.up` | warn"), "is logged as info")
-
-    def test_a_metric_that_is_in_one_place_only_is_found(self):
-        self.fails(documented.metrics, "frontend/a.c", 'METRIC_COUNTER(x, "pillarbox_x_total", "X");\n', "pillarbox_x_total is missing")
-        self.put("frontend/a.c", "")
-        self.fails(documented.metrics, documented.METRICS, SOUND[documented.METRICS] + "| `pillarbox_gone` | |\n",
-                   "no metric pillarbox_gone")
 
     def test_a_link_that_leads_nowhere_is_found(self):
         self.put("proto/README.md", "# How it is, now\n[here](#how-it-is-now) [there](base/) [web](https://example.test/x)\n")

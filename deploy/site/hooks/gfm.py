@@ -1,0 +1,23 @@
+"""Renders the pages with cmark-gfm, as a git host does. The parser of mkdocs reads nested lists, code in lists and "\\|" in tables differently."""
+
+import re
+from pathlib import Path
+from typing import Any
+
+import cmarkgfm  # type: ignore
+
+
+def labelled(table: re.Match[str]) -> str:
+    """Gives each cell its column's heading, which a phone shows before it."""
+    headings = [re.sub(r"<[^>]*>", "", heading) for heading in re.findall(r"<th\b[^>]*>(.*?)</th>", table[0])]
+    labels = iter(headings * table[0].count("<tr>"))
+    return re.sub(r"<td\b", lambda _: f'<td data-label="{next(labels)}"', table[0])
+
+
+def on_page_markdown(markdown: str, **_: Any) -> str:
+    return ""
+
+
+def on_page_content(content: str, page: Any, **_: Any) -> str:
+    html = cmarkgfm.markdown_to_html_with_extensions(Path(page.file.abs_src_path).read_text(), extensions=["table", "strikethrough"])
+    return re.sub(r"<table>.*?</table>", labelled, html, flags=re.S)

@@ -1,0 +1,73 @@
+// The manual's site in Chromium, opened from disk: the search, the menu, and that pages fit a phone.
+// Covers: deploy/site/**
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { launch, PHONE } from './browser.js';
+import { require, ROOT } from './packages.js';
+
+// What an operator types, and where the first result leads.
+const SEARCHES = {
+  'storage.reserve': 'keys.html#storage.reserve',
+  undelete_ret: 'keys.html#storage.undelete_retention',
+  PILLARBOX_IMAP_IDLE_TIMEOUT: 'keys.html#imap.idle_timeout',
+  'pillarbox ctl node drain': 'commands.html#ctl-node-drain',
+  'PUT /v1/users': 'routes.html#put-v1-users-address',
+  pillarbox_queue_oldest_seconds: 'metrics.html#pillarbox_queue_oldest_seconds',
+  'rpc.refused': 'log-events.html#rpc.refused',
+  'mail.example.org does not give our token': 'certificates.html#',
+  upgrade: 'upgrading.html#',
+  'add user': 'commands.html#ctl-user-add',
+  fail2ban: 'fail2ban.html#',
+};
+
+process.env.PB_CHROMIUM ??= '/usr/bin/chromium';
+const folder = mkdtempSync(join(tmpdir(), 'pb-site-'));
+const browser = await launch();
+try {
+  execFileSync(join(ROOT, 'deploy/scripts/site.sh'), ['--program', process.env.PB_BIN, folder]);
+  const page = await browser.newPage();
+  const faults = [];
+  page.setDefaultTimeout(60000);
+  page.on('pageerror', (error) => faults.push(error.stack));
+  page.on('request', (request) => request.url().startsWith(`file://${folder}/`) || faults.push(request.url()));
+  const open = (name) => page.goto(`file://${folder}/${name}.html`);
+  const typed = async (words) => {
+    await page.getByRole('searchbox').fill(words);
+    await page.locator('#results:visible').waitFor();
+  };
+
+  await open('operating/install');
+  for (const [words, place] of Object.entries(SEARCHES)) {
+    await typed(words);
+    const first = await page.locator('#results a').first().getAttribute('href');
+    assert.ok(first.includes(`/operating/${place}`), `${words}: ${first}`);
+  }
+  await typed('<b>(nosuchword');
+  assert.equal(await page.getByRole('status').innerText(), 'Nothing found');
+  await typed('node drain');
+  await page.keyboard.press('Enter');
+  await page.waitForURL(/commands\.html#ctl-node-drain$/);
+
+  await page.setViewportSize(PHONE);
+  await open('index');
+  await page.getByRole('link', { name: 'Menu' }).click();
+  await page.getByRole('navigation').getByText('Start', { exact: true }).click();
+  await page.getByRole('navigation').getByRole('link', { name: 'Your first cluster' }).click();
+  await page.getByRole('heading', { name: 'Your first cluster' }).waitFor();
+  for (const colorScheme of ['light', 'dark']) {
+    await page.emulateMedia({ colorScheme });
+    await page.evaluate(require('axe-core').source);
+    faults.push(...await page.evaluate(async () => (await window.axe.run()).violations.map((v) => `${v.id}: ${v.nodes[0].html}`)));
+  }
+  for (const name of ['first-cluster', 'keys', 'commands', 'routes', 'metrics', 'log-events']) {
+    await open(`operating/${name}`);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), PHONE.width, name);
+  }
+  assert.deepEqual(faults, []);
+} finally {
+  await browser.close();
+  rmSync(folder, { recursive: true });
+}
