@@ -16,8 +16,9 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     SCOPED_BUF(file, 1 << 20);
     struct import_options options = {};
     options.format = format;
-    ASSERT(export_head({format, true}, &file) == OK);
-    if ((as_user ? export_user({format, true}, e, &file) : export_alias({format, true}, e, &file)) != OK) {
+    ASSERT(export_head({format, PROPERTIES_ALL}, &file) == OK);
+    if ((as_user ? export_user({format, PROPERTIES_ALL}, e, &file)
+                 : export_alias({format, PROPERTIES_ALL}, e, &file)) != OK) {
         return;
     }
     SCOPED(import_set_fini) struct import_set again;
@@ -25,9 +26,12 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     ASSERT(import_read(&again, &file) == OK && again.n_bad == 0 && again.n_entries == 1);
     const struct import_entry *back = import_entry_at(&again, 0);
     if (as_user) {
-        ASSERT(strcmp(back->password, e->password) == 0 && back->disabled.value == e->disabled.value);
-        ASSERT(back->quota_bytes.value == e->quota_bytes.value || e->quota_bytes.value > INT64_MAX);
-        ASSERT(back->login_names.n == e->login_names.n);
+        unsigned written = export_properties(format) & ~PROPERTIES_MERGED;
+        PROPERTY_FOREACH (p, written) {
+            const struct property_value had = e->values[p->id];
+            ASSERT(property_same(p, back->values[p->id], had) || (!property_has_texts(p) && had.number > INT64_MAX));
+        }
+        ASSERT(strcmp(back->password, e->password) == 0);
         return;
     }
     ASSERT(back->n_targets == e->n_targets);

@@ -4,7 +4,7 @@
 #define NAME_BYTES_MAX 48
 #define REQUIRED "required" /* Google Workspace writes "Password [Required]" */
 
-static const char *const names[FIELD_N] = {
+static const char *const names[FIELD_PROPERTIES] = {
     [FIELD_ADDRESS] = "address email emailaddress mail mailaddress primaryemail primaryaddress adresse emailadresse "
                       "mailadresse courriel source ",
     [FIELD_USER] = "user username login loginname account mailbox localpart benutzer benutzername postfach ",
@@ -13,19 +13,23 @@ static const char *const names[FIELD_N] = {
     [FIELD_HASH] = "hash passwordhash pwhash hashedpassword encryptedpassword crypt ",
     [FIELD_CLEAR] =
         "plainpassword clearpassword plaintextpassword cleartextpassword passwordplain plaintext cleartext ",
-    [FIELD_QUOTA] = "quota mailquota mailboxquota storagequota quotalimit storagelimit maxsize kontingent ",
-    [FIELD_MESSAGES] = "quotamessages messagequota messagesquota maxmessages ",
     [FIELD_ACTIVE] = "active isactive enabled isenabled status aktiv ",
-    [FIELD_DISABLED] = "disabled isdisabled inactive locked suspended nologin gesperrt ",
     [FIELD_NETWORKS] = "allownets allowrealnets ",
     [FIELD_ALIASES] = "alias aliases aliase ",
     [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
                       "recipients weiterleitung ziel ",
-    [FIELD_BLOCKED] = "blockedsenders ",
-    [FIELD_ALLOWED] = "allowedsenders ",
-    [FIELD_LOGIN_NAMES] = "loginnames ",
     [FIELD_ID] = "id ",
 };
+
+static bool is_column_of(const struct property *p, struct slice letters)
+{
+    const char *own = property_column(p);
+    size_t n = 0;
+    for (; *own == '_' || (n < letters.n && *own == (char)letters.p[n]); own++) {
+        n += *own != '_';
+    }
+    return (*own == '\0' && n == letters.n) || (p->other_columns != NULL && slice_iamong(letters, p->other_columns));
+}
 
 /* "quotamb", "quotainbytes". 0: it is no such name. */
 static uint64_t quota_name_unit(struct slice name)
@@ -35,7 +39,7 @@ static uint64_t quota_name_unit(struct slice name)
         if (slice_istarts_with(unit, "in")) {
             unit = slice_sub(unit, 2, unit.n);
         }
-        if (import_unit(unit) != 0 && slice_iamong(slice_sub(name, 0, n), names[FIELD_QUOTA])) {
+        if (import_unit(unit) != 0 && is_column_of(&user_properties[PROPERTY_QUOTA], slice_sub(name, 0, n))) {
             return import_unit(unit);
         }
     }
@@ -56,14 +60,30 @@ struct import_column import_column_find(struct slice name)
     if (n > strlen(REQUIRED) && memcmp(letters + n - strlen(REQUIRED), REQUIRED, strlen(REQUIRED)) == 0) {
         n -= strlen(REQUIRED);
     }
-    for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_PROPERTIES; field++) {
         if (slice_iamong(slice_make(letters, n), names[field])) {
             return (struct import_column){.field = field};
+        }
+    }
+    PROPERTY_FOREACH (p, PROPERTIES_ALL & ~PROPERTY_BIT(PROPERTY_VACATION)) { /* which no cell can hold */
+        if (is_column_of(p, slice_make(letters, n))) {
+            return (struct import_column){.field = FIELD_OF(p->id)};
         }
     }
     uint64_t unit = quota_name_unit(slice_make(letters, n));
     if (unit == 0) {
         return (struct import_column){.field = FIELD_IGNORED};
     }
-    return (struct import_column){.field = FIELD_QUOTA, .unit = unit};
+    return (struct import_column){.field = FIELD_OF(PROPERTY_QUOTA), .unit = unit};
+}
+
+enum property_type import_field_type(enum import_field field)
+{
+    if (field >= FIELD_PROPERTIES) {
+        return user_properties[field - FIELD_PROPERTIES].type;
+    }
+    if (field == FIELD_ALIASES || field == FIELD_TARGETS) {
+        return VALUE_TEXTS;
+    }
+    return field == FIELD_ACTIVE ? VALUE_BOOL : VALUE_TEXT;
 }

@@ -1,20 +1,12 @@
 #include "deploy/admin/account_files/export.h"
 
 #include <inttypes.h>
-#include <jansson.h>
-#include <stdio.h>
 
 #include "deploy/admin/account_files/reader.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define SIZE_BYTES_MAX 32
-#define LIST_BYTES_MAX (64 * 1024)
-
-#define N_COLUMNS 7
-
-static const char *const column_names[N_COLUMNS] = {"address",  "password", "quota",      "quota_messages",
-                                                    "disabled", "targets",  "login_names"};
+#define CELLS_BYTES_MAX (1024 * 1024)
 
 bool export_has_users(enum import_format format)
 {
@@ -31,6 +23,14 @@ static bool is_table(enum import_format format)
     return format == IMPORT_CSV || format == IMPORT_TSV;
 }
 
+unsigned export_properties(enum import_format format)
+{
+    if (format == IMPORT_PASSWD) {
+        return PROPERTIES_IN_ACCOUNT | PROPERTY_BIT(PROPERTY_LOGIN_NAMES);
+    }
+    return is_table(format) ? PROPERTIES_ALL & ~PROPERTIES_MERGED : PROPERTIES_ALL;
+}
+
 static bool can_hold(enum import_format format, const struct import_entry *e)
 {
     for (size_t i = 0; i < e->n_targets; i++) {
@@ -41,18 +41,6 @@ static bool can_hold(enum import_format format, const struct import_entry *e)
         }
     }
     return import_address_is_plain(slice_str(e->address)) && (is_table(format) || strchr("#/", e->address[0]) == NULL);
-}
-
-/* With a NUL. */
-static enum err texts_join(char *const *texts, size_t n, const char *between, struct buf *out)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0) {
-            TRY(buf_append_str(out, between));
-        }
-        TRY(buf_append_str(out, texts[i]));
-    }
-    return buf_append_u8(out, '\0');
 }
 
 /* --- tables --- */
@@ -73,51 +61,41 @@ static enum err cell_append(const char *text, struct buf *out)
     return buf_append_str(out, quote);
 }
 
-static enum err record_append(struct export_layout layout, const char *const cells[N_COLUMNS], struct buf *out)
+/* A cell that is NULL stays empty. */
+struct record {
+    const char *address, *password, *targets;
+    const char *values[PROPERTY_N];
+};
+
+static enum err next_cell_append(enum import_format format, const char *text, struct buf *out)
 {
-    uint8_t separator = layout.format == IMPORT_TSV ? '\t' : ',';
-    const size_t n = N_COLUMNS - !layout.login_names;
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0) {
-            TRY(buf_append_u8(out, separator));
-        }
-        TRY(cell_append(cells[i], out));
+    TRY(buf_append_u8(out, format == IMPORT_TSV ? '\t' : ','));
+    return text != NULL ? cell_append(text, out) : OK;
+}
+
+static enum err record_append(struct export_layout layout, const struct record *r, struct buf *out)
+{
+    TRY(cell_append(r->address, out));
+    TRY(next_cell_append(layout.format, r->password, out));
+    PROPERTY_FOREACH (p, PROPERTIES_IN_ACCOUNT) {
+        TRY(next_cell_append(layout.format, r->values[p->id], out));
+    }
+    TRY(next_cell_append(layout.format, r->targets, out));
+    PROPERTY_FOREACH (p, layout.settings & PROPERTIES_REPLACED) {
+        TRY(next_cell_append(layout.format, r->values[p->id], out));
     }
     return buf_append_u8(out, '\n');
 }
 
-/* With a unit a spreadsheet leaves it as text, and does not round it. */
-static void size_format(uint64_t bytes, char out[SIZE_BYTES_MAX])
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    size_t unit = 0;
-    if (bytes == 0) {
-        snprintf(out, SIZE_BYTES_MAX, "0");
-        return;
-    }
-    while (bytes % 1024 == 0 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-        bytes /= 1024;
-        unit++;
-    }
-    snprintf(out, SIZE_BYTES_MAX, "%" PRIu64 "%s", bytes, units[unit]);
-}
-
 static enum err table_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
-    char bytes[SIZE_BYTES_MAX];
-    char messages[SIZE_BYTES_MAX];
-    SCOPED_BUF(names, LIST_BYTES_MAX);
-    TRY(texts_join(e->login_names.items, e->login_names.n, " ", &names));
-    size_format(e->quota_bytes.value, bytes);
-    snprintf(messages, sizeof(messages), "%" PRIu64, e->quota_messages.value);
-    const char *cells[N_COLUMNS] = {e->address,
-                                    e->password,
-                                    bytes,
-                                    messages,
-                                    e->disabled.value ? "yes" : "no",
-                                    "",
-                                    (const char *)buf_slice(&names).p};
-    return record_append(layout, cells, out);
+    struct record r = {.address = e->address, .password = e->password};
+    SCOPED_ARENA(cells, CELLS_BYTES_MAX);
+    PROPERTY_FOREACH (p, export_properties(layout.format)) {
+        r.values[p->id] = property_format(&cells, p, e->values[p->id]);
+        TRY_ALLOC(r.values[p->id]);
+    }
+    return record_append(layout, &r, out);
 }
 
 /* --- JSON --- */
@@ -141,66 +119,63 @@ static enum err object_append(json_t *object, struct buf *out)
     return buf_append_u8(out, '\n');
 }
 
-/* JSON's numbers are signed here, and a quota beyond them is as good as any other that large. */
-static json_int_t json_quota(struct import_number quota)
+static json_t *texts_json(char *const *texts, size_t n)
 {
-    return (json_int_t)u64_min(quota.value, INT64_MAX);
+    json_t *array = json_array();
+    for (size_t i = 0; i < n; i++) {
+        if (json_array_append_new(array, json_string(texts[i])) != 0) {
+            json_decref(array);
+            return NULL;
+        }
+    }
+    return array;
 }
 
-/* Takes the object, and leaves an empty list out. NULL if the object is, or a text is not UTF-8. */
-static json_t *object_with_list(json_t *object, const char *key, char *const *texts, size_t n)
+json_t *export_json(const struct property *p, struct property_value x)
 {
-    bool whole = n == 0 || json_object_set_new(object, key, json_array()) == 0;
-    for (size_t i = 0; i < n && whole; i++) {
-        whole = json_array_append_new(json_object_get(object, key), json_string(texts[i])) == 0;
+    switch (p->type) {
+    case VALUE_BOOL:
+        return json_boolean(x.number != 0);
+    case VALUE_TEXT:
+        return x.n > 0 ? json_string(x.texts[0]) : json_null();
+    case VALUE_TEXTS:
+        return texts_json(x.texts, x.n);
+    case VALUE_VACATION:
+        return json_pack("{sbsssssIsI}", "enabled", x.vacation->enabled, "subject", x.vacation->subject, "text",
+                         x.vacation->text, "from", (json_int_t)x.vacation->from_s, "until",
+                         (json_int_t)x.vacation->until_s);
+    case VALUE_NUMBER:
+    case VALUE_BYTES:
+        break;
     }
-    if (!whole) {
-        json_decref(object);
-        return NULL;
-    }
-    return object;
+    /* JSON's numbers are signed here, and a quota beyond them is as good as any other that large. */
+    return json_integer((json_int_t)u64_min(x.number, INT64_MAX));
 }
 
-/* Takes the object, as object_with_list does. */
-static json_t *object_with_vacation(json_t *object, const Pb__Vacation *v)
-{
-    if (v != NULL &&
-        json_object_set_new(object, "vacation",
-                            json_pack("{sbsssssIsI}", "enabled", v->enabled, "subject", v->subject, "text", v->text,
-                                      "from", (json_int_t)v->from_s, "until", (json_int_t)v->until_s)) != 0) {
-        json_decref(object);
-        return NULL;
-    }
-    return object;
-}
-
+/* Settings that the user does not have are left out. */
 static enum err json_user(const struct import_entry *e, struct buf *out)
 {
-    json_t *object = json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
-                               json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages), "disabled",
-                               e->disabled.value != 0);
-    object = object_with_list(object, "login_names", e->login_names.items, e->login_names.n);
-    object = object_with_vacation(object, e->vacation);
-    object = object_with_list(object, "blocked_senders", e->blocked.items, e->blocked.n);
-    return object_append(object_with_list(object, "allowed_senders", e->allowed.items, e->allowed.n), out);
-}
-
-static enum err json_alias(const struct import_entry *e, struct buf *out)
-{
-    json_t *object = json_pack("{ss}", "address", e->address);
-    return object_append(object_with_list(object, "targets", e->targets, e->n_targets), out);
+    json_t *object = json_pack("{ssss}", "address", e->address, "password", e->password);
+    PROPERTY_FOREACH (p, PROPERTIES_ALL) {
+        if ((p->setting == PB__SETTING_KIND__SETTING_NONE || e->values[p->id].n > 0) &&
+            json_object_set_new(object, p->name, export_json(p, e->values[p->id])) != 0) {
+            json_decref(object);
+            return ERR_UNSUPPORTED;
+        }
+    }
+    return object_append(object, out);
 }
 
 /* --- a passwd-file --- */
 
 static enum err passwd_user(const struct import_entry *e, struct buf *out)
 {
-    SCOPED_BUF(names, LIST_BYTES_MAX);
-    TRY(texts_join(e->login_names.items, e->login_names.n, ",", &names));
+    const struct property_value names = e->values[PROPERTY_LOGIN_NAMES];
     TRY(buf_printf(out, "%s:%s::::::userdb_quota_rule=*:bytes=%" PRIu64 ":messages=%" PRIu64 "%s", e->address,
-                   e->password, e->quota_bytes.value, e->quota_messages.value, e->disabled.value ? " nologin=y" : ""));
-    if (e->login_names.n > 0) {
-        TRY(buf_printf(out, " login_names=%s", (const char *)buf_slice(&names).p));
+                   e->password, e->values[PROPERTY_QUOTA].number, e->values[PROPERTY_MESSAGES].number,
+                   e->values[PROPERTY_DISABLED].number != 0 ? " nologin=y" : ""));
+    for (size_t i = 0; i < names.n; i++) {
+        TRY(buf_printf(out, "%s%s", i == 0 ? " login_names=" : ",", names.texts[i]));
     }
     return buf_append_u8(out, '\n');
 }
@@ -209,10 +184,11 @@ static enum err passwd_user(const struct import_entry *e, struct buf *out)
 
 enum err export_head(struct export_layout layout, struct buf *out)
 {
-    if (is_table(layout.format)) {
-        return record_append(layout, column_names, out);
+    struct record names = {.address = "address", .password = "password", .targets = "targets"};
+    PROPERTY_FOREACH (p, PROPERTIES_ALL) {
+        names.values[p->id] = property_column(p);
     }
-    return OK;
+    return is_table(layout.format) ? record_append(layout, &names, out) : OK;
 }
 
 enum err export_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
@@ -231,9 +207,10 @@ enum err export_user(struct export_layout layout, const struct import_entry *e, 
 
 enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
-    SCOPED_BUF(list, LIST_BYTES_MAX);
+    SCOPED_ARENA(cells, CELLS_BYTES_MAX);
     if (layout.format == IMPORT_JSON) {
-        return json_alias(e, out);
+        return object_append(
+            json_pack("{ssso}", "address", e->address, "targets", texts_json(e->targets, e->n_targets)), out);
     }
     if (!can_hold(layout.format, e)) {
         return ERR_UNSUPPORTED;
@@ -241,10 +218,10 @@ enum err export_alias(struct export_layout layout, const struct import_entry *e,
     /* Only spaces separate them in a table: a spreadsheet that expects another separator would start a cell behind
      * it. */
     const char *between = is_table(layout.format) ? " " : ", ";
-    TRY(texts_join(e->targets, e->n_targets, between, &list));
-    const char *targets = (const char *)buf_slice(&list).p;
+    const char *targets = import_texts_join(&cells, e->targets, e->n_targets, between);
+    TRY_ALLOC(targets);
     if (is_table(layout.format)) {
-        return record_append(layout, (const char *[N_COLUMNS]){e->address, "", "", "", "", targets, ""}, out);
+        return record_append(layout, &(struct record){.address = e->address, .targets = targets}, out);
     }
     return buf_printf(out, "%s\t%s\n", e->address, targets);
 }

@@ -1,10 +1,10 @@
 /* Reads a file of users and aliases (deploy/docs/operating/import.md). One thread; no call blocks. */
 #pragma once
 
+#include "deploy/admin/account_files/property.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/hmap.h"
-#include "proto/schema/setting.pb-c.h"
 
 #define IMPORT_FILE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 /* The password of a user who has none, and cannot log in. */
@@ -45,11 +45,6 @@ struct import_domain {
     uint32_t line; /* the first that has it */
 };
 
-struct import_number {
-    bool given;
-    uint64_t value;
-};
-
 /* Texts in the set's arena, in the order of the file; zeroed at first. */
 struct import_list {
     char **items;
@@ -72,12 +67,9 @@ struct import_entry {
     bool unended;         /* the set's `unended_line` has it */
     const char *id;       /* the panel's, or IMPORT_NO_ID; NULL: not given */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
-    struct import_number quota_bytes, quota_messages, disabled;
     char **targets;
     size_t n_targets;
-    struct import_list blocked, allowed; /* the user's lists of senders */
-    struct import_list login_names;
-    const Pb__Vacation *vacation; /* NULL: not given */
+    struct property_value values[PROPERTY_N];
 };
 
 struct import_message {
@@ -94,6 +86,7 @@ struct import_set {
     struct hmap entries_by_address, domains_by_name, entries_by_login, ignored;
     struct buf entries, domains, messages; /* arrays of pointers */
     size_t n_entries, n_domains, n_messages, n_bad;
+    unsigned properties;   /* the set of those that some entry has */
     bool unreadable;       /* as a whole; a message says why */
     bool no_notes;         /* import_note adds nothing */
     uint32_t unended_line; /* the last one, if it is doubted; else 0 */
@@ -126,6 +119,8 @@ struct import_entry *import_login_find(const struct import_set *s, const char *n
 struct import_domain *import_domain_find(const struct import_set *s, const char *name);
 /* An address as entries have it, in the arena. ERR_INVAL. */
 MUST_CHECK enum err import_address_fold(struct arena *a, struct slice address, const char **out);
+/* In the arena; NULL without memory. */
+const char *import_texts_join(struct arena *a, char *const *texts, size_t n, const char *between);
 
 /* Adds a message. Returns ERR_INVAL, so that a reader can leave the line with it, or ERR_NOMEM. */
 MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_bad(struct import_set *s, uint32_t line,

@@ -42,10 +42,9 @@ static enum err list_append(struct slice list, struct buf *out)
 /* The value as a cell would have it. ERR_INVAL, without a message: the field takes no such type. */
 static enum err value_append(enum import_field field, const json_t *value, struct buf *out)
 {
-    bool list = field == FIELD_ALIASES || field == FIELD_TARGETS || field == FIELD_BLOCKED || field == FIELD_ALLOWED ||
-                field == FIELD_LOGIN_NAMES;
-    bool state = field == FIELD_ACTIVE || field == FIELD_DISABLED;
-    bool number = state || field == FIELD_QUOTA || field == FIELD_MESSAGES;
+    const enum property_type type = import_field_type(field);
+    const bool list = type == VALUE_TEXTS;
+    const bool number = !list && type != VALUE_TEXT;
     if (json_is_string(value) && list) {
         return list_append(string_of(value), out);
     }
@@ -55,7 +54,7 @@ static enum err value_append(enum import_field field, const json_t *value, struc
     if (json_is_array(value) && list) {
         return strings_join(value, out);
     }
-    if (json_is_boolean(value) && state) {
+    if (json_is_boolean(value) && type == VALUE_BOOL) {
         return buf_printf(out, "%d", json_is_true(value));
     }
     if (json_is_integer(value) && (number || field == FIELD_ID)) {

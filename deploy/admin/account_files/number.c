@@ -135,27 +135,27 @@ static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
     return NULL;
 }
 
-static enum err quota_take(struct import_set *s, uint32_t line, struct slice text, uint64_t unit,
-                           struct import_number *out)
+enum err import_number(struct import_set *s, const struct import_row *r, enum property_id id, uint64_t unit,
+                       struct property_value *out)
 {
+    const struct slice text = r->cells[FIELD_OF(id)];
     if (text.n == 0) {
         return OK;
     }
-    const char *problem = quota_parse(text, unit, &out->value);
-    if (problem != NULL) {
-        return import_bad(s, line, "the quota %s %s", import_shown(s, text), problem);
+    const char *problem = quota_parse(text, unit, &out->number);
+    if (user_properties[id].type == VALUE_NUMBER && import_unit(digits_split(text).unit) != 0) {
+        problem = id == PROPERTY_MESSAGES ? "is no number of messages" : "is no size, and takes no unit";
     }
-    out->given = true;
+    if (problem != NULL) {
+        return import_bad(s, r->line, "the %s %s %s", user_properties[id].words, import_shown(s, text), problem);
+    }
+    out->n = 1;
     return OK;
 }
 
 enum err import_quotas(struct import_set *s, const struct import_row *r, struct import_entry *out)
 {
-    struct slice messages = r->cells[FIELD_MESSAGES];
     uint64_t unit = r->quota_unit != 0 ? r->quota_unit : s->options.quota_unit;
-    TRY(quota_take(s, r->line, r->cells[FIELD_QUOTA], unit, &out->quota_bytes));
-    if (import_unit(digits_split(messages).unit) != 0) {
-        return import_bad(s, r->line, "the quota %s is no number of messages", import_shown(s, messages));
-    }
-    return quota_take(s, r->line, messages, 1, &out->quota_messages);
+    TRY(import_number(s, r, PROPERTY_QUOTA, unit, &out->values[PROPERTY_QUOTA]));
+    return import_number(s, r, PROPERTY_MESSAGES, 1, &out->values[PROPERTY_MESSAGES]);
 }

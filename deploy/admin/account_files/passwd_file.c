@@ -16,10 +16,10 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
         struct slice value = piece_cut(&rule, ':');
         struct slice name = piece_cut(&value, '=');
         if (slice_iamong(name, "storage bytes ")) {
-            row->cells[FIELD_QUOTA] = value;
+            row->cells[FIELD_OF(PROPERTY_QUOTA)] = value;
             row->quota_unit = slice_ieq_str(name, "bytes") ? 1 : 1024;
         } else if (slice_ieq_str(name, "messages")) {
-            row->cells[FIELD_MESSAGES] = value;
+            row->cells[FIELD_OF(PROPERTY_MESSAGES)] = value;
         } else {
             return import_bad(s, row->line, "the quota rule has %s, not storage, bytes or messages",
                               import_shown(s, name));
@@ -35,12 +35,12 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
         return quota_rule_take(s, slice_sub(value, 2, value.n), row);
     }
     if (slice_ieq_str(name, "userdb_quota_storage_size")) {
-        row->cells[FIELD_QUOTA] = value;
+        row->cells[FIELD_OF(PROPERTY_QUOTA)] = value;
         row->quota_unit = 1;
     } else if (slice_ieq_str(name, "userdb_quota_message_count")) {
-        row->cells[FIELD_MESSAGES] = value;
+        row->cells[FIELD_OF(PROPERTY_MESSAGES)] = value;
     } else if (slice_iamong(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
-        row->cells[FIELD_DISABLED] = import_or(value, slice_str("yes"));
+        row->cells[FIELD_OF(PROPERTY_DISABLED)] = import_or(value, slice_str("yes"));
         if (slice_iamong(value, "no n 0 false ")) {
             return import_bad(s, row->line, "Dovecot's versions differ on %s with a no: remove the field, or its value",
                               import_shown(s, name));
@@ -48,7 +48,7 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
         row->cells[FIELD_NETWORKS] = import_or(value, name);
     } else if (slice_ieq_str(name, "login_names")) {
-        row->cells[FIELD_LOGIN_NAMES] = value;
+        row->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)] = value;
     } else if (slice_ieq_str(name, "nopassword")) {
         return import_bad(s, row->line, "nopassword lets in any password: give the user one, or * for none");
     } else if (name.n > 0) {
@@ -84,7 +84,7 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
     if (day > clock_wall_ms(clock_system()) / DAY_MS) {
         return import_note(s, row->line, "the day on which the account expires is ignored");
     }
-    row->cells[FIELD_DISABLED] = slice_str("yes");
+    row->cells[FIELD_OF(PROPERTY_DISABLED)] = slice_str("yes");
     return OK;
 }
 

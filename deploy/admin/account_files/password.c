@@ -210,7 +210,7 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     }
     TRY(lock_take(s, r, &text, &locked));
     if (locked) {
-        out->disabled = (struct import_number){.given = true, .value = true};
+        out->values[PROPERTY_DISABLED] = (struct property_value){1, .number = true};
     }
     if (text.n == 0) {
         out->password = IMPORT_NO_PASSWORD;

@@ -12,19 +12,16 @@ enum import_field {
     FIELD_PASSWORD,
     FIELD_HASH,
     FIELD_CLEAR,
-    FIELD_QUOTA,
-    FIELD_MESSAGES,
     FIELD_ACTIVE,
-    FIELD_DISABLED,
     FIELD_NETWORKS, /* from which alone the user may log in */
     FIELD_ALIASES,
     FIELD_TARGETS,
-    FIELD_BLOCKED,
-    FIELD_ALLOWED,
-    FIELD_LOGIN_NAMES,
     FIELD_ID,
-    FIELD_N,
+    FIELD_PROPERTIES, /* the first of them */
+    FIELD_N = FIELD_PROPERTIES + PROPERTY_N,
 };
+
+#define FIELD_OF(id) ((enum import_field)(FIELD_PROPERTIES + (id)))
 
 static inline bool import_is_password(enum import_field field)
 {
@@ -67,6 +64,8 @@ struct slice import_or(struct slice text, struct slice other);
 bool import_is_comment(struct slice line);
 /* The position of the first of these characters, or text.n. */
 size_t import_find_any(struct slice text, const char *characters);
+/* Whether it is UTF-8 without control characters but these. */
+bool import_text_is_plain(struct slice text, size_t bytes_max, const char *controls);
 
 /* --- set.c --- */
 
@@ -85,6 +84,7 @@ MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const ch
 /* --- values; their results lie in the scratch arena --- */
 
 struct import_column import_column_find(struct slice name);
+enum property_type import_field_type(enum import_field field);
 /* With the row's domain if it has none, folded. */
 MUST_CHECK enum err import_address(struct import_set *s, const struct import_row *r, struct slice text,
                                    const char **out);
@@ -95,6 +95,9 @@ MUST_CHECK enum err import_target(struct import_set *s, const struct import_row 
                                   const char **out);
 /* Whether the address has none of the characters that separate or quote in some format. */
 bool import_address_is_plain(struct slice address);
+/* Of the property's cell. unit: of a number that names none; 0: it is not known. */
+MUST_CHECK enum err import_number(struct import_set *s, const struct import_row *r, enum property_id id, uint64_t unit,
+                                  struct property_value *out);
 /* These set their fields of the entry. */
 MUST_CHECK enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out);
 MUST_CHECK enum err import_quotas(struct import_set *s, const struct import_row *r, struct import_entry *out);

@@ -30,28 +30,30 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
     return import_name(s, r, import_or(address, user), out);
 }
 
-/* yes: what the column's "yes" means for `disabled`. */
-static enum err state_take(struct import_set *s, uint32_t line, struct slice text, bool yes, struct import_number *io)
+static enum err flag_take(struct import_set *s, uint32_t line, struct slice text, struct property_value *out)
 {
-    bool disabled;
+    *out = (struct property_value){1, .number = slice_iamong(text, "1 true t yes y on ja wahr oui vrai ")};
+    if (out->number == 0 && !slice_iamong(text, "0 false f no n off nein falsch non faux ")) {
+        return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));
+    }
+    return OK;
+}
+
+/* yes: what the column's "yes" means for `disabled`. */
+static enum err state_take(struct import_set *s, uint32_t line, struct slice text, bool yes, struct property_value *io)
+{
     if (text.n == 0) {
         return OK;
     }
-    if (slice_iamong(text, "1 true t yes y on ja wahr oui vrai ")) {
-        disabled = yes;
-    } else if (slice_iamong(text, "0 false f no n off nein falsch non faux ")) {
-        disabled = !yes;
-    } else if (slice_iamong(text, "active enabled aktiv ")) {
-        disabled = false;
-    } else if (slice_iamong(text, "inactive disabled locked suspended gesperrt ")) {
-        disabled = true;
-    } else {
-        return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));
+    struct property_value said = {1, .number = slice_iamong(text, "inactive disabled locked suspended gesperrt ")};
+    if (said.number == 0 && !slice_iamong(text, "active enabled aktiv ")) {
+        TRY(flag_take(s, line, text, &said));
+        said.number = said.number == yes;
     }
-    if (io->given && io->value != disabled) {
+    if (io->n > 0 && io->number != said.number) {
         return import_bad(s, line, "the user is both active and disabled");
     }
-    *io = (struct import_number){.given = true, .value = disabled};
+    *io = said;
     return OK;
 }
 
@@ -65,6 +67,41 @@ static struct slice item_take(const struct import_row *r, struct slice *io_list)
         *io_list = slice_sub(*io_list, n + 1, io_list->n);
     }
     return item;
+}
+
+static enum err text_take(struct import_set *s, uint32_t line, const struct property *p, struct slice text,
+                          struct property_value *io)
+{
+    const char *problem = property_text_problem(p, text, io->n);
+    if (problem != NULL) {
+        return import_bad(s, line, "%s in %s: %s", import_shown(s, text), p->name, problem);
+    }
+    const char *copy = arena_slice_str(&s->scratch, text);
+    TRY_ALLOC(copy);
+    return import_text_append(s, copy, &io->texts, &io->n);
+}
+
+/* By its type alone. */
+static enum err value_take(struct import_set *s, const struct import_row *r, const struct property *p,
+                           struct property_value *out)
+{
+    struct slice cell = r->cells[FIELD_OF(p->id)];
+    if (cell.n == 0) {
+        return OK;
+    }
+    if (p->type == VALUE_BOOL) {
+        return flag_take(s, r->line, cell, out);
+    }
+    if (p->type == VALUE_TEXT) {
+        return text_take(s, r->line, p, cell, out);
+    }
+    if (p->type != VALUE_TEXTS) {
+        return import_number(s, r, p->id, 1, out);
+    }
+    for (struct slice item = item_take(r, &cell); item.n > 0; item = item_take(r, &cell)) {
+        TRY(text_take(s, r->line, p, item, out));
+    }
+    return OK;
 }
 
 /* --- entries --- */
@@ -147,14 +184,16 @@ static enum err aliases_merge(struct import_set *s, const struct import_row *r, 
     return OK;
 }
 
-static enum err senders_merge(struct import_set *s, const struct import_row *r, enum import_field field,
-                              struct import_list *io)
+static enum err senders_merge(struct import_set *s, const struct import_row *r, enum property_id id,
+                              struct import_entry *e)
 {
-    struct slice list = r->cells[field];
+    struct slice list = r->cells[FIELD_OF(id)];
+    struct import_list senders = {e->values[id].texts, e->values[id].n};
     size_t n_bad = s->n_bad;
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
-        TRY(import_list_add(s, import_item_sender, r->line, item, io));
+        TRY(import_list_add(s, import_item_sender, r->line, item, &senders));
     }
+    e->values[id] = (struct property_value){senders.n, .texts = senders.items};
     if (s->n_bad != n_bad) {
         return ERR_INVAL;
     }
@@ -176,7 +215,7 @@ static enum err login_merge(struct import_set *s, uint32_t line, struct slice it
         return import_bad(s, line, "%s is the login name of %s in line %u", import_shown(s, item), owner->address,
                           owner->line);
     }
-    if (e->login_names.n == LOGIN_NAMES_MAX) {
+    if (e->values[PROPERTY_LOGIN_NAMES].n == LOGIN_NAMES_MAX) {
         return import_bad(s, line, "%s has more than %d login names", e->address, LOGIN_NAMES_MAX);
     }
     return import_login_add(s, name, e);
@@ -184,7 +223,7 @@ static enum err login_merge(struct import_set *s, uint32_t line, struct slice it
 
 static enum err logins_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
 {
-    struct slice list = r->cells[FIELD_LOGIN_NAMES];
+    struct slice list = r->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)];
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
         TRY(login_merge(s, r->line, item, e));
     }
@@ -211,13 +250,21 @@ static enum err id_merge(struct import_set *s, const struct import_row *r, struc
     return import_bad(s, r->line, "the id has more than %d bytes", ID_BYTES_MAX);
 }
 
-static bool number_merge(struct import_number *io, struct import_number said)
+static enum err value_merge(struct import_set *s, uint32_t line, const struct property *p, struct property_value said,
+                            struct import_entry *e)
 {
-    bool agree = !io->given || !said.given || io->value == said.value;
-    if (said.given) {
-        *io = said;
+    const struct property_value had = e->values[p->id];
+    if (said.n == 0) {
+        return OK;
     }
-    return agree;
+    e->values[p->id] = said;
+    if (had.n == 0 || property_same(p, had, said)) {
+        return OK;
+    }
+    if (p->setting == PB__SETTING_KIND__SETTING_NONE) {
+        return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);
+    }
+    return import_bad(s, line, "%s has %s %s in line %u", e->address, property_other(p), p->words, e->line);
 }
 
 static enum err user_merge(struct import_set *s, uint32_t line, const struct import_entry *said, struct import_entry *e)
@@ -225,9 +272,8 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
     if (said->password != NULL && e->password != NULL && strcmp(said->password, e->password) != 0) {
         return import_bad(s, line, "%s has another password in line %u", e->address, e->line);
     }
-    if (!number_merge(&e->quota_bytes, said->quota_bytes) || !number_merge(&e->quota_messages, said->quota_messages) ||
-        !number_merge(&e->disabled, said->disabled)) {
-        return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);
+    PROPERTY_FOREACH (p, PROPERTIES_QUOTA | PROPERTIES_ORDINARY) {
+        TRY(value_merge(s, line, p, said->values[p->id], e));
     }
     if (said->password == NULL || e->password != NULL) {
         return OK;
@@ -246,19 +292,23 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
 static enum err cells_parse(struct import_set *s, const struct import_row *r, struct import_entry *out,
                             bool *out_inactive)
 {
+    struct property_value *disabled = &out->values[PROPERTY_DISABLED];
     size_t n_bad = s->n_bad;
     TRY(import_go_on(import_password(s, r, out)));
     TRY(import_go_on(import_quotas(s, r, out)));
-    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_ACTIVE], false, &out->disabled)));
-    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_DISABLED], true, &out->disabled)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_ACTIVE], false, disabled)));
+    TRY(import_go_on(state_take(s, r->line, r->cells[FIELD_OF(PROPERTY_DISABLED)], true, disabled)));
+    PROPERTY_FOREACH (p, PROPERTIES_ORDINARY & ~PROPERTIES_IN_ACCOUNT) {
+        TRY(import_go_on(value_take(s, r, p, &out->values[p->id])));
+    }
     if (s->n_bad != n_bad) {
         return ERR_INVAL;
     }
-    *out_inactive = out->disabled.value != 0 && r->cells[FIELD_ACTIVE].n + r->cells[FIELD_DISABLED].n > 0;
+    *out_inactive = disabled->number != 0 && r->cells[FIELD_ACTIVE].n + r->cells[FIELD_OF(PROPERTY_DISABLED)].n > 0;
     if (r->cells[FIELD_NETWORKS].n == 0) {
         return OK;
     }
-    out->disabled = (struct import_number){.given = true, .value = true};
+    *disabled = (struct property_value){1, .number = true};
     return import_note(s, r->line,
                        "the user is disabled, since logins cannot be limited to the networks of allow_nets; "
                        "`user enable` allows them from anywhere");
@@ -274,23 +324,23 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
         if (ends) {
             return inactive_merge(s, r, e);
         }
-        if (said.disabled.value) {
+        if (said.values[PROPERTY_DISABLED].number != 0) {
             return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
         }
-        said.disabled.given = false;
+        said.values[PROPERTY_DISABLED].n = 0;
     } else {
         TRY(id_merge(s, r, e));
     }
     TRY(user_merge(s, r->line, &said, e));
     TRY(ends ? inactive_merge(s, r, e) : targets_merge(s, r, e));
-    TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
-    TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
+    TRY(senders_merge(s, r, PROPERTY_BLOCKED, e));
+    TRY(senders_merge(s, r, PROPERTY_ALLOWED, e));
     TRY(logins_merge(s, r, e));
-    if (r->vacation != NULL && e->vacation != NULL) {
+    if (r->vacation != NULL && e->values[PROPERTY_VACATION].n > 0) {
         return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
     }
     if (r->vacation != NULL) {
-        e->vacation = r->vacation;
+        e->values[PROPERTY_VACATION] = (struct property_value){1, .vacation = r->vacation};
     }
     return aliases_merge(s, r, e);
 }
@@ -315,6 +365,7 @@ enum err import_row_add(struct import_set *s, const struct import_row *given)
     enum err e = row_merge(s, &r, entry);
     entry->bad = entry->bad || e == ERR_INVAL;
     entry->named = entry->named || (r.cells[FIELD_TARGETS].n == 0 && !mail_address_is_whole_domain(address));
+    s->properties |= properties_given(entry->values);
     entry->unended = entry->unended || r.line == s->unended_line;
     return e;
 }

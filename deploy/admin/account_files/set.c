@@ -166,7 +166,7 @@ enum err import_login_add(struct import_set *s, const char *name, struct import_
     struct login_name *added = named_add(s, &s->entries_by_login, login_fold(name, folded), sizeof(*added));
     TRY_ALLOC(added);
     added->entry = e;
-    return import_text_append(s, name, &e->login_names.items, &e->login_names.n);
+    return import_text_append(s, name, &e->values[PROPERTY_LOGIN_NAMES].texts, &e->values[PROPERTY_LOGIN_NAMES].n);
 }
 
 static enum err domain_get(struct import_set *s, const char *name, uint32_t line, struct import_domain **out)

@@ -20,16 +20,16 @@ struct table {
 
 static bool record_is_header(const struct csv_record *r)
 {
-    unsigned fields = 0;
+    uint64_t fields = 0;
     for (size_t i = 0; i < r->n; i++) {
         if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
             return false;
         }
-        fields |= 1U << import_column_find(r->cells[i].text).field;
+        fields |= UINT64_C(1) << import_column_find(r->cells[i].text).field;
     }
-    fields &= ~(1U << FIELD_IGNORED);
+    fields &= ~(UINT64_C(1) << FIELD_IGNORED);
     unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_USER | 1U << FIELD_ALIASES;
-    return r->problem == NULL && (fields & addresses) != 0 && __builtin_popcount(fields) >= 2;
+    return r->problem == NULL && (fields & addresses) != 0 && __builtin_popcountll(fields) >= 2;
 }
 
 /* The separator that a line such as sep=; names for Excel. 0: it is no such line. */
@@ -253,7 +253,10 @@ static bool record_is_short(const struct table *t)
         return false;
     }
     const enum import_field last = t->columns[t->record.n - 1].field;
-    return last >= FIELD_ADDRESS && last <= FIELD_MESSAGES;
+    if (last >= FIELD_PROPERTIES) {
+        return import_field_type(last) != VALUE_BOOL && import_field_type(last) != VALUE_TEXTS;
+    }
+    return last >= FIELD_ADDRESS && last <= FIELD_CLEAR;
 }
 
 static enum err record_add(struct import_set *s, struct table *t)

@@ -202,3 +202,25 @@ size_t import_find_any(struct slice text, const char *characters)
     }
     return i;
 }
+
+bool import_text_is_plain(struct slice text, size_t bytes_max, const char *controls)
+{
+    enum utf8_stop stop;
+    for (size_t i = 0; i < text.n; i++) {
+        if ((text.p[i] < ' ' || text.p[i] == 0x7f) && memchr(controls, text.p[i], strlen(controls)) == NULL) {
+            return false;
+        }
+    }
+    return text.n <= bytes_max && utf8_valid_bytes(text, &stop) == text.n;
+}
+
+const char *import_texts_join(struct arena *a, char *const *texts, size_t n, const char *between)
+{
+    SCOPED_BUF(joined, IMPORT_FILE_BYTES_MAX);
+    for (size_t i = 0; i < n; i++) {
+        if ((i > 0 && buf_append_str(&joined, between) != OK) || buf_append_str(&joined, texts[i]) != OK) {
+            return NULL;
+        }
+    }
+    return arena_slice_str(a, buf_slice(&joined));
+}

@@ -1,32 +1,19 @@
 #include "deploy/admin/account_files/vacation.h"
 
-#include "proto/message/utf8.h"
+#include "deploy/admin/account_files/reader.h"
 
 #define SUBJECT_BYTES_MAX 256
 #define TEXT_BYTES_MAX 8000
 #define TIME_S_MAX INT64_C(253402300799) /* the end of the year 9999 */
 
-/* controls: those that it may have. */
-static bool is_plain_text(const char *text, size_t bytes_max, const char *controls)
-{
-    enum utf8_stop stop;
-    const struct slice all = slice_str(text);
-    for (size_t i = 0; i < all.n; i++) {
-        if ((all.p[i] < ' ' || all.p[i] == 0x7f) && strchr(controls, all.p[i]) == NULL) {
-            return false;
-        }
-    }
-    return all.n <= bytes_max && utf8_valid_bytes(all, &stop) == all.n;
-}
-
 const char *import_vacation_problem(const Pb__Vacation *vacation, const char **out_member)
 {
     *out_member = "subject";
-    if (!is_plain_text(vacation->subject, SUBJECT_BYTES_MAX, "")) {
+    if (!import_text_is_plain(slice_str(vacation->subject), SUBJECT_BYTES_MAX, "")) {
         return "the subject is one line of UTF-8 with 256 bytes at most";
     }
     *out_member = "text";
-    if (!is_plain_text(vacation->text, TEXT_BYTES_MAX, "\t\r\n")) {
+    if (!import_text_is_plain(slice_str(vacation->text), TEXT_BYTES_MAX, "\t\r\n")) {
         return "the text is UTF-8 with 8,000 bytes at most, and without control characters";
     }
     if (vacation->enabled && slice_trim(slice_str(vacation->text)).n == 0) {

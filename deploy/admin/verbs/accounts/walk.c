@@ -34,8 +34,7 @@ static enum err listed_note(struct verb *v, size_t i, const Pb__ReadAccountResul
     }
     l->exists = true;
     l->user.scheme = credentials_scheme_of(r->credentials);
-    l->user.quota = (struct verb_quota){.bytes = r->quota_bytes, .messages = r->quota_messages};
-    l->user.disabled = r->disabled;
+    properties_of_account(r, l->user.values);
     if (r->remote != NULL && (r->remote->remote || r->remote->held)) {
         snprintf(l->user.needed_source, sizeof(l->user.needed_source), "%s", r->remote->source);
     }

@@ -1,6 +1,7 @@
 /* Walks through users together with what their accounts say. */
 #pragma once
 
+#include "deploy/admin/account_files/property.h"
 #include "deploy/admin/verbs/accounts/quota.h"
 #include "frontend/auth/auth.h"
 #include "frontend/auth/credentials_hash.h"
@@ -12,8 +13,7 @@ struct verb_user {
     char name[DIR_ADDRESS_BYTES_MAX + 1];
     char hash[2 * HASH_TEXT_BYTES_MAX]; /* "{SCHEME}text"; empty: there is no password */
     struct credentials_scheme scheme;
-    struct verb_quota quota;
-    bool disabled;
+    struct property_value values[PROPERTY_N];           /* only PROPERTIES_IN_ACCOUNT */
     char needed_source[VERB_SOURCE_NAME_BYTES_MAX + 1]; /* of an account that is remote or held; else empty */
     bool password_off;
 };

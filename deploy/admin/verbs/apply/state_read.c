@@ -1,4 +1,5 @@
 /* A tenant's state as the cluster has it. */
+#include "deploy/admin/account_files/export.h"
 #include "deploy/admin/verbs/apply/state.h"
 
 #include "deploy/admin/verbs/access/scope.h"
@@ -116,14 +117,33 @@ static enum err present_name_add(struct verb *v, const Pb__DirectoryItem *item, 
     return buf_append(&u->accounts, &account, sizeof(account));
 }
 
+static enum err present_value_set(json_t *entry, const struct property *p, struct property_value x)
+{
+    return json_object_set_new(entry, p->name, export_json(p, x)) == 0 ? OK : ERR_NOMEM;
+}
+
+/* The settings are empty until present_setting_note has seen them. */
 static enum err present_account_note(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *entries)
 {
-    SCOPED(verb_json_unref)
-    json_t *members = json_pack("{sIsIsb}", "quota_bytes", (json_int_t)account->quota_bytes, "quota_messages",
-                                (json_int_t)account->quota_messages, "disabled", account->disabled);
+    struct property_value has[PROPERTY_N] = {{0}};
     (void)v;
-    if (json_object_update(json_array_get(entries, i), members) != 0) {
-        return ERR_NOMEM;
+    properties_of_account(account, has);
+    PROPERTY_FOREACH (p, PROPERTIES_QUOTA | PROPERTIES_ORDINARY) {
+        TRY(present_value_set(json_array_get(entries, i), p, has[p->id]));
+    }
+    return OK;
+}
+
+static enum err present_setting_note(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    const struct verb_state *s = user;
+    const char *name;
+    TRY(verb_state_fold(v, STATE_USER, setting->name, &name));
+    json_t *entry = json_object_get(s->entries[STATE_USER], name);
+    PROPERTY_FOREACH (p, PROPERTIES_ORDINARY) {
+        if (p->setting == setting->kind && json_object_get(entry, p->name) != NULL) {
+            TRY(present_value_set(entry, p, property_of_setting(p, setting)));
+        }
     }
     return OK;
 }
@@ -139,6 +159,9 @@ static enum err present_users_read(struct verb *v, uint64_t tenant, struct verb_
         json_t *entry = json_array_get(u.entries, i);
         arena_reset(&v->arena);
         TRY(present_add(v, s, STATE_USER, json_string_value(json_object_get(entry, "user")), json_incref(entry)));
+    }
+    PROPERTY_FOREACH (p, PROPERTIES_ORDINARY & ~PROPERTIES_IN_ACCOUNT) {
+        TRY(verb_users_settings_visit(v, tenant, p->setting, present_setting_note, s));
     }
     return OK;
 }

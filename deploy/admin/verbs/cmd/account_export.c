@@ -2,12 +2,10 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/users/vacation.h"
-#include "deploy/admin/verbs/logins/login_names.h"
 #include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/context/own_arena.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/scope.h"
 
 #define LINE_BYTES_MAX (1024 * 1024)
@@ -35,9 +33,7 @@ struct export_job {
     const char *domain; /* "": all */
     struct buf line;
     size_t n_unfit, n_aliases_left;
-    bool any_senders; /* some user of the cluster has lists of senders */
-    bool any_logins;  /* or login names */
-    bool any_vacation;
+    unsigned settings; /* the properties that some user of the cluster has in a setting */
     struct verb_progress progress;
 };
 
@@ -50,7 +46,7 @@ static void export_fini(struct export_job *x)
 
 static struct export_layout layout_of(const struct export_job *x)
 {
-    return (struct export_layout){x->format, x->any_logins};
+    return (struct export_layout){x->format, x->settings};
 }
 
 /* made: what came of formatting the line. */
@@ -76,14 +72,17 @@ static enum err any_visit(struct verb *v, const Pb__Setting *setting, void *user
     return ERR_EXISTS;
 }
 
-static enum err settings_look_for(struct verb *v, Pb__SettingKind kind, bool *out_any)
+static enum err settings_look_for(struct verb *v, struct export_job *x)
 {
-    enum err e = verb_setting_list(v, kind, any_visit, NULL);
-    *out_any = e == ERR_EXISTS;
-    if (e == ERR_EXISTS || e == ERR_UNSUPPORTED) { /* an older node has no settings */
-        return OK;
+    PROPERTY_FOREACH (p, PROPERTIES_ALL & ~PROPERTIES_IN_ACCOUNT) {
+        enum err e = verb_setting_list(v, p->setting, any_visit, NULL);
+        if (e == ERR_EXISTS) {
+            x->settings |= PROPERTY_BIT(p->id);
+        } else if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
+            TRY(e);
+        }
     }
-    return e;
+    return OK;
 }
 
 static const char *password_of(const struct verb_user *u)
@@ -94,38 +93,16 @@ static const char *password_of(const struct verb_user *u)
     return u->hash[0] != '\0' ? u->hash : IMPORT_NO_PASSWORD;
 }
 
-static enum err user_write(struct verb *v, const struct verb_user *u, struct export_job *x)
-{
-    struct verb_senders lists = {.blocked.n = 0};
-    struct verb_texts names = {.n = 0};
-    if (x->any_logins) {
-        TRY(verb_login_names_get(v, u->name, &names));
-    }
-    if (x->any_senders && x->format == IMPORT_JSON) {
-        TRY(verb_senders_get(v, u->name, &lists));
-    }
-    const Pb__Vacation *vacation = NULL;
-    if (x->any_vacation && x->format == IMPORT_JSON) {
-        TRY(verb_vacation_get(v, u->name, &vacation));
-    }
-    const struct import_entry e = {.address = u->name,
-                                   .vacation = vacation,
-                                   .blocked = {lists.blocked.list, lists.blocked.n},
-                                   .allowed = {lists.allowed.list, lists.allowed.n},
-                                   .login_names = {names.list, names.n},
-                                   .password = password_of(u),
-                                   .quota_bytes.value = u->quota.bytes,
-                                   .quota_messages.value = u->quota.messages,
-                                   .disabled.value = u->disabled};
-    verb_progress_add(&x->progress, 1);
-    return line_put(v, x, e.address, export_user(layout_of(x), &e, &x->line));
-}
-
 /* Each user gets an arena, since a page of long lists would fill the walk's. */
 static enum err user_put(struct verb *v, const struct verb_user *u, void *user)
 {
+    struct export_job *x = user;
+    struct import_entry e = {.address = u->name, .password = password_of(u)};
     VERB_OWN_ARENA(v);
-    return user_write(v, u, user);
+    memcpy(e.values, u->values, sizeof(e.values));
+    TRY(verb_properties_read(v, u->name, x->settings & export_properties(x->format), e.values));
+    verb_progress_add(&x->progress, 1);
+    return line_put(v, x, e.address, export_user(layout_of(x), &e, &x->line));
 }
 
 static enum err alias_put(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -152,9 +129,7 @@ static enum err export_write(struct verb *v, struct export_job *x)
     TRY(verb_audit_access(v, x->domain[0] != '\0' ? x->domain : "*",
                           arena_printf(&v->arena, "format=%s", import_format_name(x->format))));
     if (export_has_users(x->format)) {
-        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_SENDERS, &x->any_senders));
-        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_LOGIN_NAMES, &x->any_logins));
-        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_VACATION, &x->any_vacation));
+        TRY(settings_look_for(v, x));
     }
     TRY(line_put(v, x, "", export_head(layout_of(x), &x->line)));
     if (export_has_users(x->format)) {
@@ -184,6 +159,19 @@ static enum import_format format_choose(const struct verb *v)
     return format;
 }
 
+static void left_out_warn(struct verb *v, unsigned left_out)
+{
+    if ((left_out & PROPERTIES_SENDERS) != 0) {
+        verb_warn(v, "users' lists of senders are written only by --format jsonl");
+    }
+    if ((left_out & PROPERTY_BIT(PROPERTY_VACATION)) != 0) {
+        verb_warn(v, "users' vacation replies are written only by --format jsonl");
+    }
+    PROPERTY_FOREACH (p, left_out & ~PROPERTIES_MERGED) {
+        verb_warn(v, "%s is not in a passwd-file; --format csv, tsv and jsonl write it", p->name);
+    }
+}
+
 static enum err account_export_run(struct verb *v)
 {
     const char *file = verb_text(v, "file");
@@ -202,12 +190,7 @@ static enum err account_export_run(struct verb *v)
     if (x.n_aliases_left > 0) {
         verb_warn(v, "aliases are not in a passwd-file; --format virtual writes these %zu", x.n_aliases_left);
     }
-    if (x.any_senders && x.format != IMPORT_JSON) {
-        verb_warn(v, "users' lists of senders are written only by --format jsonl");
-    }
-    if (x.any_vacation && x.format != IMPORT_JSON) {
-        verb_warn(v, "users' vacation replies are written only by --format jsonl");
-    }
+    left_out_warn(v, x.settings & ~export_properties(x.format));
     if (x.n_unfit > 0) {
         return verb_fail_quietly(v, ERR_INVAL);
     }

@@ -20,7 +20,7 @@ static enum err hash_row(struct verb *v, const struct verb_user *u, void *user)
     (void)user;
     if (u->scheme.weak || (u->scheme.imported && !verb_given(v, "weak"))) {
         VERB_ROW(v, {"user", .text = u->name}, {"scheme", .text = u->scheme.name}, {"weak", .flag = u->scheme.weak},
-                 {"disabled", .flag = u->disabled});
+                 {"disabled", .flag = u->values[PROPERTY_DISABLED].number != 0});
     }
     return OK;
 }

@@ -1,8 +1,11 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/logins/login_names.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
+
+#define LOGIN_NAMES PROPERTY_BIT(PROPERTY_LOGIN_NAMES)
 
 static enum err login_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
@@ -66,7 +69,7 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
     return OK;
 }
 
-static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
+static enum err login_names_check(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
 {
     if (names.n > LOGIN_NAMES_MAX) {
         return verb_refuse(v, "name", "a user has up to %d login names", LOGIN_NAMES_MAX);
@@ -75,20 +78,24 @@ static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *us
     for (size_t i = 0; i < names.n; i++) {
         TRY(login_name_unused(v, user, names.list[i]));
     }
-    return verb_login_names_set(v, user->name, names);
+    return OK;
 }
 
 static enum err user_login_run(struct verb *v)
 {
     const Pb__ResolvedTarget *user;
-    struct verb_texts names;
-    const struct verb_texts wanted = verb_texts(v, "name");
+    const struct verb_texts given = verb_texts(v, "name");
+    const struct property_value wanted[PROPERTY_N] = {[PROPERTY_LOGIN_NAMES] = {given.n, .texts = given.list}};
+    struct property_value has[PROPERTY_N];
     TRY(verb_user_find(v, verb_text(v, "address"), &user));
-    TRY(verb_login_names_get(v, user->name, &names));
-    if ((wanted.n > 0 || verb_given(v, "off") || verb_cleared(v, "name")) && !verb_login_names_same(names, wanted)) {
-        TRY(login_names_replace(v, user, wanted));
-        TRY(source_name_warn(v, user, names, wanted));
-        names = wanted;
+    TRY(verb_properties_read(v, user->name, LOGIN_NAMES, has));
+    struct verb_texts names = {has[PROPERTY_LOGIN_NAMES].texts, has[PROPERTY_LOGIN_NAMES].n};
+    if ((given.n > 0 || verb_given(v, "off") || verb_cleared(v, "name")) &&
+        properties_differing(LOGIN_NAMES, has, wanted) != 0) {
+        TRY(login_names_check(v, user, given));
+        TRY(verb_properties_write(v, user->name, LOGIN_NAMES, wanted));
+        TRY(source_name_warn(v, user, names, given));
+        names = given;
     }
     VERB_FIELDS(v, {"user", .text = user->name}, {"login_names", .texts = names.list, .n = names.n});
     return OK;

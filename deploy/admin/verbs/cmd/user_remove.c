@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/memberships.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"
 
@@ -27,11 +28,14 @@ static const struct verb_cell fields[] = {
 static enum err removal_precondition(struct verb *v, const char *address)
 {
     struct verb_user_row user;
+    struct property_value has[PROPERTY_N];
+    uint64_t version;
     if (v->caller->if_match == NULL && v->caller->if_none_match == NULL) { /* the name may have no account */
         return OK;
     }
     TRY(verb_user_row_find(v, address, &user));
-    return verb_precondition(v, true, verb_user_version(user.row));
+    TRY(verb_user_properties(v, user.name, user.row, has, &version));
+    return verb_precondition(v, true, version);
 }
 
 /* They would count for the address's next holder. They go first, so that a run can be repeated. The document of `apply`

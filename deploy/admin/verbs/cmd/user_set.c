@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "proto/message/mail_address.h"
 
 static const struct verb_param params[] = {
@@ -17,7 +18,7 @@ static const struct verb_param params[] = {
     {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "of the user's mail; 0: none; default: the domain's",
      .label = "BYTES", .member = "quota_bytes"},
     {"quota_messages", PARAM_NUMBER, PARAM_OPTION, "the same for the number of messages", .label = "N"},
-    {"disabled", PARAM_BOOL, PARAM_OPTION, "whether logins are refused; without it that stays as it is"},
+    VERB_PROPERTY_PARAMS /* `disabled` and the other ordinary properties */
     {NULL},
 };
 
@@ -25,8 +26,15 @@ static const struct verb_cell fields[] = {
     {"user", CELL_TEXT, "the address, as it is stored"},
     {"quota_bytes", CELL_BYTES, "the limit of the user's mail; 0: none", .title = "quota"},
     {"quota_messages", CELL_NUMBER, "that of the number of messages; 0: none", .title = "message quota"},
-    {"disabled", CELL_BOOL, "whether logins are refused"},
+    VERB_PROPERTY_CELLS /* `disabled` and the other ordinary properties */
     {NULL},
+};
+
+/* What the request says besides the quota. */
+struct wanted {
+    struct verb_password password;
+    unsigned given; /* the set of ordinary properties */
+    struct property_value values[PROPERTY_N];
 };
 
 static enum err wanted_password_take(struct verb *v, struct verb_password *io)
@@ -58,7 +66,7 @@ static enum err wanted_quota_find(struct verb *v, const char *name, const Pb__Re
     return OK;
 }
 
-static enum err new_user_make(struct verb *v, const char *address, const struct verb_password *password)
+static enum err new_user_make(struct verb *v, const char *address, const struct wanted *w)
 {
     static const struct verb_param new_address = {"address", PARAM_NEW_ADDRESS};
     Pb__Credentials made = PB__CREDENTIALS__INIT;
@@ -69,27 +77,35 @@ static enum err new_user_make(struct verb *v, const char *address, const struct 
     TRY(verb_type_check(v, &new_address, address, &unused));
     TRY(verb_name(v, address, &name));
     TRY(wanted_quota_find(v, name, NULL, &quota));
-    if (password->text.n > 0) {
-        TRY(verb_password_make(v, password, &made));
+    const unsigned changes = properties_present(w->values);
+    TRY(verb_properties_require(v, changes));
+    if (w->password.text.n > 0) {
+        TRY(verb_password_make(v, &w->password, &made));
     }
-    made.disabled = verb_number(v, "disabled") != 0;
+    made.disabled = w->values[PROPERTY_DISABLED].number != 0;
     enum err e = verb_account_create(v, name, &made, quota);
     if (e == ERR_NOTFOUND) {
         return verb_missing(v, e, address, VERB_NO_DOMAIN);
     }
-    return e;
+    TRY(e);
+    return verb_properties_write(v, name, changes, w->values);
 }
 
 /* The guard comes before the password is compared, or the answer would tell whether a guess is right. The quota is
  * written first, since only it can be refused. */
-static enum err user_change(struct verb *v, const struct verb_user_row *user, const struct verb_password *password)
+static enum err user_change(struct verb *v, const struct verb_user_row *user, const struct wanted *w)
 {
+    const struct verb_password *password = &w->password;
     Pb__Credentials made = PB__CREDENTIALS__INIT;
     struct verb_quota quota;
-    const bool disabled = verb_number(v, "disabled") != 0;
-    const bool switches = verb_given(v, "disabled") && disabled != (user->row->disabled != 0);
+    struct property_value has[PROPERTY_N];
+    uint64_t version;
     bool same_password = true;
-    TRY(verb_precondition(v, true, verb_user_version(user->row)));
+    TRY(verb_user_properties(v, user->name, user->row, has, &version));
+    TRY(verb_precondition(v, true, version));
+    const unsigned changes = properties_differing(w->given, w->values, has);
+    const bool switches = (changes & PROPERTY_BIT(PROPERTY_DISABLED)) != 0;
+    TRY(verb_properties_require(v, changes));
     if (switches || password->text.n > 0) {
         TRY(verb_administrator_guard(v, "address", user->name));
     }
@@ -110,18 +126,18 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
         verb_warn(v, "the user's application passwords still work");
     }
     if (switches) {
-        TRY(verb_user_disabled_set(v, user, disabled));
+        TRY(verb_user_disabled_set(v, user, w->values[PROPERTY_DISABLED].number != 0));
     }
-    return OK;
+    return verb_properties_write(v, user->name, changes, w->values);
 }
 
 /* Of two runs that make the same user, the second one changes it. */
-static enum err user_write(struct verb *v, const char *address, const struct verb_password *password)
+static enum err user_write(struct verb *v, const char *address, const struct wanted *w)
 {
     struct verb_user_row user;
     enum err e = verb_user_row_find(v, address, &user);
     if (e == ERR_NOTFOUND) {
-        e = new_user_make(v, address, password);
+        e = new_user_make(v, address, w);
         if (e == OK) {
             verb_created(v);
         }
@@ -135,23 +151,27 @@ static enum err user_write(struct verb *v, const char *address, const struct ver
         return verb_fail_on(v, ERR_EXISTS, "address", address, "it is an alias, or a user who is being removed");
     }
     TRY(e);
-    return user_change(v, &user, password);
+    return user_change(v, &user, w);
 }
 
 static enum err user_set_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
-    struct verb_password password = {.is_hash = false};
+    struct wanted w = {.password.is_hash = false};
     struct verb_user_row user;
-    TRY(wanted_password_take(v, &password));
-    TRY(user_write(v, address, &password));
+    struct property_value has[PROPERTY_N];
+    uint64_t version;
+    w.given = verb_properties_take(v, w.values);
+    TRY(wanted_password_take(v, &w.password));
+    TRY(user_write(v, address, &w));
     TRY(verb_user_row_find(v, address, &user));
-    verb_version(v, verb_user_version(user.row));
+    TRY(verb_user_properties(v, user.name, user.row, has, &version));
+    verb_version(v, version);
     VERB_FIELDS(
         v, {"user", .text = user.name},
         {"quota_bytes", .number = user.row->quota_bytes, .shown = verb_quota_shown(v, user.row->quota_bytes)},
-        {"quota_messages", .number = user.row->quota_messages, .shown = verb_quota_shown(v, user.row->quota_messages)},
-        {"disabled", .flag = user.row->disabled});
+        {"quota_messages", .number = user.row->quota_messages, .shown = verb_quota_shown(v, user.row->quota_messages)});
+    verb_properties_give(v, PROPERTIES_ORDINARY, has);
     return OK;
 }
 

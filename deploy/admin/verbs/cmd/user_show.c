@@ -6,13 +6,11 @@
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/senders.h"
-#include "deploy/admin/verbs/logins/login_names.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
 #include "deploy/admin/verbs/tokens/totp.h"
-#include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/admin/verbs/accounts/namespace.h"
 #include "deploy/admin/verbs/users/session.h"
@@ -22,6 +20,7 @@
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/properties.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -46,7 +45,7 @@ static const struct verb_cell fields[] = {
     VERB_USAGE_CELLS,
     {"account", CELL_NUMBER, "the account's id"},
     {"shard", CELL_NUMBER, "where it lives"},
-    {"disabled", CELL_BOOL, "whether logins are refused"},
+    VERB_PROPERTY_CELLS /* `disabled` and the other ordinary properties */
     {"password_scheme", CELL_TEXT, "how the password is kept"},
     {"password_imported", CELL_BOOL, "whether that is another server's hash"},
     {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
@@ -97,16 +96,16 @@ static unsigned text_unless(bool used)
 
 static enum err logins_show(struct verb *v, const struct showing *s, const Pb__Credentials *c)
 {
-    struct verb_texts names;
+    struct property_value has[PROPERTY_N];
     bool totp;
     if ((verb_form(v) & FORMS_TEXT) == 0) {
         TRY(verb_totp_is_on(v, s->name, &totp));
         VERB_FIELDS(v, {"totp", .flag = totp});
     }
-    TRY(verb_login_names_get(v, s->name, &names));
+    TRY(verb_properties_read(v, s->name, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has));
     VERB_FIELDS(v, {"password_off", .flag = c->password_off, .hidden = text_unless(c->password_off)},
-                {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)},
-                {"login_names", .texts = names.list, .n = names.n, .hidden = text_unless(names.n > 0)});
+                {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)});
+    verb_properties_give(v, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has);
     return OK;
 }
 
@@ -129,14 +128,17 @@ static void source_show(struct verb *v, const Pb__Remote *r)
 static enum err account_show(struct verb *v, const struct showing *s)
 {
     const Pb__ReadAccountResult *r;
+    struct property_value has[PROPERTY_N];
+    uint64_t version;
     TRY(verb_account_read(v, s->shard, s->account, &r));
+    TRY(verb_user_properties(v, s->name, r, has, &version));
     struct verb_usage usage = verb_usage_of(r);
     struct credentials_scheme scheme = credentials_scheme_of(r->credentials);
-    verb_version(v, verb_user_version(r));
+    verb_version(v, version);
     verb_usage_give(v, s->name, &usage, verb_fields);
-    VERB_FIELDS(v, {"account", .number = s->account.v}, {"shard", .number = s->shard.v},
-                {"disabled", .flag = r->disabled}, {"password_scheme", .text = scheme.name},
-                {"password_imported", .flag = scheme.imported},
+    VERB_FIELDS(v, {"account", .number = s->account.v}, {"shard", .number = s->shard.v});
+    verb_properties_give(v, PROPERTIES_ORDINARY, has);
+    VERB_FIELDS(v, {"password_scheme", .text = scheme.name}, {"password_imported", .flag = scheme.imported},
                 {"text_index", .flag = !r->index_off, .hidden = lines_unless(r->index_off)});
     verb_namespace_give(v, namespace_of(r->folder_namespace), lines_unless(r->folder_namespace != NULL));
     source_show(v, r->remote);

@@ -11,24 +11,19 @@
 enum verb_import_change {
     CHANGE_USER_NEW = 1 << 0,
     CHANGE_PASSWORD = 1 << 1,
-    CHANGE_HASH = 1 << 2, /* the user has our Argon2id and the file another hash: it may be the same password */
-    CHANGE_QUOTA = 1 << 3,
-    CHANGE_DISABLED = 1 << 4,
+    CHANGE_HASH = 1 << 2,         /* the user has our Argon2id and the file another hash: it may be the same password */
+    CHANGE_PROPERTY = 1 << 3,     /* some `differ` */
+    CHANGE_PROPERTY_NEW = 1 << 4, /* some are `lacking`, besides those that are merged */
     CHANGE_ALIAS_NEW = 1 << 5,
     CHANGE_TARGETS = 1 << 6,
-    CHANGE_SENDERS = 1 << 7,     /* the file has lists, and what is missing of them is added */
-    CHANGE_DIGEST = 1 << 8,      /* the password is the same, and the next run is to know that without a hash */
-    CHANGE_SOURCE = 1 << 9,      /* a user who exists becomes remote */
-    CHANGE_LOGINS_NEW = 1 << 10, /* the user has no login names yet */
-    CHANGE_LOGINS = 1 << 11,
-    CHANGE_VACATION = 1 << 12, /* the file has one. Without --update it is only for users who have none */
-    CHANGE_ID_NEW = 1 << 13,   /* the user has no id, and adopts the file's */
-    CHANGE_ID = 1 << 14,       /* the user forgets its id or that it was missing, or a reserved name gets an id */
-    CHANGE_ORIGIN = 1 << 15,   /* the alias is as the file says, and counts as imported from then on */
-    CHANGE_HOLDER = 1 << 16,   /* the user may be another person, and is not displaced: nothing is changed */
+    CHANGE_DIGEST = 1 << 7,  /* the password is the same, and the next run is to know that without a hash */
+    CHANGE_SOURCE = 1 << 8,  /* a user who exists becomes remote */
+    CHANGE_ID_NEW = 1 << 9,  /* the user has no id, and adopts the file's */
+    CHANGE_ID = 1 << 10,     /* the user forgets its id or that it was missing, or a reserved name gets an id */
+    CHANGE_ORIGIN = 1 << 11, /* the alias is as the file says, and counts as imported from then on */
+    CHANGE_HOLDER = 1 << 12, /* the user may be another person, and is not displaced: nothing is changed */
 };
-#define CHANGES_OF_USER                                                                                                \
-    (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_QUOTA | CHANGE_DISABLED | CHANGE_SOURCE | CHANGE_LOGINS_NEW | CHANGE_LOGINS)
+#define CHANGES_OF_USER (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW)
 
 #define IMPORT_HAS_MAIL "has had mail here, and does not get the source"
 
@@ -47,6 +42,9 @@ struct verb_import_found {
     bool is_alias;
     bool is_alias_domain;
     unsigned changes;        /* that would make it what the entry says */
+    unsigned stored;         /* sets of properties: the entry's settings that the user has too, */
+    unsigned lacking;        /* its other ones, and those that are merged, */
+    unsigned differ;         /* and what only `update` replaces */
     const char *old_targets; /* with CHANGE_TARGETS */
     bool unreachable;        /* a target is elsewhere, and SMTP cannot name it */
     const char *nobody;      /* a target that no one has */
@@ -56,8 +54,7 @@ struct verb_import_found {
     bool has_mail;     /* so it cannot get that */
     enum verb_import_former former;
     bool login_was_anothers;
-    bool unrecognised; /* the user was missing, and the entry's password is not known to be its own */
-    bool has_logins;
+    bool unrecognised;                /* the user was missing, and the entry's password is not known to be its own */
     const char *login_owner;          /* another user who has one of the entry's login names */
     struct verb_import_holder *comes; /* the user who is renamed to this address */
     const char *replaced;             /* the targets of the alias that gives way to the user */
@@ -153,6 +150,8 @@ bool verb_import_is_only_inactive(const struct import_entry *e);
 bool verb_import_names_itself(struct verb *v, const struct import_entry *e);
 /* The changes that are made for an entry: none for a bad one, and without `update` only what is new. */
 unsigned verb_import_changes(const struct verb_import *job, size_t i);
+/* The same for its properties. */
+unsigned verb_import_properties(const struct verb_import *job, size_t i);
 /* The entry's address with the domain as the directory spells it, in the verb's arena. */
 MUST_CHECK enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,
                                             char **out);
@@ -213,10 +212,10 @@ bool verb_import_may_get_source(const struct verb_import *job, const struct impo
 /* Notes a user who does not get the source, or gets it after a former holder. */
 MUST_CHECK enum err verb_import_source_note(struct verb_import *job, const struct import_entry *e);
 
-/* --- import_logins.c --- */
+/* --- import_settings.c --- */
 
-/* Compares the file's login names with those of all users. */
-MUST_CHECK enum err verb_import_logins_compare(struct verb *v, struct verb_import *job);
+/* Compares PROPERTIES_REPLACED with what is stored, and the file's login names with those of all users. */
+MUST_CHECK enum err verb_import_settings_compare(struct verb *v, struct verb_import *job);
 
 /* --- import_holders.c --- */
 

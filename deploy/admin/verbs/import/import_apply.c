@@ -11,7 +11,6 @@
 #include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/users/vacation.h"
-#include "deploy/admin/verbs/logins/login_names.h"
 #include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/accounts/default_namespace.h"
 #include "deploy/admin/verbs/users/left_rights.h"
@@ -24,9 +23,9 @@
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/tenants/add_pending.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/properties.h"
 
-#define CHANGES_OF_LOGINS (CHANGE_LOGINS_NEW | CHANGE_LOGINS)
-#define CHANGES_OF_ACCOUNT ((CHANGES_OF_USER & ~CHANGES_OF_LOGINS) | CHANGE_DIGEST)
+#define CHANGES_OF_PASSWORD (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)
 
 extern VERB(domain_add);
 
@@ -46,18 +45,35 @@ struct round {
     char (*hashes)[HASH_TEXT_BYTES_MAX];
 };
 
-static size_t changes_count(const struct verb_import *job, unsigned of)
+/* It has `run`, or `write` for each entry that has one of the changes or properties. */
+struct stage {
+    const char *what;
+    unsigned changes, properties;
+    enum err (*run)(struct verb *v, struct verb_import *job);
+    enum err (*write)(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name);
+};
+
+static bool is_due(const struct verb_import *job, size_t i, const struct stage *stage)
+{
+    return (verb_import_changes(job, i) & stage->changes) != 0 ||
+           (verb_import_properties(job, i) & stage->properties) != 0;
+}
+
+static size_t due_count(const struct verb_import *job, const struct stage *stage)
 {
     size_t n = 0;
     for (size_t i = 0; i < job->set.n_entries; i++) {
-        n += (verb_import_changes(job, i) & of) != 0;
+        n += is_due(job, i, stage);
     }
     return n;
 }
 
-static uint64_t given_or(struct import_number n, uint64_t otherwise)
+static struct verb_quota quota_or(const struct import_entry *e, struct verb_quota otherwise)
 {
-    return n.given ? n.value : otherwise;
+    const struct property_value bytes = e->values[PROPERTY_QUOTA];
+    const struct property_value messages = e->values[PROPERTY_MESSAGES];
+    return (struct verb_quota){bytes.n > 0 ? bytes.number : otherwise.bytes,
+                               messages.n > 0 ? messages.number : otherwise.messages};
 }
 
 /* --- domains --- */
@@ -117,8 +133,7 @@ static enum err clear_hash(struct verb *v, size_t i, void *user)
 
 struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e)
 {
-    const struct verb_quota *usual = &job->domains[e->domain->index].quota;
-    return (struct verb_quota){given_or(e->quota_bytes, usual->bytes), given_or(e->quota_messages, usual->messages)};
+    return quota_or(e, job->domains[e->domain->index].quota);
 }
 
 static enum err row_fill(struct verb *v, struct verb_import *job, const struct new_user *u, Pb__OpAccountCreate *io_row)
@@ -128,7 +143,7 @@ static enum err row_fill(struct verb *v, struct verb_import *job, const struct n
     if (job->source != NULL && verb_import_may_get_source(job, e)) {
         io_row->source = (char *)(uintptr_t)job->source;
     }
-    io_row->credentials->disabled = e->disabled.value != 0;
+    io_row->credentials->disabled = e->values[PROPERTY_DISABLED].number != 0;
     verb_progress_add(&job->progress, !e->clear); /* the others were counted when they were hashed */
     return OK;
 }
@@ -295,7 +310,7 @@ static enum err reserved_rights_check(struct verb *v, struct verb_import *job, s
 static enum err users_make(struct verb *v, struct verb_import *job)
 {
     struct arena *arena = &job->set.arena;
-    const size_t n = changes_count(job, CHANGE_USER_NEW);
+    const size_t n = job->progress.total;
     const size_t clear_max = (size_t)VERB_BATCH_MAX * verb_cores();
     struct round r = {.job = job,
                       .users = arena_calloc(arena, n + 1, sizeof(*r.users)),
@@ -415,23 +430,21 @@ static enum err user_update(struct verb *v, struct verb_import *job, const struc
 {
     struct verb_import_found *found = &job->found[e->index];
     const unsigned changes = verb_import_changes(job, e->index);
+    const unsigned properties = verb_import_properties(job, e->index);
     const Pb__ReadAccountResult *has;
     TRY(verb_account_read(v, found->shard, found->account, &has));
     const struct verb_user_row row = {name, found->shard, found->account, has};
-    if ((changes & (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)) !=
-        0) { /* first, while the version is the one that was read */
+    if ((changes & CHANGES_OF_PASSWORD) != 0) { /* first, while the version is the one that was read */
         TRY(verb_import_password_update(v, job, e, has));
     }
-    if ((changes & CHANGE_DISABLED) != 0) {
-        TRY(verb_user_disabled_set(v, &row, e->disabled.value != 0));
+    if ((properties & PROPERTY_BIT(PROPERTY_DISABLED)) != 0) {
+        TRY(verb_user_disabled_set(v, &row, e->values[PROPERTY_DISABLED].number != 0));
     }
     if ((changes & CHANGE_SOURCE) != 0) {
         TRY(source_update(v, job, found, has));
     }
-    if ((changes & CHANGE_QUOTA) != 0) { /* last, since a tenant's limit may refuse it */
-        const struct verb_quota quota = {given_or(e->quota_bytes, has->quota_bytes),
-                                         given_or(e->quota_messages, has->quota_messages)};
-        TRY(verb_user_quota_set(v, &row, quota));
+    if ((properties & PROPERTIES_QUOTA) != 0) { /* last, since a tenant's limit may refuse it */
+        TRY(verb_user_quota_set(v, &row, quota_or(e, (struct verb_quota){has->quota_bytes, has->quota_messages})));
     }
     return OK;
 }
@@ -441,7 +454,12 @@ static enum err user_update(struct verb *v, struct verb_import *job, const struc
 static enum err login_names_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
 {
     (void)job;
-    return verb_login_names_set(v, name, (struct verb_texts){e->login_names.items, e->login_names.n});
+    return verb_properties_write(v, name, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), e->values);
+}
+
+static enum err ordinary_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
+{
+    return verb_properties_write(v, name, verb_import_properties(job, e->index) & PROPERTIES_ORDINARY, e->values);
 }
 
 static enum err alias_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
@@ -465,25 +483,17 @@ static enum err alias_write(struct verb *v, struct verb_import *job, const struc
 
 static enum err senders_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
 {
-    const struct verb_senders given = {verb_set_of(e->blocked.items, e->blocked.n),
-                                       verb_set_of(e->allowed.items, e->allowed.n)};
+    const struct verb_senders given = {verb_set_of(e->values[PROPERTY_BLOCKED].texts, e->values[PROPERTY_BLOCKED].n),
+                                       verb_set_of(e->values[PROPERTY_ALLOWED].texts, e->values[PROPERTY_ALLOWED].n)};
     return verb_senders_change(v, name, job->update ? verb_senders_put : verb_senders_add_new, &given);
 }
 
 static enum err vacation_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
 {
-    return verb_vacation_import(v, name, e->vacation, job->update);
+    return verb_vacation_import(v, name, e->values[PROPERTY_VACATION].vacation, job->update);
 }
 
 /* --- stages --- */
-
-/* It has `run`, or `write` for each entry that has one of the changes. */
-struct stage {
-    const char *what;
-    unsigned changes;
-    enum err (*run)(struct verb *v, struct verb_import *job);
-    enum err (*write)(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name);
-};
 
 struct stage_run {
     struct verb_import *job;
@@ -496,7 +506,7 @@ static enum err entry_write(struct verb *v, size_t i, void *user)
     const struct import_entry *e = import_entry_at(&r->job->set, i);
     struct verb_import_attempt attempt;
     char *name;
-    if ((verb_import_changes(r->job, i) & r->stage->changes) == 0) {
+    if (!is_due(r->job, i, r->stage)) {
         return OK;
     }
     TRY(verb_import_stored_name(v, r->job, e, &name));
@@ -527,14 +537,15 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
         {"ids changed", CHANGE_ID, .write = id_write},
         {"users added", CHANGE_USER_NEW, .run = users_make},
         {"aliases removed", 0, .run = verb_import_aliases_remove},
-        {"users updated", CHANGES_OF_ACCOUNT, .write = user_update},
-        {"users given login names", CHANGES_OF_LOGINS, .write = login_names_write},
+        {"users updated", CHANGES_OF_PASSWORD | CHANGE_SOURCE, PROPERTIES_IN_ACCOUNT, .write = user_update},
+        {"users given login names", 0, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), .write = login_names_write},
+        {"users given properties", 0, PROPERTIES_ORDINARY & PROPERTIES_REPLACED, .write = ordinary_write},
         {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS | CHANGE_ORIGIN, .write = alias_write},
-        {"lists of senders set", CHANGE_SENDERS, .write = senders_write},
-        {"vacation replies set", CHANGE_VACATION, .write = vacation_write},
+        {"lists of senders set", 0, PROPERTIES_SENDERS, .write = senders_write},
+        {"vacation replies set", 0, PROPERTY_BIT(PROPERTY_VACATION), .write = vacation_write},
         {"missing users disabled", 0, .run = verb_import_missing_disable}};
     for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
-        job->progress = verb_progress_begin(v, stages[i].what, changes_count(job, stages[i].changes));
+        job->progress = verb_progress_begin(v, stages[i].what, due_count(job, &stages[i]));
         enum err e = stage_run(v, job, &stages[i]);
         verb_progress_end(&job->progress);
         TRY(e);

@@ -11,7 +11,7 @@
 
 bool verb_import_is_only_inactive(const struct import_entry *e)
 {
-    return e->password == NULL && e->n_targets == 0 && e->disabled.value != 0;
+    return e->password == NULL && e->n_targets == 0 && e->values[PROPERTY_DISABLED].number != 0;
 }
 
 bool verb_import_names_itself(struct verb *v, const struct import_entry *e)
@@ -35,8 +35,16 @@ unsigned verb_import_changes(const struct verb_import *job, size_t i)
     if (job->update) {
         return changes;
     }
-    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_VACATION | CHANGE_SOURCE |
-                      CHANGE_LOGINS_NEW | CHANGE_ID_NEW);
+    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SOURCE | CHANGE_PROPERTY_NEW | CHANGE_ID_NEW);
+}
+
+unsigned verb_import_properties(const struct verb_import *job, size_t i)
+{
+    const struct verb_import_found *found = &job->found[i];
+    if (import_entry_at(&job->set, i)->bad || (found->changes & CHANGE_HOLDER) != 0) {
+        return 0;
+    }
+    return job->update ? found->lacking | found->differ : found->lacking;
 }
 
 enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,

@@ -21,11 +21,6 @@ uint32_t verb_import_threads(const struct verb_import *job)
 
 /* --- accounts and targets, on several threads: a step writes only its own `found` --- */
 
-static bool number_differs(struct import_number wanted, uint64_t has)
-{
-    return wanted.given && wanted.value != has;
-}
-
 /* An account that was switched stays local, also if it is empty: a run of every minute must not undo the switch. */
 static void source_compare(struct verb_import *job, const struct import_entry *e, const Pb__ReadAccountResult *has)
 {
@@ -52,16 +47,13 @@ static enum err account_compare(struct verb *v, struct verb_import *job, const s
     }
     found->renaming = job->follows && job->has_ids && e->id != NULL && (found->changes & CHANGE_ID_NEW) == 0 &&
                       found->comes == NULL && verb_import_is_renaming(v, e->address, has);
-    if (number_differs(e->quota_bytes, has->quota_bytes) || number_differs(e->quota_messages, has->quota_messages)) {
-        found->changes |= CHANGE_QUOTA;
-    }
-    if (number_differs(e->disabled, has->disabled != 0)) {
-        found->changes |= CHANGE_DISABLED;
-    }
+    struct property_value stored[PROPERTY_N];
+    properties_of_account(has, stored);
+    found->differ |= properties_differing(properties_given(e->values) & PROPERTIES_IN_ACCOUNT, e->values, stored);
     if (job->source != NULL && (e->password != NULL || e->named)) {
         source_compare(job, e, has);
     }
-    if (e->password != NULL || (found->changes & CHANGE_DISABLED) != 0) {
+    if (e->password != NULL || (found->differ & PROPERTY_BIT(PROPERTY_DISABLED)) != 0) {
         TRY(verb_administrator_guard(v, "file", found->comes != NULL ? found->comes->name : e->address));
     }
     if (e->password == NULL) {
@@ -194,8 +186,7 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
                                  const struct verb_import_found *found, bool to_itself)
 {
     bool user = e->password != NULL || found->is_user;
-    bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
-                   e->blocked.n + e->allowed.n + e->login_names.n > 0 || e->vacation != NULL;
+    bool of_user = properties_present(e->values) != 0;
     if (found->cut) {
         return "stands in a last line without a line end, and its id or target looks cut";
     }
@@ -230,16 +221,16 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
     return NULL;
 }
 
+static enum err difference_note(struct verb_import *job, const struct import_entry *e, const char *other,
+                                const char *what)
+{
+    return import_note(&job->set, e->line, "%s has %s %s here; %s", e->address, other, what,
+                       job->update ? "the file's counts" : "only --update changes that");
+}
+
 static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
 {
-    static const struct {
-        unsigned change;
-        const char *what;
-    } kinds[] = {{CHANGE_PASSWORD, "another password"},
-                 {CHANGE_QUOTA, "another quota"},
-                 {CHANGE_DISABLED, "another state (disabled or active)"},
-                 {CHANGE_LOGINS, "other login names"},
-                 {CHANGE_TARGETS, "other targets"}};
+    const char *noted = "";
     if (job->found[e->index].unrecognised) {
         return import_note(&job->set, e->line, "%s " UNRECOGNISED, e->address);
     }
@@ -248,11 +239,17 @@ static enum err differences_note(struct verb_import *job, const struct import_en
                            "%s has another id here, and is left alone; --update --prune gives it a new mailbox",
                            e->address);
     }
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        if ((changes & kinds[i].change) != 0) {
-            TRY(import_note(&job->set, e->line, "%s has %s here; %s", e->address, kinds[i].what,
-                            job->update ? "the file's counts" : "only --update changes that"));
+    if ((changes & CHANGE_PASSWORD) != 0) {
+        TRY(difference_note(job, e, "another", "password"));
+    }
+    PROPERTY_FOREACH (p, job->found[e->index].differ) {
+        if (strcmp(p->words, noted) != 0) { /* the two quotas share a note */
+            TRY(difference_note(job, e, property_other(p), p->words));
         }
+        noted = p->words;
+    }
+    if ((changes & CHANGE_TARGETS) != 0) {
+        TRY(difference_note(job, e, "other", "targets"));
     }
     if (job->update && (changes & CHANGE_HASH) != 0) {
         return import_note(
@@ -271,11 +268,8 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
         e->bad = true;
         return import_bad(&job->set, e->line, "%s has a login name that belongs to %s", e->address, found->login_owner);
     }
-    if (e->login_names.n > 0 && !found->has_logins) {
-        found->changes |= CHANGE_LOGINS_NEW;
-    }
     if (found->has_source && found->login_was_anothers && !job->reused_names &&
-        (verb_import_changes(job, e->index) & (CHANGE_LOGINS_NEW | CHANGE_LOGINS)) != 0) {
+        (verb_import_properties(job, e->index) & PROPERTY_BIT(PROPERTY_LOGIN_NAMES)) != 0) {
         e->bad = true;
         return import_bad(&job->set, e->line, "%s has a login name under which its source may have another user's mail",
                           e->address);
@@ -296,11 +290,12 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
         return import_bad(&job->set, e->line, "%s %s", e->address, problem);
     }
     if (!found->is_user && verb_import_is_only_inactive(e)) {
-        found->changes = 0;
+        found->changes = found->differ = 0;
         return job->follows
                    ? OK
                    : import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
     }
+    found->lacking = properties_present(e->values) & ~(PROPERTIES_IN_ACCOUNT | found->stored);
     TRY(logins_decide(job, e));
     if (found->replaced != NULL) {
         TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
@@ -313,11 +308,11 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     if (e->n_targets > (size_t)to_itself && !found->is_alias) { /* panels give each user an alias to itself */
         found->changes |= CHANGE_ALIAS_NEW;
     }
-    if (e->blocked.n + e->allowed.n > 0) {
-        found->changes |= CHANGE_SENDERS;
+    if (found->differ != 0) {
+        found->changes |= CHANGE_PROPERTY;
     }
-    if (e->vacation != NULL) {
-        found->changes |= CHANGE_VACATION;
+    if ((found->lacking & PROPERTIES_REPLACED) != 0) {
+        found->changes |= CHANGE_PROPERTY_NEW;
     }
     bool sets_targets = (verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
     if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {
@@ -349,7 +344,7 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     job->counts = (struct verb_import_counts){.users = 0};
     TRY(verb_import_users_find(v, job));
     TRY(verb_import_aliases_find(v, job));
-    TRY(verb_import_logins_compare(v, job));
+    TRY(verb_import_settings_compare(v, job));
     TRY(verb_import_formers_find(v, job));
     job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
     enum err e = entries_compare(v, job);

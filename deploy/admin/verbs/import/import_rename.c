@@ -10,8 +10,8 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/logins/login_names.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/rename.h"
 
@@ -78,17 +78,16 @@ static enum err holder_guard(struct verb *v, struct verb_import *job, struct ver
 static enum err holder_displace(struct verb *v, struct verb_import *job, struct verb_import_holder *h)
 {
     struct verb_rename names = {.vacates = true};
-    struct verb_texts logins;
+    static const struct property_value none[PROPERTY_N];
+    struct property_value has[PROPERTY_N] = {{0}};
     if (!h->leaves || h->moves_to != NULL) {
         return OK;
     }
     TRY(verb_import_missing_mark(v, h));
     TRY(verb_forward_end(v, h->name, h->account));
     TRY(verb_import_holder_disable(v, h));
-    TRY(verb_login_names_get(v, h->name, &logins));
-    if (logins.n > 0) {
-        TRY(verb_login_names_set(v, h->name, (struct verb_texts){.n = 0}));
-    }
+    TRY(verb_properties_read(v, h->name, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has));
+    TRY(verb_properties_write(v, h->name, properties_present(has), none));
     TRY(verb_identity_revoke_all(v, h->name, false));
     return holder_rename(v, job, h, verb_import_former_name(&v->arena, h->name, h->account), &names);
 }

@@ -1,4 +1,6 @@
 /* What a customer may not import. */
+#include <stdio.h>
+
 #include "deploy/admin/verbs/import/import.h"
 #include "deploy/admin/verbs/users/credentials.h"
 
@@ -6,12 +8,17 @@
 #include "frontend/auth/credentials_hash.h"
 #include "proto/message/mail_address.h"
 
+#define PROBLEM_BYTES_MAX 128
+
 /* NULL: the caller may. */
-static const char *forbidden_part(const struct import_entry *e)
+static const char *forbidden_part(const struct import_entry *e, char room[PROBLEM_BYTES_MAX])
 {
     struct password_hash h;
-    if (e->login_names.n > 0) {
-        return "has login names, which only the provider can give";
+    PROPERTY_FOREACH (p, properties_given(e->values)) {
+        if (p->setter == SET_BY_PROVIDER) {
+            snprintf(room, PROBLEM_BYTES_MAX, "has %s, which only the provider can give", p->words);
+            return room;
+        }
     }
     if (e->n_targets > 0 && mail_address_is_whole_domain(e->targets[0])) {
         return "would become an alias domain, which is a setting of the domain";
@@ -26,7 +33,8 @@ enum err verb_import_scope_check(struct verb *v, struct verb_import *job)
 {
     for (size_t i = 0; i < job->set.n_entries && verb_is_scoped(v); i++) {
         struct import_entry *e = import_entry_at(&job->set, i);
-        const char *problem = forbidden_part(e);
+        char room[PROBLEM_BYTES_MAX];
+        const char *problem = forbidden_part(e, room);
         if (job->domains[e->domain->index].foreign) {
             e->bad = true;
         } else if (problem != NULL && !e->bad) {

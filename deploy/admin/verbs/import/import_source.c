@@ -73,8 +73,8 @@ static enum err entry_look_up(struct verb *v, struct verb_import *job, const str
     }
     TRY(name_look_up(v, job, e, list, name, &former));
     former_add(found, former);
-    if (e->login_names.n > 0) {
-        TRY(name_look_up(v, job, e, list, e->login_names.items[0], &former));
+    if (e->values[PROPERTY_LOGIN_NAMES].n > 0) {
+        TRY(name_look_up(v, job, e, list, e->values[PROPERTY_LOGIN_NAMES].texts[0], &former));
         former_add(found, former);
         found->login_was_anothers = found->login_was_anothers || former == FORMER_OTHER;
     }

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/logins/options.h"
 
+#include "deploy/admin/account_files/import.h"
 #include "deploy/config/config.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/clock.h"
@@ -8,7 +9,6 @@
 
 #define WHY_BYTES_MAX 1024
 #define AGE_MS_MAX (UINT64_C(100) * 365 * 24 * 3600 * 1000)
-#define JOINED_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
 enum err verb_label_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
@@ -95,11 +95,5 @@ const char *verb_protocol_words(struct verb *v, uint32_t protocols)
 
 const char *verb_texts_join(struct verb *v, struct verb_texts texts, const char *between)
 {
-    SCOPED_BUF(joined, JOINED_BYTES_MAX);
-    for (size_t i = 0; i < texts.n; i++) {
-        if ((i > 0 && buf_append_str(&joined, between) != OK) || buf_append_str(&joined, texts.list[i]) != OK) {
-            return NULL;
-        }
-    }
-    return arena_slice_str(&v->arena, buf_slice(&joined));
+    return import_texts_join(&v->arena, texts.list, texts.n, between);
 }

@@ -6,7 +6,6 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "frontend/auth/auth.h"
-#include "proto/base/hash.h"
 
 enum err verb_user_row_find(struct verb *v, const char *address, struct verb_user_row *out)
 {
@@ -16,15 +15,6 @@ enum err verb_user_row_find(struct verb *v, const char *address, struct verb_use
     TRY(verb_account_read(v, u.shard, u.account, &u.row));
     *out = u;
     return OK;
-}
-
-uint64_t verb_user_version(const Pb__ReadAccountResult *row)
-{
-    uint64_t members[] = {row->quota_bytes, row->quota_messages, row->disabled != 0, 0};
-    if (row->credentials != NULL) {
-        members[3] = row->credentials->password_since;
-    }
-    return hash_stable(members, sizeof(members));
 }
 
 enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u, Pb__Credentials *made)

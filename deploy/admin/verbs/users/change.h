@@ -13,8 +13,6 @@ struct verb_user_row {
 
 /* ERR_NOTFOUND, also for a name whose account is being made or removed. */
 MUST_CHECK enum err verb_user_row_find(struct verb *v, const char *address, struct verb_user_row *out);
-/* Of the members that `user set` has, for an ETag. */
-uint64_t verb_user_version(const Pb__ReadAccountResult *row);
 
 /* Ends the sessions under the old password. */
 MUST_CHECK enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u, Pb__Credentials *made);

@@ -43,14 +43,15 @@ struct File {
             const struct import_entry *e = import_entry_at(&set, i);
             std::string line = e->address;
             line += e->password == nullptr ? "" : e->password == hash ? " HASH" : " "s + e->password;
-            line += e->quota_bytes.given ? " bytes=" + std::to_string(e->quota_bytes.value) : "";
-            line += e->quota_messages.given ? " messages=" + std::to_string(e->quota_messages.value) : "";
-            line += e->disabled.value ? " disabled" : "";
+            const struct property_value *x = e->values;
+            line += x[PROPERTY_QUOTA].n > 0 ? " bytes=" + std::to_string(x[PROPERTY_QUOTA].number) : "";
+            line += x[PROPERTY_MESSAGES].n > 0 ? " messages=" + std::to_string(x[PROPERTY_MESSAGES].number) : "";
+            line += x[PROPERTY_DISABLED].number != 0 ? " disabled" : "";
             for (size_t k = 0; k < e->n_targets; k++) {
                 line += " >"s + e->targets[k];
             }
-            for (size_t k = 0; k < e->login_names.n; k++) {
-                line += " login="s + e->login_names.items[k];
+            for (size_t k = 0; k < x[PROPERTY_LOGIN_NAMES].n; k++) {
+                line += " login="s + x[PROPERTY_LOGIN_NAMES].texts[k];
             }
             out += e->bad ? "" : line + "\n";
         }
@@ -462,9 +463,9 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
            "\"disabled\":true}\n{\"address\":\"@a.test\",\"targets\":[\"-x@a.test\",\"'y@a.test\"]}\n");
     for (enum import_format format : {IMPORT_CSV, IMPORT_TSV, IMPORT_JSON}) {
         SCOPED_BUF(out, 4096);
-        ASSERT_EQ(export_head({format, false}, &out), OK);
-        ASSERT_EQ(export_user({format, false}, import_entry_at(&f.set, 0), &out), OK);
-        ASSERT_EQ(export_alias({format, false}, import_entry_at(&f.set, 1), &out), OK);
+        ASSERT_EQ(export_head({format, 0}, &out), OK);
+        ASSERT_EQ(export_user({format, 0}, import_entry_at(&f.set, 0), &out), OK);
+        ASSERT_EQ(export_alias({format, 0}, import_entry_at(&f.set, 1), &out), OK);
         std::string text(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
         EXPECT_EQ(entries_of(text), f.entries());
         if (format == IMPORT_CSV) {
@@ -474,7 +475,7 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
     }
     SCOPED_BUF(out, 4096);
     File odd("{\"address\":\"a;=b@a.test\",\"password\":\"*\"}");
-    EXPECT_EQ(export_user({IMPORT_CSV, false}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
+    EXPECT_EQ(export_user({IMPORT_CSV, 0}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
     EXPECT_EQ(out.len, 0u);
 }
 
