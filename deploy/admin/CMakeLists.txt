@@ -1,4 +1,4 @@
-pb_library(pb_zone DIRS deploy/admin/zone LINK pb_dns pb_route pb_sign pb_verify)
+pb_library(pb_zone DIRS deploy/admin/zone LINK pb_config pb_autoconfig pb_dns pb_route pb_sign pb_verify)
 pb_library(pb_account_files DIRS deploy/admin/account_files LINK pb_auth pb_storage PkgConfig::JANSSON)
 
 pb_library(pb_readers DIRS deploy/admin/readers LINK pb_base)
@@ -9,7 +9,7 @@ pb_library(pb_count DIRS deploy/admin/migration/count LINK pb_maildir pb_protoco
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
-pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_config_parts pb_account_files pb_acme pb_smtp pb_sieve_host pb_node)
+pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_connections pb_zone pb_account_files pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/admin/verbs/cmd verb_def verbs)
 
 pb_library(pb_migration DIRS deploy/admin/migration deploy/admin/migration/import deploy/admin/migration/job
@@ -19,7 +19,7 @@ file(GLOB api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.c)
 list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")
 pb_library(pb_api SOURCES ${api_sources} LINK pb_console pb_verbs pb_auth pb_health pb_http)
 
-pb_library(pb_ctl DIRS deploy/admin/ctl deploy/admin/backup LINK pb_migration pb_verbs pb_storage_check pb_backup)
+pb_library(pb_ctl DIRS deploy/admin/ctl deploy/admin/survey deploy/admin/backup LINK pb_migration pb_verbs pb_storage_check pb_backup)
 pb_table(pb_ctl deploy/admin/ctl/cmd verb_def ctl)
 
 set(console ${CMAKE_SOURCE_DIR}/deploy/console)

@@ -2,4 +2,4 @@ file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
-target_link_libraries(pillarbox PRIVATE pb_version pb_api pb_ctl pb_config_parts pb_acme pb_health pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_node)
+target_link_libraries(pillarbox PRIVATE pb_version pb_api pb_ctl pb_connections pb_acme pb_health pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_node)

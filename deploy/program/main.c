@@ -6,14 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "deploy/program/launch.h"
+#include "deploy/program/commands/commands.h"
+#include "deploy/program/commands/probe.h"
+#include "deploy/program/launch/launch.h"
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
 #include "deploy/program/manual/reference.h"
-#include "deploy/program/probe.h"
-#include "deploy/program/roles.h"
+#include "deploy/program/roles/roles.h"
 #include "deploy/program/scaling/prestop.h"
-#include "deploy/program/service/reload_command.h"
 #include "deploy/program/setup/setup.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"

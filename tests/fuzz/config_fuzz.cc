@@ -8,7 +8,7 @@
 
 extern "C" {
 #include "deploy/config/config.h"
-#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/connections/kubernetes.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
 }

@@ -179,7 +179,7 @@ EDGES = {
     "deploy/admin/zone/": ["proto/", "frontend/", "deploy/admin/zone/"],
     "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/", "deploy/program/"],
     "deploy/config/": ["proto/base/", "deploy/config/"],
-    "deploy/config/parts/": ["proto/", "frontend/", "deploy/admin/zone/", "deploy/config/"],
+    "deploy/config/connections/": ["proto/", "frontend/", "deploy/admin/zone/", "deploy/config/"],
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }

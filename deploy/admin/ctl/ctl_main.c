@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "deploy/config/parts/cluster_tls.h"
+#include "deploy/config/connections/cluster_tls.h"
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/program/roles.h"
+#include "deploy/program/roles/roles.h"
 #include "proto/base/scope.h"
 #include "deploy/admin/ctl/ctl_out.h"
 #include "deploy/admin/ctl/ctl_words.h"

@@ -2,7 +2,7 @@
  * leader. They are operations of the first level, so nodes of every version take them. */
 #pragma once
 
-#include "deploy/program/cluster_join.h"
+#include "deploy/program/join/cluster_wait.h"
 #include "deploy/program/join/plan.h"
 #include "proto/base/arena.h"
 #include "proto/rpc/client.h"

@@ -1,10 +1,10 @@
 #include "deploy/program/join/join.h"
 
-#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/connections/kubernetes.h"
 #include "deploy/program/join/calls.h"
 #include "deploy/program/join/reasons.h"
 #include "deploy/program/join/waiting.h"
-#include "deploy/program/roles.h"
+#include "deploy/program/roles/roles.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"

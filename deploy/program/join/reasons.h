@@ -1,7 +1,7 @@
 /* Tells the operator what a node waits for: one log line for each change, systemd's status, and the body of /readyz. */
 #pragma once
 
-#include "deploy/program/join/survey.h"
+#include "deploy/admin/survey/survey.h"
 
 struct reasons {
     struct join_step told;

@@ -2,7 +2,7 @@
  * ERR_UNAVAILABLE, so that frontends and members go on to the next node. */
 #pragma once
 
-#include "deploy/program/join/survey.h"
+#include "deploy/admin/survey/survey.h"
 
 struct waiting;
 

@@ -3,6 +3,6 @@
  * one. That prints the words that fit, a line each. If there are none, the shell offers files. */
 #pragma once
 
-#include "deploy/program/commands.h"
+#include "deploy/program/launch/command.h"
 
 int completion_run(const struct command *self, int argc, char **argv);

@@ -1,7 +1,7 @@
 /* `pillarbox manual NAME`: the manual pages, made from the tables of commands, ctl's commands and keys. */
 #pragma once
 
-#include "deploy/program/commands.h"
+#include "deploy/program/launch/command.h"
 
 int manual_run(const struct command *self, int argc, char **argv);
 /* What `pillarbox COMMAND --help` prints. */

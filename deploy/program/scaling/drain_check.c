@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "deploy/admin/verbs/cluster/nodes.h"
-#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/connections/kubernetes.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 

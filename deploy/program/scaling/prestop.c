@@ -6,11 +6,11 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "deploy/config/parts/cluster_tls.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/config/connections/cluster_tls.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
-#include "deploy/config/parts/kubernetes.h"
-#include "deploy/program/launch.h"
+#include "deploy/config/connections/kubernetes.h"
+#include "deploy/program/launch/launch.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "deploy/program/scaling/leaving.h"
 #include "deploy/program/scaling/stop_check.h"

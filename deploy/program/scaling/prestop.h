@@ -1,7 +1,7 @@
 /* `pillarbox prestop`: the preStop hook of a storage pod. */
 #pragma once
 
-#include "deploy/program/commands.h"
+#include "deploy/program/launch/command.h"
 
 extern const char prestop_more[];
 

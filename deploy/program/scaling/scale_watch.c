@@ -4,7 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/connections/kubernetes.h"
 #include "deploy/program/scaling/leaving.h"
 #include "proto/base/job.h"
 #include "proto/base/log.h"

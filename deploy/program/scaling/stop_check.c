@@ -1,7 +1,7 @@
 #include "deploy/program/scaling/stop_check.h"
 
 #include "deploy/admin/verbs/calls/map_facts.h"
-#include "deploy/config/parts/kubernetes.h"
+#include "deploy/config/connections/kubernetes.h"
 #include "deploy/program/join/calls.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "proto/base/scope.h"

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "deploy/config/config_keys.h"
-#include "deploy/program/roles.h"
+#include "deploy/program/roles/roles.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

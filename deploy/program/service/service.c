@@ -4,7 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "deploy/program/roles.h"
+#include "deploy/program/roles/roles.h"
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/reload.h"

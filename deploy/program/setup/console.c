@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/tokens/console_url.h"
-#include "deploy/config/parts/open_ports.h"
+#include "deploy/config/open_ports.h"
 #include "deploy/program/setup/steps.h"
 
 #define API_UNIT "pillarbox@api.service"

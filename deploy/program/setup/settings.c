@@ -10,8 +10,8 @@
 
 #include "deploy/config/config_edit.h"
 #include "deploy/config/config_load.h"
-#include "deploy/config/parts/routing.h"
-#include "deploy/program/certificates.h"
+#include "deploy/config/connections/routing.h"
+#include "deploy/program/certificates/certificates.h"
 #include "deploy/program/setup/steps.h"
 #include "proto/base/assert.h"
 #include "proto/base/file.h"

@@ -1,7 +1,7 @@
 /* `pillarbox setup DOMAIN`: takes a running server from nothing to its first mail (README.md). */
 #pragma once
 
-#include "deploy/program/commands.h"
+#include "deploy/program/launch/command.h"
 
 #define SETUP_ARGS                                                                                                     \
     "DOMAIN [--config FILE] [--hostname NAME] [--user NAME]... [--passwords FILE] "                                    \

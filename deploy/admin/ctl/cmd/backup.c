@@ -1,6 +1,6 @@
 #include <unistd.h>
 
-#include "deploy/admin/backup/ctl_backup.h"
+#include "deploy/admin/backup/backup.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "deploy/admin/backup/ctl_backup.h"
+#include "deploy/admin/backup/backup.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "proto/base/clock.h"

@@ -1,5 +1,5 @@
-#include "deploy/admin/backup/ctl_backup.h"
-#include "deploy/admin/backup/ctl_lacks.h"
+#include "deploy/admin/backup/backup.h"
+#include "deploy/admin/backup/lacks.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_verify.h"

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/backup/ctl_owner.h"
-#include "deploy/admin/backup/ctl_store.h"
+#include "deploy/admin/backup/data_owner.h"
+#include "deploy/admin/backup/offline_store.h"
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
 #include "replication/log/kv_checked.h"

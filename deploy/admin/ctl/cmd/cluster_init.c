@@ -1,6 +1,6 @@
 #include <inttypes.h>
 
-#include "deploy/admin/backup/ctl_owner.h"
+#include "deploy/admin/backup/data_owner.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/explain.h"

@@ -1,9 +1,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "deploy/admin/backup/ctl_backup.h"
-#include "deploy/admin/backup/ctl_lacks.h"
-#include "deploy/admin/backup/ctl_restore.h"
+#include "deploy/admin/backup/backup.h"
+#include "deploy/admin/backup/lacks.h"
+#include "deploy/admin/backup/restore.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/clock.h"

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/domains/report.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/config/local_time.h"
-#include "deploy/config/parts/reports.h"
+#include "deploy/program/roles/frontend/reports.h"
 #include "proto/base/scope.h"
 #include "proto/mail/report.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "deploy/config/parts/public_site.h"
+#include "deploy/admin/zone/public_site.h"
 
 /* The texts lie in the arena or in config. ERR_INVAL, with the reason in why: one of them is not well-formed. */
 MUST_CHECK enum err verb_public_get(struct verb *v, const struct config *config, struct public_values *out,

@@ -4,7 +4,7 @@
 
 #include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/zone/zone_summary.h"
-#include "deploy/config/parts/routing.h"
+#include "deploy/config/connections/routing.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 

@@ -1,5 +1,5 @@
 extern "C" {
-#include "deploy/config/parts/cluster_tls.h"
+#include "deploy/config/connections/cluster_tls.h"
 }
 
 #include <cstring>

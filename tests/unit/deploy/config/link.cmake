@@ -1,1 +1,1 @@
-set(LINK pb_config_parts pb_boringssl)
+set(LINK pb_connections pb_boringssl)

@@ -1,5 +1,5 @@
 extern "C" {
-#include "deploy/config/parts/open_ports.h"
+#include "deploy/config/open_ports.h"
 }
 
 #include <gtest/gtest.h>

@@ -1,0 +1,192 @@
+#include "deploy/admin/backup/backup.h"
+
+#include <unistd.h>
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/config/config.h"
+#include "deploy/admin/backup/log_pin.h"
+#include "deploy/admin/backup/lacks.h"
+#include "deploy/admin/backup/backup_client.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_verify.h"
+
+enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+{
+    if (config_bytes_parse(text, out_bytes) != OK) {
+        return verb_misuse(v, p->name, VERB_BAD_SIZE);
+    }
+    return OK;
+}
+
+/* The shards that are asked for, by the map at the start. */
+struct choice {
+    const struct ctl_backup *asked;
+    const Pb__ReadMapResult *map;
+    const struct ctl_hold *hold;
+    bool *renews; /* by shard, for those of the set at the start */
+    uint32_t shards;
+};
+
+static bool shard_is_wanted(void *ctx, struct shard_id shard)
+{
+    const struct choice *v = ctx;
+    bool led = shard.v < v->map->n_leaders && v->map->leaders[shard.v] == v->asked->node;
+    return (!v->asked->one_shard || v->asked->shard == shard.v) && (v->asked->node == 0 || led);
+}
+
+static bool shard_renews(void *ctx, struct shard_id shard)
+{
+    const struct choice *c = ctx;
+    if (shard.v > c->shards || !c->renews[shard.v]) {
+        return false;
+    }
+    c->renews[shard.v] = false;
+    return true;
+}
+
+static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
+{
+    const struct choice *c = ctx;
+    verb_advise(c->asked->verb, "shard %u: %s: a new base is taken", shard.v, reason);
+}
+
+static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
+{
+    const struct choice *c = ctx;
+    struct verb *v = c->asked->verb;
+    verb_warn(v, "shard %u: a log is too short to last for one run, and %s. %s", shard.v, reason,
+              ctl_hold_explain(c->hold, &v->arena));
+}
+
+enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set)
+{
+    ctl_lacks_tell(v, set, BACKUP_NOW);
+    if (set->unsure) {
+        return verb_fail(v, ERR_STALE, NULL,
+                         "the backup is kept, but " CTL_BACKUP_UNSURE
+                         ". Add an increment of all shards: one that succeeds repairs it");
+    }
+    if (backup_set_lacks(set)) {
+        return verb_fail(v, ERR_CORRUPT, NULL,
+                         "the backup is kept, but it lacks what is damaged. Keep older backups, and see "
+                         "`pillarbox ctl restore --damaged`");
+    }
+    return OK;
+}
+
+void ctl_backup_report(const struct ctl_backup *b)
+{
+    double s = (double)(clock_perf_us() - b->began_us) / 1e6;
+    double mib = (double)b->taken.raw_bytes / 1048576.0;
+    (b->stream ? verb_advise : verb_say)(b->verb,
+                                         "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)",
+                                         (unsigned long long)b->taken.bases, (unsigned long long)b->taken.logs, mib,
+                                         (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
+}
+
+/* A backup holds all mail, hashes and keys. */
+static enum err backup_audit(const struct ctl_backup *b)
+{
+    struct arena *arena = &b->verb->arena;
+    const char *subject = "cluster";
+    if (b->one_shard) {
+        subject = arena_printf(arena, "shard %u", b->shard);
+    } else if (b->node != 0) {
+        subject = arena_printf(arena, "node %llu", (unsigned long long)b->node);
+    }
+    return verb_audit_access(b->verb, subject,
+                             arena_printf(arena, "read=%s to=%s", b->incremental ? "changes" : "all", b->dir));
+}
+
+static enum err set_open(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    struct u128 cluster;
+    memcpy(cluster.b, map->cluster_id.data, sizeof(cluster.b));
+    if (!b->incremental) {
+        b->set->cluster = cluster;
+        b->set->shards = map->shards;
+        return OK;
+    }
+    TRY(backup_dir_load(b->dir, b->set, why));
+    if (!u128_eq(&b->set->cluster, &cluster)) {
+        return EXPLAIN(why, ERR_INVAL, "%s: a backup of another cluster", b->dir);
+    }
+    return OK;
+}
+
+static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    SCOPED(ctl_link_close) struct ctl_link link = {.shared = NULL};
+    SCOPED(ctl_hold_close) struct ctl_hold *hold = NULL;
+    TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
+    TRY(ctl_hold_open(&link.verb, &hold));
+    const size_t n_before = b->set->n;
+    struct choice choice = {.asked = b, .map = map, .hold = hold, .shards = b->set->shards};
+    TRY(ctl_lacks_renewals(b->verb, b->set, &choice.renews));
+    const struct backup_take_config cfg = {.set = b->set,
+                                           .dir = b->stream ? NULL : b->dir,
+                                           .stream_fd = STDOUT_FILENO,
+                                           .incremental = b->incremental,
+                                           .logs_held = ctl_hold_is_known(hold),
+                                           .wall_ms = clock_wall_ms(clock_system()),
+                                           .level = map->cluster != NULL ? map->cluster->level : 0,
+                                           .ctx = &choice,
+                                           .wanted = shard_is_wanted,
+                                           .renews = shard_renews,
+                                           .new_base = new_base_tell,
+                                           .unsure = unsure_tell};
+    TRY(backup_take(&link.link, &cfg, &b->taken, why));
+    if (b->set->n == 0) {
+        return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
+    }
+    TRY(ctl_lacks_record(b->verb, b->set, n_before));
+    if (b->stream) {
+        return backup_take_stream_end(&cfg);
+    }
+    return OK;
+}
+
+static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    TRY(set_open(b, map, why));
+    const size_t n_before = b->set->n;
+    TRY(backup_audit(b));
+    TRY(files_take(b, map, why));
+    if (b->stream) {
+        return OK;
+    }
+    if (b->verify) {
+        struct backup_verified verified = {0};
+        TRY(backup_verify_from(b->dir, b->set, n_before, &verified, why));
+    }
+    return backup_dir_save(b->dir, b->set, why);
+}
+
+enum err ctl_backup_take(struct ctl_backup *b, struct buf *why)
+{
+    const Pb__ReadMapResult *map;
+    int lock = -1;
+    b->began_us = clock_perf_us();
+    TRY(verb_map(b->verb, &map));
+    if (map->cluster_id.len != sizeof(b->set->cluster.b) || map->shards > SHARDS_MAX) {
+        return ERR_PROTOCOL;
+    }
+    if (map->cluster != NULL && map->cluster->restoring) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster is being restored");
+    }
+    if (b->one_shard && b->shard > map->shards) {
+        return EXPLAIN(why, ERR_INVAL, "there are shards 0 (the directory) to %u", map->shards);
+    }
+    if (b->stream) {
+        return files_write(b, map, why);
+    }
+    if (!b->incremental) {
+        TRY(backup_dir_make(b->dir, why));
+    }
+    TRY(backup_dir_lock(b->dir, &lock, why));
+    enum err e = files_write(b, map, why);
+    (void)close(lock);
+    return e;
+}

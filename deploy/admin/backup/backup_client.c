@@ -1,0 +1,303 @@
+#include "deploy/admin/backup/backup_client.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include "deploy/admin/verbs/parallel.h"
+#include "deploy/config/connections/cluster_tls.h"
+#include "deploy/config/server_config.h"
+#include "deploy/program/roles/roles.h"
+#include "frontend/backend/gateway.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/schema/placement.pb-c.h"
+
+#define TIMEOUT_MS 300000      /* for a node, and for the turn of a copy */
+#define SHORT_TIMEOUT_MS 20000 /* for a full node to trim its logs */
+#define MOVES_POLL_MS 5000
+#define MOVES_MS (24 * 3600 * 1000) /* for replicas to leave a full node */
+#define RETRY_MS 200
+#define PAUSE_MS 250
+#define THREADS_A_LEADER 3
+#define THREADS_MAX 64
+/* A leader forgets a copy after 10 s, so under a rate each thread must get its batch well before. */
+#define THREAD_BYTES_PER_S_MIN (128 * 1024)
+#define WHY_BYTES_MAX 8192
+
+static void pause_us(uint64_t us)
+{
+    struct timespec ts = {.tv_sec = (time_t)(us / 1000000), .tv_nsec = (long)(us % 1000000) * 1000};
+    nanosleep(&ts, NULL);
+}
+
+static void link_pause(const struct backup_link *link)
+{
+    (void)link;
+    pause_us(PAUSE_MS * 1000);
+}
+
+/* --- calls --- */
+
+static uint64_t timeout_ms(enum method method, enum err e)
+{
+    if (e == ERR_UNAVAILABLE || e == ERR_NOT_LEADER || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_OVERLOAD ||
+        e == ERR_LOCKED || e == ERR_SHUTDOWN || e == ERR_NOMEM) {
+        return TIMEOUT_MS;
+    }
+    if (method == METHOD_RESTORE && e == ERR_FULL) {
+        return SHORT_TIMEOUT_MS;
+    }
+    return 0;
+}
+
+/* Pauses, if the call is to be repeated. */
+static bool asks_again(const struct ctl_link *l, enum method method, enum err e, uint64_t began_ms)
+{
+    if (clock_mono_ms(clock_system()) >= began_ms + timeout_ms(method, e) ||
+        __atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
+        return false;
+    }
+    pause_us(RETRY_MS * 1000);
+    return true;
+}
+
+/* A restore that finds a node full waits while replicas move, since they may be leaving that node. */
+struct space_wait {
+    uint64_t began_ms;
+    uint64_t asked_ms; /* the planner */
+    bool told;
+};
+
+static bool moves_go_on(struct ctl_link *l, struct shard_id shard, struct space_wait *w)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
+    ProtobufCMessage *reply = NULL;
+    const struct verb_exchange x = {.method = METHOD_BALANCE, .message = &req.base, .out_reply = &reply, .once = true};
+    if (now_ms < w->asked_ms + MOVES_POLL_MS || now_ms > w->began_ms + MOVES_MS) {
+        return false;
+    }
+    w->asked_ms = now_ms;
+    if (verb_exchange(&l->verb, &x) != OK || !((const Pb__ReadBalanceResult *)(const void *)reply)->busy) {
+        return false;
+    }
+    if (!w->told && now_ms >= w->began_ms + SHORT_TIMEOUT_MS) {
+        w->told = true;
+        verb_warn(&l->verb, "shard %u waits for space while replicas move (see `pillarbox ctl balance status`)",
+                  shard.v);
+    }
+    return true;
+}
+
+static void rate_keep(struct ctl_link_shared *s, size_t bytes)
+{
+    uint64_t all = __atomic_add_fetch(&s->bytes, bytes, __ATOMIC_RELAXED);
+    if (s->bytes_per_s > 0) {
+        uint64_t due_us = (uint64_t)((double)all * 1e6 / (double)s->bytes_per_s);
+        pause_us(u64_minus(due_us, clock_perf_us() - s->began_us));
+    }
+}
+
+static enum err link_call(const struct backup_link *link, struct shard_id shard, enum method method,
+                          const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+{
+    struct ctl_link *l = link->ctx;
+    uint64_t began_ms = clock_mono_ms(clock_system());
+    struct space_wait space = {.began_ms = began_ms, .asked_ms = began_ms};
+    const struct verb_exchange x = {.shard = shard,
+                                    .method = method,
+                                    .message = request,
+                                    .out_reply = out_reply,
+                                    .out_attach = attach,
+                                    .once = true};
+    enum err e;
+    if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
+        return ERR_SHUTDOWN;
+    }
+    do {
+        arena_reset(&l->verb.arena);
+        if (attach != NULL) {
+            buf_reset(attach);
+        }
+        e = verb_exchange(&l->verb, &x);
+        if (method == METHOD_RESTORE && e == ERR_FULL && moves_go_on(l, shard, &space)) {
+            began_ms = space.asked_ms;
+        }
+    } while (asks_again(l, method, e, began_ms));
+    if (attach != NULL) {
+        rate_keep(l->shared, attach->len);
+    }
+    return e;
+}
+
+enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
+{
+    const uint64_t began_ms = clock_mono_ms(clock_system());
+    enum err e;
+    do {
+        arena_reset(&l->verb.arena);
+        e = verb_map(&l->verb, out);
+    } while (asks_again(l, METHOD_MAP, e, began_ms));
+    return e;
+}
+
+static enum err link_shards(const struct backup_link *link, uint32_t *out)
+{
+    const Pb__ReadMapResult *map;
+    TRY(ctl_link_map(link->ctx, &map));
+    if (map->shards > SHARDS_MAX) {
+        return ERR_PROTOCOL;
+    }
+    *out = map->shards;
+    return OK;
+}
+
+/* --- several shards at a time --- */
+
+struct turn {
+    uint64_t key; /* its leader; then its rank among that leader's shards */
+    uint32_t shard;
+};
+
+struct round {
+    const struct ctl_link *parent;
+    struct turn *turns;
+    backup_step step;
+    void *user;
+    struct buf *why; /* only the first step that fails writes to it */
+};
+
+static void round_fini(struct round *r)
+{
+    mem_free(r->turns);
+}
+
+static int turn_compare(const void *a, const void *b)
+{
+    const struct turn *x = a;
+    const struct turn *y = b;
+    if (x->key != y->key) {
+        return (x->key > y->key) - (x->key < y->key);
+    }
+    return (x->shard > y->shard) - (x->shard < y->shard);
+}
+
+/* Every leader's first shard, then every leader's second, and so on. Returns the number of leaders. */
+static uint32_t turns_order(const Pb__ReadMapResult *map, uint32_t first, struct turn *turns, size_t n)
+{
+    uint32_t count = 0;
+    uint64_t leader = 0;
+    uint64_t rank = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        turns[i] = (struct turn){first + i < map->n_leaders ? map->leaders[first + i] : 0, first + i};
+    }
+    qsort(turns, n, sizeof(*turns), turn_compare);
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || turns[i].key != leader) {
+            leader = turns[i].key;
+            rank = 0;
+            count++;
+        }
+        turns[i].key = rank++;
+    }
+    qsort(turns, n, sizeof(*turns), turn_compare);
+    return count;
+}
+
+static enum err turn_run(struct verb *v, size_t i, void *user)
+{
+    struct round *r = user;
+    struct ctl_link l = {.link = r->parent->link, .verb = *v, .shared = r->parent->shared};
+    enum err none = OK;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    l.link.ctx = &l;
+    arena_init(&l.verb.arena, v->arena.limit_bytes);
+    enum err e = r->step(&l.link, (struct shard_id){r->turns[i].shard}, r->user, &why);
+    arena_fini(&l.verb.arena);
+    if (e != OK &&
+        __atomic_compare_exchange_n(&l.shared->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+        (void)!buf_append_slice(r->why, buf_slice(&why)); /* a courtesy */
+    }
+    return e;
+}
+
+static enum err link_each(const struct backup_link *link, uint32_t first, uint32_t last, backup_step step, void *user,
+                          struct buf *why)
+{
+    struct ctl_link *l = link->ctx;
+    struct ctl_link_shared *s = l->shared;
+    const Pb__ReadMapResult *map = &(Pb__ReadMapResult){.n_leaders = 0};
+    const size_t n = (size_t)last + 1 - first;
+    SCOPED(round_fini)
+    struct round r = {
+        .parent = l, .turns = mem_calloc(n + 1, sizeof(struct turn)), .step = step, .user = user, .why = why};
+    TRY_ALLOC(r.turns);
+    (void)!verb_map(&l->verb, &map); /* without it the order is only less good */
+    uint64_t threads = u64_min(THREADS_A_LEADER * turns_order(map, first, r.turns, n), THREADS_MAX);
+    if (s->bytes_per_s > 0) {
+        threads = u64_min(threads, s->bytes_per_s / THREAD_BYTES_PER_S_MIN + 1);
+    }
+    enum err e = verb_parallel(&l->verb, (uint32_t)threads, n, turn_run, &r);
+    enum err failed = __atomic_exchange_n(&s->failed, OK, __ATOMIC_RELAXED);
+    TRY(failed);
+    return e;
+}
+
+/* --- life --- */
+
+/* A command that was given a data directory calls other nodes with the certificate of the node that runs there, if it
+ * may read that. */
+static const struct rpc_tls *tls_find(struct ctl_link *l)
+{
+    const struct ctl *c = ctl_of(&l->verb);
+    SCOPED(config_fini) struct config cfg = {0};
+    SCOPED_BUF(quiet, WHY_BYTES_MAX);
+    if (!c->by_url && server_config_load(c->options, c->data_dir, &cfg, &quiet) == OK &&
+        cluster_tls_open(&cfg, CLUSTER_SIDE_FRONTEND, &l->own.tls, &quiet) == OK) {
+        return l->own.tls;
+    }
+    return l->verb.tls;
+}
+
+static enum err leaders_connect(struct ctl_link *l)
+{
+    const Pb__ReadMapResult *map;
+    size_t addresses = 0;
+    TRY(verb_map(&l->verb, &map));
+    for (size_t i = 0; i < map->n_nodes; i++) {
+        addresses += !map->nodes[i]->removed && map->nodes[i]->rpc[0] != '\0';
+    }
+    if (addresses <= 1) {
+        return OK;
+    }
+    (void)files_limit_raise(); /* for a connection to each node */
+    return backend_gateway_bypass(l->verb.backend, tls_find(l));
+}
+
+enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s)
+{
+    uint32_t shards;
+    TRY(verb_shards(v, &shards)); /* the copies of v then need not ask for them */
+    *l = (struct ctl_link){
+        .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
+        .verb = *v,
+        .shared = &l->own,
+        .own = {.bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
+    arena_init(&l->verb.arena, v->arena.limit_bytes);
+    l->verb.backend = NULL;
+    return leaders_connect(l);
+}
+
+void ctl_link_close(struct ctl_link *l)
+{
+    if (l->shared == NULL) {
+        return;
+    }
+    if (l->verb.backend != NULL) {
+        backend_close(l->verb.backend);
+    }
+    rpc_tls_close(l->own.tls);
+    arena_fini(&l->verb.arena);
+}

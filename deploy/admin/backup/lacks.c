@@ -1,0 +1,98 @@
+#include "deploy/admin/backup/lacks.h"
+
+#include "deploy/admin/backup/known_damage.h"
+
+#define NAMES_MAX 1000 /* of one base, in the manifest */
+
+static enum err base_record(struct verb *v, struct backup_set *set, const struct backup_entry *base,
+                            const struct ctl_damage *all)
+{
+    const struct slice file = slice_str(base->name);
+    struct ctl_damage_lines lines;
+    struct ctl_damage damage;
+    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
+    TRY(ctl_damage_lines(v, &damage, &lines));
+    for (size_t i = 0; i < lines.n; i++) {
+        if (i == NAMES_MAX) {
+            return backup_set_lack_add(set, file, slice_str("more than these"));
+        }
+        TRY(backup_set_lack_add(set, file, slice_str(lines.at[i])));
+    }
+    return OK;
+}
+
+enum err ctl_lacks_record(struct verb *v, struct backup_set *set, size_t first)
+{
+    struct ctl_damage all = {.list = NULL};
+    for (size_t i = first; i < set->n; i++) {
+        if (set->files[i].left_out == 0) {
+            continue;
+        }
+        if (all.list == NULL && ctl_damage_find(v, &all) != OK) {
+            return OK; /* the backup is worth more than its names */
+        }
+        TRY(base_record(v, set, &set->files[i], &all));
+    }
+    return OK;
+}
+
+/* Anybody may have written the manifest. */
+static void base_tell(struct verb *v, const struct backup_set *set, const struct backup_entry *base)
+{
+    struct slice rest = buf_slice(&set->lacks);
+    struct slice text;
+    verb_warn(v, "shard %u: damaged rows that the backup lacks: %llu", base->shard.v,
+              (unsigned long long)base->left_out);
+    while (backup_set_lack_next(&rest, base, &text)) {
+        const char *line = arena_slice_str(&v->arena, text);
+        if (line != NULL) {
+            verb_warn(v, "lacking: %s", verb_safe(&v->arena, line));
+        }
+    }
+}
+
+void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms)
+{
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        const struct backup_entry *base = backup_set_lacking(set, shard, until_ms);
+        if (base != NULL) {
+            base_tell(v, set, base);
+        }
+    }
+}
+
+/* Later entries may need what has been repaired, so the base would not do for them. */
+static enum err base_is_outdated(struct verb *v, const struct backup_set *set, const struct backup_entry *base,
+                                 const struct ctl_damage *all, bool *out)
+{
+    struct slice rest = buf_slice(&set->lacks);
+    struct slice text;
+    struct ctl_damage_lines lines;
+    struct ctl_damage damage;
+    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
+    TRY(ctl_damage_lines(v, &damage, &lines));
+    *out = damage.n == 0;
+    while (!*out && backup_set_lack_next(&rest, base, &text)) {
+        const char *line = arena_slice_str(&v->arena, text);
+        *out = line == NULL || !ctl_damage_lines_have(&lines, line);
+    }
+    return OK;
+}
+
+enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out)
+{
+    struct ctl_damage all = {.n = 0};
+    bool *renews = arena_calloc(&v->arena, set->shards + 1, sizeof(*renews));
+    TRY_ALLOC(renews);
+    if (backup_set_lacks(set)) {
+        TRY(ctl_damage_find(v, &all));
+    }
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        const struct backup_entry *base = backup_set_lacking(set, shard, BACKUP_NOW);
+        if (base != NULL) {
+            TRY(base_is_outdated(v, set, base, &all, &renews[shard.v]));
+        }
+    }
+    *out = renews;
+    return OK;
+}

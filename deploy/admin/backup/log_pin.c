@@ -1,0 +1,172 @@
+#include "deploy/admin/backup/log_pin.h"
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
+#include "deploy/admin/verbs/parallel.h"
+#include "proto/base/clock.h"
+#include "proto/base/job.h"
+#include "proto/base/mem.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "storage/directory/nodes.h"
+
+#define HOLD_MS 60000
+#define RENEW_MS 5000
+#define CALL_MS 2000
+#define RETRY_MS 100
+#define THREADS 32
+
+/* The likeliest cause of a trimmed log comes first. */
+enum lapse { LAPSE_OLDER, LAPSE_SPACE, LAPSE_SILENT, LAPSES };
+
+struct ctl_hold {
+    struct verb verb; /* a copy for the thread */
+    struct job job;
+    uint64_t run;
+    uint32_t hold_ms;
+    size_t n_nodes;
+    uint64_t nodes[DIR_NODES_LIVE_MAX]; /* those that are up */
+    uint64_t lapsed[LAPSES];            /* atomic: a node that did not keep its logs for this reason; 0: none */
+};
+
+static void lapse_record(struct ctl_hold *h, enum lapse lapse, uint64_t node)
+{
+    __atomic_store_n(&h->lapsed[lapse], node, __ATOMIC_RELAXED);
+}
+
+/* Without a map the nodes of the last one are asked. */
+static void nodes_find(struct ctl_hold *h)
+{
+    const Pb__ReadMapResult *map;
+    arena_reset(&h->verb.arena);
+    if (verb_map(&h->verb, &map) != OK) {
+        return;
+    }
+    h->nodes[0] = map->node; /* the first node may not have entered itself into the table yet */
+    h->n_nodes = 1;
+    for (size_t i = 0; i < map->n_nodes && h->n_nodes < DIR_NODES_LIVE_MAX; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        if (row->removed || row->claim.len == 0 || row->node == map->node) {
+            continue;
+        }
+        const char *state = verb_node_state(map, row);
+        if (strcmp(state, "down") == 0 || strcmp(state, "away") == 0) {
+            lapse_record(h, LAPSE_SILENT, row->node);
+        } else {
+            h->nodes[h->n_nodes++] = row->node;
+        }
+    }
+}
+
+static enum err node_call(struct verb *v, struct ctl_hold *h, uint64_t node)
+{
+    Pb__ReadBackupHold message = PB__READ_BACKUP_HOLD__INIT;
+    const struct backend_request req = {
+        .method = METHOD_BACKUP_HOLD, .message = &message.base, .timeout_ms = CALL_MS, .once = true, .caller = v};
+    SCOPED_REPLY(reply);
+    message.node = node;
+    message.run = h->run;
+    message.hold_ms = h->hold_ms;
+    TRY(backend_call(v->backend, &req, &v->arena, &reply));
+    if (((const Pb__ReadBackupHoldResult *)(const void *)reply.message)->short_of_space) {
+        lapse_record(h, LAPSE_SPACE, node);
+    }
+    return OK;
+}
+
+/* The node that passes the call on may have to connect first. */
+static enum err node_ask(struct verb *v, size_t i, void *user)
+{
+    struct ctl_hold *h = user;
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + CALL_MS;
+    enum err e = node_call(v, h, h->nodes[i]);
+    while (e != OK && e != ERR_UNSUPPORTED && h->hold_ms > 0 && clock_mono_ms(clock_system()) < until_ms) {
+        backend_pause(RETRY_MS);
+        e = node_call(v, h, h->nodes[i]);
+    }
+    if (e != OK) {
+        lapse_record(h, e == ERR_UNSUPPORTED ? LAPSE_OLDER : LAPSE_SILENT, h->nodes[i]);
+    }
+    return OK;
+}
+
+static enum err nodes_ask(struct ctl_hold *h)
+{
+    if (h->n_nodes == 0) {
+        return OK;
+    }
+    return verb_parallel(&h->verb, THREADS, h->n_nodes, node_ask, h);
+}
+
+static void hold_renew(void *arg)
+{
+    struct ctl_hold *h = arg;
+    while (job_sleep(&h->job, RENEW_MS) == OK) {
+        nodes_find(h);
+        (void)!nodes_ask(h); /* the hold outlasts several rounds */
+    }
+}
+
+static enum err hold_begin(struct ctl_hold *h)
+{
+    TRY(verb_audit_new(&h->verb, &h->verb.audit));
+    nodes_find(h);
+    TRY(nodes_ask(h));
+    return job_start(&h->job, "pb-hold", hold_renew, h);
+}
+
+enum err ctl_hold_open(const struct verb *v, struct ctl_hold **out)
+{
+    struct ctl_hold *h = mem_zalloc(sizeof(*h));
+    TRY_ALLOC(h);
+    h->verb = *v;
+    h->verb.audit = NULL;
+    arena_init(&h->verb.arena, v->arena.limit_bytes);
+    h->run = rng_u64(rng_system());
+    h->hold_ms = HOLD_MS;
+    enum err e = hold_begin(h);
+    if (e != OK) {
+        ctl_hold_close(&h);
+        return e;
+    }
+    *out = h;
+    return OK;
+}
+
+void ctl_hold_close(struct ctl_hold **io)
+{
+    struct ctl_hold *h = *io;
+    if (h == NULL) {
+        return;
+    }
+    job_stop(&h->job);
+    h->hold_ms = 0;
+    (void)!nodes_ask(h); /* else it ends by itself */
+    verb_audit_free(h->verb.audit);
+    arena_fini(&h->verb.arena);
+    mem_free(h);
+}
+
+bool ctl_hold_is_known(const struct ctl_hold *h)
+{
+    return __atomic_load_n(&h->lapsed[LAPSE_OLDER], __ATOMIC_RELAXED) == 0;
+}
+
+const char *ctl_hold_explain(const struct ctl_hold *h, struct arena *arena)
+{
+    static const char *const texts[LAPSES] = {
+        [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which keeps no log for a backup: upgrade "
+                        "it, or raise storage.sole_log on a single node, else storage.log_size, storage.log_entries or "
+                        "storage.log_retention",
+        [LAPSE_SPACE] = "has too little disk space to keep its logs: free some",
+        [LAPSE_SILENT] = "could not be asked to keep its logs: see `pillarbox ctl cluster status`",
+    };
+    for (size_t i = 0; i < LAPSES; i++) {
+        const unsigned long long node = __atomic_load_n(&h->lapsed[i], __ATOMIC_RELAXED);
+        const char *text = node == 0 ? NULL : arena_printf(arena, "Node %llu %s", node, texts[i]);
+        if (text != NULL) {
+            return text;
+        }
+    }
+    return "A new replica may have come to lead it, or a disk was short of space";
+}

@@ -1,0 +1,54 @@
+#include "deploy/admin/backup/mail_side.h"
+
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
+#include "storage/method/method.h"
+#include "storage/method/node_info.h"
+
+#define REPLY_BYTES_MAX ((size_t)1 << 20)
+
+/* So a page of messages leaves out the content that the backup lacks. */
+static bool never_repairs(void *ctx, struct shard_id shard)
+{
+    (void)ctx;
+    (void)shard;
+    return false;
+}
+
+static enum err saved_call(const struct mail_side *s, enum method method, struct slice packed,
+                           ProtobufCMessage **out_reply, struct buf *attach)
+{
+    static const struct node_info node = {.is_repairing = never_repairs};
+    struct read_context rc = {
+        .txn = s->saved, .node = &node, .shard = s->shard, .deadline_ms = UINT64_MAX, .arena = s->arena};
+    memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
+    SCOPED_BUF(meta, REPLY_BYTES_MAX);
+    SCOPED_BUF(ignored, REPLY_BYTES_MAX);
+    TRY(storage_method_run(&rc, method, packed, &meta, attach == NULL ? &ignored : attach));
+    return pb_unpack(method_info(method)->reply, buf_slice(&meta), s->arena, out_reply);
+}
+
+enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
+                        struct slice body, ProtobufCMessage **out_reply, struct buf *attach)
+{
+    if (attach != NULL) {
+        buf_reset(attach);
+    }
+    if (s->saved == NULL) {
+        const struct verb_exchange x = {.shard = s->shard,
+                                        .account = s->account,
+                                        .method = method,
+                                        .message = message,
+                                        .attach = body,
+                                        .out_reply = out_reply,
+                                        .out_attach = attach,
+                                        .needs = s->encoder != NULL ? FEATURE_PACKED : FEATURE_NONE};
+        arena_reset(&s->verb->arena);
+        return verb_exchange(s->verb, &x);
+    }
+    size_t n = protobuf_c_message_get_packed_size(message);
+    uint8_t *packed = arena_alloc(s->arena, n + 1);
+    TRY_ALLOC(packed);
+    protobuf_c_message_pack(message, packed);
+    return saved_call(s, method, slice_make(packed, n), out_reply, attach);
+}

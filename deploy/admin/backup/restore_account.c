@@ -1,0 +1,284 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "deploy/admin/backup/restore.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+#include "storage/backup/restore/backup_account.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/verbs/accounts/account.h"
+
+#define ARENA_BYTES (64 * 1024 * 1024)
+
+struct account_run {
+    struct verb *verb;
+    const struct backup_set *set;
+    const struct restore_asked *asked;
+    struct ctl_tmp_store store;
+    struct arena arena; /* of replies from the backup */
+    struct arena names;
+    struct mail_side from;
+    struct mail_side to;
+    bool has_shares; /* the cluster has FEATURE_SHARES */
+    struct buf why;
+};
+
+static enum err restore_account_explain(struct account_run *r, enum err e, const char *what, const char *name)
+{
+    if (r->why.len == 0) {
+        enum err ignored = buf_printf(&r->why, "%s%s%s", what, name[0] != '\0' ? " " : "", name);
+        (void)ignored; /* the error is enough */
+    }
+    return e;
+}
+
+/* --- the backup's side --- */
+
+static void store_remove(struct account_run *r)
+{
+    if (r->from.saved != NULL) {
+        kv_abort(r->from.saved);
+    }
+    ctl_tmp_store_remove(&r->store);
+}
+
+static enum err from_open(struct account_run *r)
+{
+    struct backup_account_config cfg = {
+        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = ctl_of(r->verb)->dedupe_ms};
+    struct backup_account found;
+    enum err e = backup_account_find(&cfg, slice_str(r->asked->account), &found, &r->why);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        return restore_account_explain(r, e, "no such account in the backup at that time:", r->asked->account);
+    }
+    TRY(e);
+    TRY(ctl_tmp_store_open(r->verb, r->asked->tmp, &r->store, &r->why));
+    cfg.kv = r->store.kv;
+    e = backup_account_fill(&cfg, &found, &r->why);
+    if (e == ERR_NOTFOUND) {
+        return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
+    }
+    TRY(e);
+    r->from.account = found.account;
+    r->from.shard = found.shard;
+    memcpy(r->from.prefix, found.prefix, sizeof(found.prefix));
+    return kv_begin(r->store.kv, false, &r->from.saved);
+}
+
+/* --- folders --- */
+
+struct folder {
+    char *name;
+    uint64_t mailbox;
+    bool subscribed;
+};
+
+struct folders {
+    struct folder *list; /* mem_free; names lie in the run's arena */
+    size_t n;
+};
+
+static enum err folder_add(struct account_run *r, struct folders *all, const Pb__MailboxInfo *m)
+{
+    if (m->noselect || m->nonexistent) {
+        return OK;
+    }
+    struct folder *more = mem_realloc(all->list, (all->n + 1) * sizeof(*more));
+    TRY_ALLOC(more);
+    all->list = more;
+    more[all->n] = (struct folder){
+        .name = arena_dup(&r->names, m->name, strlen(m->name) + 1), .mailbox = m->mailbox, .subscribed = m->subscribed};
+    if (more[all->n++].name == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err folders_page(struct account_run *r, Pb__ReadMailboxes *req, struct folders *all)
+{
+    ProtobufCMessage *reply = NULL;
+    arena_reset(&r->arena);
+    TRY(mail_side_call(&r->from, METHOD_MAILBOXES, &req->base, slice_str(""), &reply, NULL));
+    const Pb__ReadMailboxesResult *page = (const Pb__ReadMailboxesResult *)(const void *)reply;
+    for (size_t i = 0; i < page->n_mailboxes; i++) {
+        TRY(folder_add(r, all, page->mailboxes[i]));
+    }
+    req->from = page->next;
+    req->after.data = arena_dup(&r->names, page->last.data, page->last.len);
+    req->after.len = req->after.data == NULL ? 0 : page->last.len; /* `from` alone will do */
+    return OK;
+}
+
+static enum err folders_list(struct account_run *r, struct folders *all)
+{
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    req.account = r->from.account.v;
+    do {
+        enum err e = folders_page(r, &req, all);
+        if (e == ERR_NOTFOUND) {
+            return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
+        }
+        if (e != OK) {
+            return e;
+        }
+    } while (req.from != 0);
+    return OK;
+}
+
+static bool restore_account_wanted(const struct account_run *r, const struct folder *f)
+{
+    const char *only = r->asked->mailbox;
+    return only == NULL || strcmp(f->name, only) == 0 ||
+           (strcasecmp(f->name, "INBOX") == 0 && strcasecmp(only, "INBOX") == 0);
+}
+
+/* The folder may have been private, so it does not get its parent's rights. */
+static enum err folder_make(struct account_run *r, const struct folder *f, const char *name)
+{
+    Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;
+    Pb__OpMailboxSubscribe subscribe = PB__OP_MAILBOX_SUBSCRIBE__INIT;
+    create.account = r->to.account.v;
+    create.name = (char *)(uintptr_t)name;
+    create.no_rights = r->has_shares;
+    verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
+    enum err e = mail_side_call(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
+    if (e == ERR_EXISTS) {
+        e = OK;
+    }
+    if (e != OK) {
+        return e;
+    }
+    if (f->subscribed) {
+        subscribe.account = r->to.account.v;
+        subscribe.name = create.name;
+        subscribe.subscribed = true;
+        e = mail_side_call(&r->to, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, slice_str(""), NULL, NULL);
+    }
+    return e;
+}
+
+static enum err entries_restore(struct account_run *r, const char *from_name, const char *to_name)
+{
+    enum err e = ctl_restore_metadata(&r->from, from_name, &r->to, to_name);
+    if (e != OK) {
+        return restore_account_explain(r, e, "the entries of METADATA", to_name);
+    }
+    return OK;
+}
+
+static enum err folder_restore(struct account_run *r, const struct folder *f)
+{
+    struct mail_counts counts = {0};
+    const char *prefix = r->asked->prefix;
+    char *name = arena_printf(&r->names, "%s%s%s", prefix, prefix[0] != '\0' ? "/" : "", f->name);
+    TRY_ALLOC(name);
+    enum err e = folder_make(r, f, name);
+    if (e != OK) {
+        return restore_account_explain(r, e, "the folder cannot be made:", name);
+    }
+    e = ctl_restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
+    verb_say(r->verb, "%s\t%llu restored\t%llu already there\t%llu bytes", verb_safe(&r->names, name),
+             (unsigned long long)counts.messages, (unsigned long long)counts.there, (unsigned long long)counts.bytes);
+    verb_flush(r->verb);
+    if (e != OK) {
+        return restore_account_explain(r, e, "in", name);
+    }
+    return entries_restore(r, f->name, name);
+}
+
+static void folders_fini(struct folders *all)
+{
+    mem_free(all->list);
+}
+
+static enum err folders_restore(struct account_run *r)
+{
+    SCOPED(folders_fini) struct folders all = {0};
+    size_t n = 0;
+    TRY(folders_list(r, &all));
+    for (size_t i = 0; i < all.n; i++) {
+        if (restore_account_wanted(r, &all.list[i])) {
+            TRY(folder_restore(r, &all.list[i]));
+            n++;
+        }
+    }
+    if (n == 0) {
+        return restore_account_explain(r, ERR_NOTFOUND, "no such mailbox in the backup at that time:",
+                                       r->asked->mailbox == NULL ? "" : r->asked->mailbox);
+    }
+    if (r->asked->mailbox == NULL) {
+        return entries_restore(r, "", "");
+    }
+    return OK;
+}
+
+/* --- the whole --- */
+
+static enum err encoder_open(struct mail_side *to)
+{
+    enum err e = verb_require(to->verb, FEATURE_PACKED);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    return pack_encoder_new(&to->encoder);
+}
+
+static enum err shares_find(struct account_run *r)
+{
+    enum err e = verb_require(r->verb, FEATURE_SHARES);
+    r->has_shares = e == OK;
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err restore_account_run(struct account_run *r)
+{
+    enum err e = verb_account(r->verb, r->asked->to, &r->to.shard, &r->to.account);
+    if (e != OK) {
+        return restore_account_explain(r, e,
+                                       e == ERR_NOTFOUND
+                                           ? "there is no such account to restore to (make it, or name one by --to):"
+                                           : "the account to restore to:",
+                                       r->asked->to);
+    }
+    TRY(from_open(r));
+    TRY(encoder_open(&r->to));
+    TRY(shares_find(r));
+    TRY(folders_restore(r));
+    if (r->asked->mailbox != NULL) {
+        return OK;
+    }
+    e = ctl_restore_scripts(&r->from, &r->to);
+    if (e != OK) {
+        return restore_account_explain(r, e, "the mail is restored, but not all Sieve scripts", "");
+    }
+    return OK;
+}
+
+enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+{
+    struct account_run r = {.verb = v, .set = set, .asked = a};
+    r.from.verb = r.to.verb = v;
+    r.from.user = a->account;
+    r.to.user = a->to;
+    r.from.arena = &r.arena;
+    buf_init(&r.why, 8192);
+    arena_init(&r.arena, ARENA_BYTES);
+    arena_init(&r.names, ARENA_BYTES);
+    enum err e = restore_account_run(&r);
+    if (e != OK) {
+        ctl_fail_with_error(v, e, &r.why);
+    }
+    store_remove(&r);
+    pack_encoder_free(r.to.encoder);
+    arena_fini(&r.arena);
+    arena_fini(&r.names);
+    buf_fini(&r.why);
+    return e;
+}

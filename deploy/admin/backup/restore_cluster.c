@@ -1,0 +1,262 @@
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "deploy/admin/backup/data_owner.h"
+#include "deploy/admin/backup/restore.h"
+#include "deploy/admin/backup/offline_store.h"
+#include "deploy/program/join/join.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "replication/volume_owner.h"
+#include "replication/log/kv_checked.h"
+#include "storage/backup/backup_io.h"
+#include "storage/backup/restore/backup_restore.h"
+#include "storage/kv/kv_lmdb.h"
+#include "storage/node/local/node_dir.h"
+#include "deploy/admin/ctl/ctl.h"
+
+/* A file with the new cluster's id. It tells the store of a killed restore from one that has lost its node.id. */
+#define UNFINISHED "restore.unfinished"
+
+static enum err owner_put(struct kv *kv, const struct node_identity *id)
+{
+    const struct volume_owner owner = {.cluster = id->cluster, .node = id->node};
+    struct kv_txn *t;
+    TRY(kv_begin(kv, true, &t));
+    enum err e = volume_owner_put(t, &owner);
+    if (e != OK) {
+        kv_abort(t);
+        return e;
+    }
+    return kv_commit(t);
+}
+
+static enum err restore_cluster_fill(struct verb *v, struct kv *kv, const struct node_identity *id,
+                                     const struct backup_set *set, const struct restore_asked *a,
+                                     struct backup_restored *totals, struct buf *why)
+{
+    const struct backup_restore_config cfg = {.set = set,
+                                              .dir = a->from,
+                                              .kv = kv,
+                                              .node = id->node,
+                                              .until_ms = a->until_ms,
+                                              .dedupe_ms = ctl_of(v)->dedupe_ms,
+                                              .new_cluster = true};
+    TRY(owner_put(kv, id));
+    return backup_restore_cluster(&cfg, totals, why);
+}
+
+/* Deletes the store in the directory, which no process has open, and leaves the directory. */
+static void store_files_remove(const char *dir)
+{
+    static const char *const files[] = {"volume.mdb", "volume.mdb-wal0", "volume.mdb-wal1", "volume.mdb-checkpoint",
+                                        "volume.mdb-lock"};
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char path[1200];
+        snprintf(path, sizeof(path), "%s/%s", dir, files[i]);
+        (void)unlink(path);
+    }
+}
+
+enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_store *out, struct buf *why)
+{
+    char path[1100];
+    snprintf(out->dir, sizeof(out->dir), "%s/pillarbox-restore-XXXXXX", parent);
+    if (mkdtemp(out->dir) == NULL) {
+        out->dir[0] = '\0';
+        return EXPLAIN(why, ERR_IO, "%s %s", parent, strerror(errno));
+    }
+    snprintf(path, sizeof(path), "%s/volume.mdb", out->dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
+    return kv_lmdb_open(&kc, &out->kv, why);
+}
+
+void ctl_tmp_store_remove(struct ctl_tmp_store *s)
+{
+    if (s->kv != NULL) {
+        kv_close(s->kv);
+    }
+    if (s->dir[0] != '\0') {
+        store_files_remove(s->dir);
+        (void)rmdir(s->dir);
+    }
+}
+
+static enum err restore_cluster_store(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
+                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
+{
+    char path[1200];
+    struct kv *kv;
+    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
+    TRY(ctl_store_open(&kc, &kv, why));
+    enum err e = a->has_damaged_rows ? kv_checked_start(kv) : OK; /* only a row with a checksum can be damaged */
+    if (e == OK) {
+        e = restore_cluster_fill(v, kv, id, set, a, totals, why);
+    }
+    kv_close(kv);
+    id->level = totals->level;
+    return e;
+}
+
+/* --- restores that were killed --- */
+
+static const char *unfinished_path(const char *dir, char out[BACKUP_PATH_BYTES_MAX])
+{
+    snprintf(out, BACKUP_PATH_BYTES_MAX, "%s/" UNFINISHED, dir);
+    return out;
+}
+
+static void unfinished_remove(const char *dir)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    (void)unlink(unfinished_path(dir, path));
+}
+
+static enum err unfinished_write(const char *dir, const struct node_identity *id, struct buf *why)
+{
+    char hex[33];
+    int fd;
+    u128_hex(&id->cluster, hex);
+    TRY(backup_io_create(dir, UNFINISHED, &fd, why));
+    enum err wrote = backup_fd_write(&fd, slice_str(hex));
+    TRY(backup_io_done(fd));
+    TRY(wrote);
+    return backup_io_dir_sync(dir, why);
+}
+
+/* Deletes what a killed restore has left. True: it had only the file UNFINISHED left to remove. */
+static bool unfinished_settle(const char *dir)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct node_identity id;
+    struct u128 cluster;
+    SCOPED_BUF(text, 8192);
+    SCOPED_BUF(quiet, 8192);
+    if (file_read(unfinished_path(dir, path), &text, NULL) != OK) {
+        return false;
+    }
+    enum err e = node_dir_read(dir, &id, &quiet);
+    if (e == ERR_NOTFOUND) { /* the file stays, so that a node which waits here goes on waiting */
+        store_files_remove(dir);
+        return false;
+    }
+    unfinished_remove(dir);
+    return e == OK && u128_from_hex(buf_slice(&text), &cluster) == OK && u128_eq(&cluster, &id.cluster);
+}
+
+/* --- the restore --- */
+
+/* Nodes that start by themselves would join either cluster. Without them an operator may well restore a copy. */
+static enum err others_check(struct verb *v, struct buf *why)
+{
+    SCOPED(config_fini) struct config cfg = {0};
+    TRY(verb_config(v, &cfg));
+    if (!join_is_automatic(&cfg)) {
+        return OK;
+    }
+    TRY(join_no_cluster_check(&cfg, why));
+    if (strcmp(cfg.cluster_start, "auto") == 0) {
+        verb_warn(v,
+                  "the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
+                  "command waits for their cluster, and gives each node its share",
+                  ctl_of(v)->data_dir);
+    }
+    return OK;
+}
+
+/* node.id is written last, so that an incomplete directory belongs to no node. The node may be waiting in the
+ * directory, and may have set the data of a removed node aside there. */
+static enum err restore_cluster_make(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
+                                     struct node_identity *id, struct backup_restored *totals, struct buf *why)
+{
+    static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "relays", "removed-*", NULL};
+    TRY(backup_dir_check_empty(ctl_of(v)->data_dir, ignored, why));
+    TRY(others_check(v, why));
+    TRY(unfinished_write(ctl_of(v)->data_dir, id, why));
+    enum err e = restore_cluster_store(v, set, a, id, totals, why);
+    if (e == OK) {
+        TRY(node_dir_restored(ctl_of(v)->data_dir, id, why));
+    } else if (e != ERR_LOCKED) { /* then the store is that of another process */
+        store_files_remove(ctl_of(v)->data_dir);
+    }
+    unfinished_remove(ctl_of(v)->data_dir);
+    return e;
+}
+
+void ctl_restore_say_queue(struct verb *v, const struct backup_restored *totals)
+{
+    if (totals->queue_stopped) {
+        verb_say(v, "The queue is stopped: no mail leaves until `pillarbox ctl queue start`.");
+    }
+    if (totals->queued > 0) {
+        verb_say(v,
+                 "Queued messages, which may have been sent since: %llu. `pillarbox ctl queue list` shows them, and "
+                 "`queue drop` removes them.",
+                 (unsigned long long)totals->queued);
+    }
+}
+
+void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us)
+{
+    double s = (double)(clock_perf_us() - began_us) / 1e6;
+    double mib = (double)totals->bytes / 1048576.0;
+    verb_say(v, "%s: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)", what,
+             (unsigned long long)totals->rows, (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
+    ctl_restore_say_queue(v, totals);
+    if (totals->broken > 0) {
+        verb_warn(v,
+                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. "
+                  "`pillarbox ctl scrub start` finds the messages, and `scrub status` names them",
+                  (unsigned long long)totals->broken);
+    }
+    if (totals->lost > 0) {
+        verb_warn(v,
+                  "accounts that were moving, and that no shard has at this time: %llu, such as %s. Make them anew, "
+                  "and restore each with --account and another --until",
+                  (unsigned long long)totals->lost, totals->lost_name);
+    }
+}
+
+static enum err restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
+                                       struct buf *why)
+{
+    const char *dir = ctl_of(v)->data_dir;
+    struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
+    struct backup_restored totals = {0};
+    char hex[33];
+    char what[BACKUP_PATH_BYTES_MAX + 100];
+    uint64_t began_us = clock_perf_us();
+    if (unfinished_settle(dir)) {
+        verb_say(v, "%s: the restore before this one was complete", dir);
+        return OK;
+    }
+    enum err e = restore_cluster_make(v, set, a, &id, &totals, why);
+    ctl_owner_keep(dir);
+    TRY(e);
+    u128_hex(&id.cluster, hex);
+    snprintf(what, sizeof(what), "%s: cluster %s, node 1, %u shards", dir, hex, id.shards);
+    ctl_restore_say(v, what, &totals, began_us);
+    return OK;
+}
+
+enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+{
+    const char *dir = ctl_of(v)->data_dir;
+    int lock = -1;
+    SCOPED_BUF(why, 8192);
+    if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
+        return verb_fail(v, ERR_IO, NULL, "%s: %s", dir, strerror(errno));
+    }
+    TRY(verb_fail_why(v, backup_dir_lock(dir, &lock, &why), &why));
+    enum err e = restore_cluster_locked(v, set, a, &why);
+    (void)close(lock);
+    return verb_fail_why(v, e, &why);
+}

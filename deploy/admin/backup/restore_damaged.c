@@ -1,0 +1,232 @@
+/* Puts good copies of damaged bodies and rows back in their places, so UIDs and flags stay. A node takes only what it
+ * needs, so an offer does no harm. */
+#include "deploy/admin/backup/known_damage.h"
+#include "deploy/admin/backup/restore.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_chains.h"
+#include "storage/backup/restore/backup_damaged.h"
+#include "storage/mailbox/pb.h"
+
+#define WHY_BYTES_MAX 8192
+#define POLL_MS 100
+#define POLLS_MAX 20 /* for the nodes to take the offers from one file */
+
+struct repair_run {
+    struct verb *verb;
+    const char *tmp;
+    struct u128 cluster;
+    struct ctl_damage damage; /* as the nodes said last; in the verb's arena */
+    bool has_own;             /* a backup of this cluster was found */
+    /* The file in hand. */
+    const char *dir;
+    struct shard_id shard;
+    bool offered;
+};
+
+static bool is_in_hand(const struct repair_run *m, size_t i)
+{
+    return m->damage.list[i]->has_shard && m->damage.list[i]->shard == m->shard.v;
+}
+
+/* A node's damage lies together in the list. */
+static enum err rows_offer(void *ctx, struct slice rows)
+{
+    struct repair_run *m = ctx;
+    Pb__ReadScrub req = PB__READ_SCRUB__INIT;
+    uint64_t node = 0;
+    req.action = PB__READ_SCRUB__ACTION__OFFER;
+    req.shard = m->shard.v;
+    req.rows = pb_bytes(rows);
+    for (size_t i = 0; i < m->damage.n; i++) {
+        if (is_in_hand(m, i) && m->damage.nodes[i] != node) {
+            const char *what = arena_printf(&m->verb->arena, "shard=%u from=%s", m->shard.v, m->dir);
+            node = m->damage.nodes[i];
+            m->offered = true;
+            TRY(verb_scrub_order(m->verb, node, &req, what, NULL));
+        }
+    }
+    return OK;
+}
+
+static bool shard_is_damaged(const struct repair_run *m)
+{
+    for (size_t i = 0; i < m->damage.n; i++) {
+        if (is_in_hand(m, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err repairs_await(struct repair_run *m)
+{
+    for (int i = 0; i < POLLS_MAX && m->offered && shard_is_damaged(m); i++) {
+        backend_pause(POLL_MS);
+        arena_reset(&m->verb->arena);
+        TRY(ctl_damage_find(m->verb, &m->damage));
+    }
+    return OK;
+}
+
+/* Another file may have what this one has not. */
+static enum err file_search(struct repair_run *m, const struct backup_input *in, const struct backup_entry *file)
+{
+    const struct backup_damaged wanted = {.damage = m->damage.list, .n = m->damage.n, .ctx = m, .found = rows_offer};
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    m->dir = in->dir;
+    m->shard = file->shard;
+    m->offered = false;
+    const enum err e = backup_damaged_find(in, file, &wanted, &why);
+    if (e != OK && why.len > 0) {
+        verb_warn(m->verb, "%.*s", (int)why.len, (const char *)buf_slice(&why).p);
+    } else if (e != OK) {
+        verb_warn(m->verb, "%s/%s: %s", in->dir, file->name, err_text(e));
+    }
+    return repairs_await(m);
+}
+
+static enum err shard_replay(struct repair_run *m, const struct backup_set *set, struct buf *why)
+{
+    const struct backup_damaged wanted = {.damage = m->damage.list, .n = m->damage.n, .ctx = m, .found = rows_offer};
+    SCOPED(ctl_tmp_store_remove) struct ctl_tmp_store store = {.kv = NULL};
+    TRY(ctl_tmp_store_open(m->verb, m->tmp, &store, why));
+    const struct backup_restore_config cfg = {.set = set,
+                                              .dir = m->dir,
+                                              .kv = store.kv,
+                                              .node = {1},
+                                              .until_ms = BACKUP_NOW,
+                                              .dedupe_ms = ctl_of(m->verb)->dedupe_ms};
+    return backup_damaged_replay(&cfg, m->shard, &wanted, why);
+}
+
+/* A row that has changed since the base is in no file. */
+static enum err shard_search(struct repair_run *m, const struct backup_set *set, struct shard_id shard)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (!backup_damaged_has_state(m->damage.list, m->damage.n, shard)) {
+        return OK;
+    }
+    m->shard = shard;
+    m->offered = false;
+    const enum err e = shard_replay(m, set, &why);
+    if (e != OK) {
+        verb_warn(m->verb, "%s: shard %u: %s. %.*s", m->dir, shard.v, err_text(e), (int)why.len,
+                  (const char *)buf_slice(&why).p);
+    }
+    return repairs_await(m);
+}
+
+static enum err set_search(struct repair_run *m, const char *dir, const struct backup_set *set)
+{
+    const struct backup_input in = {.set = set, .dir = dir, .until_ms = BACKUP_NOW};
+    if (!u128_eq(&set->cluster, &m->cluster)) {
+        return OK;
+    }
+    m->has_own = true;
+    for (size_t i = set->n; i > 0 && m->damage.n > 0; i--) {
+        TRY(file_search(m, &in, &set->files[i - 1]));
+    }
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        TRY(shard_search(m, set, shard));
+    }
+    return OK;
+}
+
+static enum err chain_search(struct repair_run *m, const char *dir)
+{
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (backup_dir_load(dir, &set, &why) != OK) {
+        verb_warn(m->verb, "%.*s", (int)why.len, (const char *)buf_slice(&why).p);
+        return OK;
+    }
+    return set_search(m, dir, &set);
+}
+
+static enum err backups_search(struct repair_run *m, const char *from, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct backup_chains chains;
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    SCOPED_BUF(quiet, WHY_BYTES_MAX);
+    const enum err e = backup_dir_load(from, &set, why);
+    if (e != ERR_NOTFOUND || backup_chains_list(from, &chains, &quiet) != OK || chains.n == 0) {
+        TRY(e);
+        return set_search(m, from, &set);
+    }
+    buf_reset(why);
+    for (size_t i = 0; i < chains.n && (m->damage.n > 0 || !m->has_own); i++) {
+        TRY(chain_search(m, backup_chain_path(from, chains.began_s[i], path)));
+    }
+    return OK;
+}
+
+/* The lines outlast the verb's arena. */
+static enum err lines_keep(struct arena *arena, struct ctl_damage_lines *io)
+{
+    io->at = arena_dup(arena, io->at, (io->n + 1) * sizeof(*io->at));
+    for (size_t i = 0; io->at != NULL && i < io->n; i++) {
+        io->at[i] = arena_strdup(arena, io->at[i]);
+        TRY_ALLOC(io->at[i]);
+    }
+    TRY_ALLOC(io->at);
+    return OK;
+}
+
+static enum err outcome_say(struct repair_run *m, const struct ctl_damage_lines *before, struct buf *why)
+{
+    struct ctl_damage_lines after;
+    if (m->damage.silent != 0) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "node %llu does not say what is damaged: run this again",
+                       (unsigned long long)m->damage.silent);
+    }
+    TRY(ctl_damage_lines(m->verb, &m->damage, &after));
+    for (size_t i = 0; i < before->n; i++) {
+        if (!ctl_damage_lines_have(&after, before->at[i])) {
+            verb_say(m->verb, "restored: %s", before->at[i]);
+        }
+    }
+    for (size_t i = 0; i < after.n; i++) {
+        verb_say(m->verb, "still damaged: %s", after.at[i]);
+    }
+    if (after.n > 0) {
+        return EXPLAIN(why, ERR_CORRUPT,
+                       "some damage is left: add an increment to the newest backup, or try an older one");
+    }
+    if (before->n == 0) {
+        verb_say(m->verb, "No node knows of damage. `pillarbox ctl scrub start` looks for it.");
+    }
+    return OK;
+}
+
+static enum err damage_restore(struct repair_run *m, const char *from, struct buf *why)
+{
+    const Pb__ReadMapResult *map;
+    struct ctl_damage_lines before;
+    SCOPED_ARENA(kept, m->verb->arena.limit_bytes);
+    TRY(verb_map(m->verb, &map));
+    if (map->cluster_id.len != sizeof(m->cluster.b)) {
+        return ERR_PROTOCOL;
+    }
+    memcpy(m->cluster.b, map->cluster_id.data, sizeof(m->cluster.b));
+    TRY(ctl_damage_find(m->verb, &m->damage));
+    TRY(ctl_damage_lines(m->verb, &m->damage, &before));
+    TRY(lines_keep(&kept, &before));
+    TRY(backups_search(m, from, why));
+    if (!m->has_own) {
+        return EXPLAIN(why, ERR_INVAL, "%s: no backup of this cluster", from);
+    }
+    return outcome_say(m, &before, why);
+}
+
+enum err ctl_restore_damaged(struct verb *v, const struct restore_asked *a)
+{
+    struct repair_run m = {.verb = v, .tmp = a->tmp};
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    const enum err e = damage_restore(&m, a->from, &why);
+    if (why.len == 0) {
+        return e;
+    }
+    return verb_fail_why(v, e, &why);
+}

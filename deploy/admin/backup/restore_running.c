@@ -1,0 +1,188 @@
+/* Restores a backup into a running, empty cluster (storage/backup/restore/backup_load.h). */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/cluster/growth.h"
+#include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/admin/verbs/parallel.h"
+#include "deploy/admin/backup/restore.h"
+#include "deploy/admin/backup/restore_fit.h"
+#include "frontend/backend/backend_node.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "storage/backup/restore/backup_load.h"
+#include "deploy/admin/ctl/ctl.h"
+
+#define MIB_SHIFT 20
+#define MEMBERS_MS 900000 /* to wait for --nodes */
+#define MEMBERS_POLL_MS 1000
+#define END_MS 15000 /* for all nodes to hear of the end */
+#define END_POLL_MS 50
+#define END_CALL_MS 1000
+
+struct running {
+    struct verb *verb;
+    const struct backup_set *set;
+    const struct restore_asked *asked;
+    struct ctl_link link;
+    struct verb_progress progress;
+    uint64_t bytes; /* atomic */
+};
+
+static struct restore_sizes sizes_of(const struct running *r, const uint64_t *bytes)
+{
+    return (struct restore_sizes){.bytes = bytes, .shards = r->set->shards, .force = r->asked->force};
+}
+
+static enum err on_admit(void *ctx, const uint64_t *bytes, struct buf *why)
+{
+    struct running *r = ctx;
+    const struct restore_sizes sizes = sizes_of(r, bytes);
+    return ctl_restore_fit_check(&r->link, &sizes, why);
+}
+
+static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
+{
+    struct running *r = ctx;
+    const struct restore_sizes sizes = sizes_of(r, bytes);
+    uint64_t all = 0;
+    uint32_t shards;
+    TRY(r->link.link.shards(&r->link.link, &shards));
+    enum err e = OK;
+    if (shards < sizes.shards) {
+        e = verb_shards_grow(r->verb, sizes.shards);
+    }
+    if (e != OK) {
+        return EXPLAIN(why, e, "the cluster has %u shards, and cannot get the backup's %u: %s", shards, sizes.shards,
+                       err_text(e));
+    }
+    for (uint32_t i = 0; i <= sizes.shards; i++) {
+        all += bytes[i];
+    }
+    r->bytes = 0;
+    r->progress = verb_progress_begin(r->verb, "MiB restored", (size_t)(all >> MIB_SHIFT));
+    return ctl_restore_fit_place(&r->link, &sizes, why);
+}
+
+static void on_progress(void *ctx, uint64_t bytes)
+{
+    struct running *r = ctx;
+    uint64_t before = __atomic_fetch_add(&r->bytes, bytes, __ATOMIC_RELAXED);
+    verb_progress_add(&r->progress, (size_t)(((before + bytes) >> MIB_SHIFT) - (before >> MIB_SHIFT)));
+}
+
+static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
+{
+    const struct running *r = ctx;
+    verb_warn(r->verb, "shard %u waits for node %llu to catch up", shard.v, (unsigned long long)node.v);
+}
+
+/* A node opens its socket when it has a cluster. */
+static bool socket_is_missing(const struct verb *v)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    snprintf(path, sizeof(path), "%s/ctl.sock", ctl_of(v)->data_dir);
+    return !ctl_of(v)->by_url && access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* Nodes that start by themselves may have no cluster yet, or not have joined it. */
+static enum err members_await(struct running *r, struct buf *why)
+{
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
+    size_t members = 0;
+    if (r->asked->nodes > 0 && socket_is_missing(r->verb)) {
+        verb_warn(r->verb, "waits for a node in %s to start and have a cluster", ctl_of(r->verb)->data_dir);
+    }
+    while (members < r->asked->nodes) {
+        const Pb__ReadMapResult *map;
+        if (clock_mono_ms(clock_system()) > until_ms) {
+            return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
+        }
+        arena_reset(&r->verb->arena);
+        if (!socket_is_missing(r->verb) && verb_map(r->verb, &map) == OK) {
+            members = verb_members(map);
+        }
+        if (members < r->asked->nodes) {
+            backend_pause(MEMBERS_POLL_MS);
+        }
+    }
+    return OK;
+}
+
+/* node 0: the one that the command calls. A node that does not answer is not waited for. */
+static bool node_is_restoring(struct running *r, uint64_t node)
+{
+    struct verb *v = &r->link.verb;
+    const Pb__ReadMapResult *map;
+    Pb__MapSince nothing = PB__MAP_SINCE__INIT;
+    Pb__ReadMap head = PB__READ_MAP__INIT;
+    head.since = &nothing;
+    const struct backend_node_request req = {
+        .node = node, .method = METHOD_MAP, .message = &head.base, .timeout_ms = END_CALL_MS};
+    SCOPED_REPLY(reply);
+    arena_reset(&v->arena);
+    if (node == 0) {
+        return verb_map(v, &map) == OK && verb_is_restoring(map);
+    }
+    return backend_node_call(v->backend, &req, &v->arena, &reply) == OK &&
+           verb_is_restoring((const Pb__ReadMapResult *)(const void *)reply.message);
+}
+
+/* The nodes hear by gossip that the restore has ended, and serve nobody until then. */
+static void end_await(struct running *r)
+{
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + END_MS;
+    uint64_t nodes[NODES_MAX + 1] = {0};
+    const size_t n = 1 + backend_node_ids(r->link.verb.backend, nodes + 1);
+    for (size_t i = 0; i < n && clock_mono_ms(clock_system()) < until_ms;) {
+        if (node_is_restoring(r, nodes[i])) {
+            backend_pause(END_POLL_MS);
+        } else {
+            i++;
+        }
+    }
+}
+
+static enum err running_restore(struct running *r, struct backup_loaded *out, struct buf *why)
+{
+    const struct backup_load_config cfg = {.set = r->set,
+                                           .dir = r->asked->from,
+                                           .until_ms = r->asked->until_ms,
+                                           .dedupe_ms = ctl_of(r->verb)->dedupe_ms,
+                                           .afresh = r->asked->afresh,
+                                           .ctx = r,
+                                           .admit = on_admit,
+                                           .prepare = on_prepare,
+                                           .progress = on_progress,
+                                           .waits = on_waits};
+    TRY(members_await(r, why));
+    TRY(verb_require(r->verb, FEATURE_RESTORE));
+    TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
+    TRY(ctl_link_open(&r->link, r->verb, 0));
+    TRY(backup_load(&r->link.link, &cfg, out, why));
+    end_await(r);
+    return OK;
+}
+
+enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+{
+    struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin(v, "MiB restored", 0)};
+    struct backup_loaded loaded = {.before = false};
+    const uint64_t began_us = clock_perf_us();
+    SCOPED_BUF(why, 8192);
+    enum err e = running_restore(&r, &loaded, &why);
+    verb_progress_end(&r.progress);
+    ctl_link_close(&r.link);
+    TRY(verb_fail_why(v, e, &why));
+    if (loaded.before) {
+        verb_say(v, "the restore before this one was complete");
+        return OK;
+    }
+    char what[64];
+    snprintf(what, sizeof(what), "the cluster is restored and serves, %u shards", loaded.shards);
+    ctl_restore_say(v, what, &loaded.totals, began_us);
+    return OK;
+}

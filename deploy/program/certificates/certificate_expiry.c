@@ -1,0 +1,171 @@
+#include "deploy/program/certificates/certificate_expiry.h"
+
+#include <stdio.h>
+
+#include "frontend/net/tls_identity.h"
+#include "proto/base/calendar.h"
+#include "proto/base/clock.h"
+#include "proto/base/hash.h"
+#include "proto/base/log.h"
+#include "proto/base/metrics.h"
+#include "proto/base/metrics_top.h"
+
+#define WARN_AHEAD_S_MAX (30 * DAY_S)
+#define NAME_BYTES 256
+
+METRIC_TOP(metric_expiry, "pillarbox_tls_certificate_expiry_timestamp_seconds",
+           "When the certificates in use that expire first do so, in Unix time", "name");
+METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Certificates in use for clients");
+METRIC_TOP(metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
+           "When the first certificate of each file for TLS between processes expires, in Unix time", "key");
+METRIC_TOP(metric_start, "pillarbox_tls_certificate_start_timestamp_seconds",
+           "When the certificates in use that are not valid yet become so, in Unix time", "name");
+METRIC_TOP(metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
+           "When the files for TLS between processes that are not valid yet become so, in Unix time", "key");
+
+/* The certificates that expire first, in this order. */
+struct soonest {
+    struct ending {
+        char name[NAME_BYTES];
+        int64_t at_s;
+    } list[METRIC_TOP_MAX];
+    size_t n;
+    uint64_t n_offered;
+};
+
+struct review {
+    int64_t now_s;
+    struct soonest all, near;
+    struct soonest early; /* not valid yet, by their start */
+    struct certificate_counts counts;
+};
+
+static bool ends_before(const char *name, int64_t at_s, const struct ending *other)
+{
+    return at_s < other->at_s || (at_s == other->at_s && strcmp(name, other->name) < 0);
+}
+
+static void soonest_offer(struct soonest *s, const char *name, int64_t at_s)
+{
+    size_t place = s->n;
+    s->n_offered++;
+    while (place > 0 && ends_before(name, at_s, &s->list[place - 1])) {
+        place--;
+    }
+    if (place == METRIC_TOP_MAX) {
+        return;
+    }
+    s->n += s->n < METRIC_TOP_MAX;
+    memmove(&s->list[place + 1], &s->list[place], (s->n - 1 - place) * sizeof(s->list[0]));
+    (void)snprintf(s->list[place].name, NAME_BYTES, "%s", name);
+    s->list[place].at_s = at_s;
+}
+
+/* ACME and cert-manager renew with a third of the lifetime left, so with a quarter left renewal has been failing for a
+ * while. */
+static void review_add(struct review *r, const char *name, int64_t from_s, int64_t until_s)
+{
+    int64_t left_s = until_s - r->now_s;
+    soonest_offer(&r->all, name, until_s);
+    if (from_s > r->now_s) {
+        soonest_offer(&r->early, name, from_s);
+    }
+    if (left_s < WARN_AHEAD_S_MAX && left_s < (until_s - from_s) / 4) {
+        soonest_offer(&r->near, name, until_s);
+    }
+}
+
+/* The metric cuts long names, and would add up the times of two that it cannot tell apart. */
+static bool label_taken(const struct soonest *s, size_t index)
+{
+    for (size_t i = 0; i < index; i++) {
+        if (strncmp(s->list[i].name, s->list[index].name, METRIC_TOP_NAME_BYTES - 1) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void export_soonest(struct metric_top *metric, const struct soonest *s)
+{
+    struct metric_top_value values[METRIC_TOP_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        if (!label_taken(s, i)) {
+            values[n++] =
+                (struct metric_top_value){s->list[i].name, s->list[i].at_s > 0 ? (uint64_t)s->list[i].at_s : 0};
+        }
+    }
+    metric_top_set(metric, values, n);
+}
+
+static uint64_t soonest_hash(const struct soonest *s, int64_t now_s)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        sum += hash_stable(s->list[i].name, strlen(s->list[i].name)) + (s->list[i].at_s < now_s);
+    }
+    return sum;
+}
+
+static void warn_of_ending(const struct ending *e, const struct review *r)
+{
+    if (e->at_s < r->now_s) {
+        log_error("tls.expired", "a certificate in use has expired", LOG_STR("name", e->name),
+                  LOG_I64("days_ago", (r->now_s - e->at_s) / DAY_S), LOG_U64("affected", r->near.n_offered));
+        return;
+    }
+    log_warn("tls.expiring", "a certificate in use expires soon", LOG_STR("name", e->name),
+             LOG_I64("days_left", (e->at_s - r->now_s) / DAY_S), LOG_U64("affected", r->near.n_offered));
+}
+
+static void warn_of_near(const struct review *r, struct expiry_warnings *w)
+{
+    uint64_t now_ms = clock_mono_ms(clock_system());
+    uint64_t near = soonest_hash(&r->near, r->now_s);
+    if (near == w->hash && now_ms - w->at_ms < DAY_S * 1000ULL) {
+        return;
+    }
+    *w = (struct expiry_warnings){near, now_ms};
+    for (size_t i = 0; i < r->near.n; i++) {
+        warn_of_ending(&r->near.list[i], r);
+    }
+}
+
+static void review_identity(void *user, const char *name, const struct tls_facts *facts)
+{
+    struct review *r = user;
+    review_add(r, name, facts->chain_from_s, facts->chain_until_s);
+    r->counts.in_use++;
+    r->counts.self_signed += facts->self_signed;
+}
+
+struct certificate_counts expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w)
+{
+    struct review r = {.now_s = clock_wall_s(clock_system())};
+    tls_context_each(tls, review_identity, &r);
+    export_soonest(&metric_expiry, &r.all);
+    export_soonest(&metric_start, &r.early);
+    metric_set(&metric_in_use, (int64_t)r.counts.in_use);
+    warn_of_near(&r, w);
+    return r.counts;
+}
+
+void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
+{
+    static const char *const ca_keys[] = {[RPC_CALLER_NODE] = "cluster.node_ca",
+                                          [RPC_CALLER_FRONTEND] = "cluster.frontend_ca",
+                                          [RPC_CALLER_OPERATOR] = "cluster.operator_ca",
+                                          [RPC_CALLER_API] = "cluster.api_ca"};
+    struct review r = {.now_s = clock_wall_s(clock_system())};
+    struct rpc_tls_period p = rpc_tls_own_period(tls);
+    review_add(&r, "cluster.certificate", p.from_s, p.until_s);
+    for (enum rpc_caller caller = RPC_CALLER_NODE; caller <= RPC_CALLER_API; caller++) {
+        if (rpc_tls_cas_period(tls, caller, &p)) {
+            review_add(&r, ca_keys[caller], p.from_s, p.until_s);
+        }
+    }
+    export_soonest(&metric_cluster_expiry, &r.all);
+    export_soonest(&metric_cluster_start, &r.early);
+    warn_of_near(&r, w);
+}

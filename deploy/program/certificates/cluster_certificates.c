@@ -1,0 +1,54 @@
+#include "deploy/program/certificates/cluster_certificates.h"
+
+#include "deploy/program/certificates/certificate_watch.h"
+
+static void files_stamp(const struct config *c, struct file_stamp *s)
+{
+    const char *const paths[] = {c->cluster_certificate, c->cluster_key,         c->cluster_node_ca,
+                                 c->cluster_frontend_ca, c->cluster_operator_ca, c->cluster_api_ca};
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        file_stamp_add(s, paths[i]);
+    }
+}
+
+static enum err side_read(const struct config *c, enum cluster_side side, struct rpc_tls **tls, struct buf *why)
+{
+    if (*tls == NULL) {
+        return cluster_tls_open(c, side, tls, why);
+    }
+    return cluster_tls_reload(c, side, *tls, why);
+}
+
+/* The peers' side is first, since only that one notices a certificate of the frontends' CA in a node's place. */
+static enum err files_read(void *user, const struct config *c, struct buf *why)
+{
+    struct cluster_certificates *all = user;
+    if (!all->node) {
+        return side_read(c, CLUSTER_SIDE_FRONTEND, &all->to_nodes, why);
+    }
+    TRY(side_read(c, CLUSTER_SIDE_PEER, &all->to_nodes, why));
+    return side_read(c, CLUSTER_SIDE_RPC, &all->to_callers, why);
+}
+
+static void expiry_review(void *user, struct expiry_warnings *warnings)
+{
+    const struct cluster_certificates *all = user;
+    expiry_review_cluster(all->node ? all->to_callers : all->to_nodes, warnings);
+}
+
+enum err cluster_certificates_open(struct cluster_certificates *all, const struct config *c, bool node, struct buf *why)
+{
+    static const struct certificate_source source = {"cluster.*", files_stamp, files_read, expiry_review};
+    all->node = node;
+    if (c->cluster_certificate[0] == '\0') {
+        return files_read(all, c, why); /* refuses the other keys without it */
+    }
+    return certificate_watch_start(&source, all, c, &all->watch, why);
+}
+
+void cluster_certificates_close(struct cluster_certificates *all)
+{
+    certificate_watch_stop(all->watch);
+    rpc_tls_close(all->to_callers);
+    rpc_tls_close(all->to_nodes);
+}

@@ -1,0 +1,116 @@
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "deploy/config/config_load.h"
+#include "deploy/config/connections/cluster_tls.h"
+#include "deploy/config/connections/routing.h"
+#include "deploy/program/certificates/certificates.h"
+#include "deploy/program/roles/frontend/abuse.h"
+#include "deploy/program/roles/frontend/incoming.h"
+#include "deploy/program/roles/frontend/public_profile.h"
+#include "deploy/program/roles/frontend/recipient_delimiter.h"
+#include "deploy/program/roles/frontend/reports.h"
+#include "deploy/program/roles/roles.h"
+#include "frontend/backend/share_name.h"
+#include "frontend/imap/imap_capability.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/transport/socket.h"
+#include "storage/directory/nodes.h"
+
+#define TEXT_BYTES_MAX (1024 * 1024)
+#define MAP_BYTES_MIN ((uint64_t)64 << 20)
+#define URLS_BYTES_MAX 1024
+
+static enum err role_config_print(const struct config *c)
+{
+    SCOPED_BUF(out, TEXT_BYTES_MAX);
+    TRY(config_print(c, &out));
+    struct slice s = buf_slice(&out);
+    if (fwrite(s.p, 1, s.n, stdout) == s.n && fflush(stdout) == 0) {
+        return OK;
+    }
+    return ERR_IO;
+}
+
+/* A watermark close to the map's size would refuse mail from the first day on. */
+static enum err room_check(const struct config *c, struct buf *why)
+{
+    if (c->storage_map_bytes != 0 && c->storage_map_bytes < MAP_BYTES_MIN) {
+        return EXPLAIN(why, ERR_INVAL, "storage.map_size must be 0 or at least 64 MiB");
+    }
+    if (c->storage_map_bytes == 0 || c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
+        return OK;
+    }
+    return EXPLAIN(why, ERR_INVAL, "storage.reserve is more than half of storage.map_size: hardly any mail would fit");
+}
+
+static enum err location_check(const char *key, const char *name, struct buf *why)
+{
+    if (dir_node_address_check(name) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "%s must be at most %d characters of printable ASCII, without spaces", key,
+                       DIR_NODE_ADDRESS_BYTES_MAX);
+    }
+    return OK;
+}
+
+enum err storage_config_check(const struct config *c, struct buf *why)
+{
+    TRY(room_check(c, why));
+    TRY(location_check("cluster.zone", c->cluster_zone, why));
+    return location_check("cluster.host", c->cluster_host, why);
+}
+
+static enum err urls_check(const struct config *c, const char *key, struct buf *why)
+{
+    char copy[URLS_BYTES_MAX];
+    const char *urls[STORAGE_URLS_MAX];
+    const size_t n = storage_urls_split(config_text(c, config_key_find(key)), copy, sizeof(copy), urls);
+    for (size_t i = 0; i < n; i++) {
+        if (!rpc_url_is_inproc(urls[i]) && rpc_socket_check(urls[i]) != 0) {
+            return EXPLAIN(why, ERR_INVAL, "%s: '%s' is neither tcp://HOST:PORT nor ipc://PATH", key, urls[i]);
+        }
+    }
+    return OK;
+}
+
+/* What concerns the connections between processes. Files are not read: a check may run where they are not. */
+static enum err cluster_check(const struct config *c, struct buf *why)
+{
+    static const char *const keys[] = {"storage.listen",         "storage.publish",      "cluster.peer_listen",
+                                       "cluster.seeds",          "cluster.peer_address", "cluster.rpc_address",
+                                       "cluster.events_address", "frontend.storage",     "frontend.events"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        TRY(urls_check(c, keys[i], why));
+    }
+    return cluster_tls_keys_check(c, why);
+}
+
+enum err role_config_check(const struct config *c, struct buf *why)
+{
+    TRY(listeners_check(c, why));
+    TRY(imap_hidden_check(c->imap_hidden, why));
+    TRY(share_prefix_check(c->imap_shared_prefix, why));
+    TRY(reports_check(c, why));
+    TRY(routing_check(c, why));
+    TRY(incoming_check(c, why));
+    TRY(public_profile_check(c, why));
+    TRY(recipient_delimiter_check(c, why));
+    TRY(abuse_check(c, why));
+    return certificates_acme_check(c, why);
+}
+
+int role_config(const struct config *c)
+{
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    if (role_config_check(c, &why) != OK || cluster_check(c, &why) != OK || storage_config_check(c, &why) != OK ||
+        listeners_others_check(c, &why) != OK) {
+        struct slice w = slice_trim(buf_slice(&why));
+        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
+        return 2;
+    }
+    if (getenv("PILLARBOX_QUIET") == NULL && role_config_print(c) != OK) {
+        return 1;
+    }
+    return 0;
+}

@@ -1,0 +1,49 @@
+#include "deploy/program/join/cluster_wait.h"
+#include "deploy/program/join/join.h"
+#include "deploy/program/roles/roles.h"
+#include "proto/base/explain.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/base/version.h"
+
+static enum err all_start(const struct config *c, struct storage *storage, struct frontend **out_front, struct buf *why)
+{
+    if (cluster_must_wait(c) || (join_is_automatic(c) && cluster_is_new(c))) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "cluster.start = %s is for the role storage, or for a data directory that has an identity",
+                       c->cluster_start);
+    }
+    TRY(storage_tls(c, storage, why));
+    TRY(storage_start(c, true, storage, why));
+    return frontend_start(c, INPROC_RPC_URL, INPROC_PUB_URL, storage->peer_tls, storage->node, out_front, why);
+}
+
+int role_all(struct service *s)
+{
+    const struct config *c = s->config;
+    struct storage storage = {.node = NULL};
+    struct frontend *front = NULL;
+    SCOPED_BUF(why, 4096);
+    enum err e = all_start(c, &storage, &front, &why);
+    if (e != OK) {
+        storage_stop(&storage);
+        if (e == ERR_SHUTDOWN) {
+            return 0;
+        }
+        service_failed(c, PORTS_STORAGE | PORTS_FRONTEND, &why, e);
+        log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+        return 1;
+    }
+    log_info("all.ready", "storage and frontends serve", LOG_STR("data_dir", c->data_dir),
+             LOG_STR("version", PB_VERSION));
+    s->data_dir = c->data_dir;
+    s->user = front;
+    s->ready = frontend_ready;
+    s->certificates_reload = frontend_reload;
+    service_run(s);
+    log_info("all.stop", "draining");
+    frontend_stop(front);
+    storage_stop(&storage);
+    log_info("all.stopped", "stopped");
+    return 0;
+}
