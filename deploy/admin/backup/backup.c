@@ -12,7 +12,7 @@
 #include "proto/base/scope.h"
 #include "storage/backup/backup_verify.h"
 
-enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+enum err backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
     if (config_bytes_parse(text, out_bytes) != OK) {
         return verb_misuse(v, p->name, VERB_BAD_SIZE);
@@ -22,9 +22,9 @@ enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const
 
 /* The shards that are asked for, by the map at the start. */
 struct choice {
-    const struct ctl_backup *asked;
+    const struct backup *asked;
     const Pb__ReadMapResult *map;
-    const struct ctl_hold *hold;
+    const struct log_pin *pin;
     bool *renews; /* by shard, for those of the set at the start */
     uint32_t shards;
 };
@@ -57,15 +57,15 @@ static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
     const struct choice *c = ctx;
     struct verb *v = c->asked->verb;
     verb_warn(v, "shard %u: a log is too short to last for one run, and %s. %s", shard.v, reason,
-              ctl_hold_explain(c->hold, &v->arena));
+              log_pin_explain(c->pin, &v->arena));
 }
 
-enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set)
+enum err backup_verdict(struct verb *v, const struct backup_set *set)
 {
-    ctl_lacks_tell(v, set, BACKUP_NOW);
+    lacks_tell(v, set, BACKUP_NOW);
     if (set->unsure) {
         return verb_fail(v, ERR_STALE, NULL,
-                         "the backup is kept, but " CTL_BACKUP_UNSURE
+                         "the backup is kept, but " BACKUP_UNSURE
                          ". Add an increment of all shards: one that succeeds repairs it");
     }
     if (backup_set_lacks(set)) {
@@ -76,7 +76,7 @@ enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set)
     return OK;
 }
 
-void ctl_backup_report(const struct ctl_backup *b)
+void backup_report(const struct backup *b)
 {
     double s = (double)(clock_perf_us() - b->began_us) / 1e6;
     double mib = (double)b->taken.raw_bytes / 1048576.0;
@@ -87,7 +87,7 @@ void ctl_backup_report(const struct ctl_backup *b)
 }
 
 /* A backup holds all mail, hashes and keys. */
-static enum err backup_audit(const struct ctl_backup *b)
+static enum err backup_audit(const struct backup *b)
 {
     struct arena *arena = &b->verb->arena;
     const char *subject = "cluster";
@@ -100,7 +100,7 @@ static enum err backup_audit(const struct ctl_backup *b)
                              arena_printf(arena, "read=%s to=%s", b->incremental ? "changes" : "all", b->dir));
 }
 
-static enum err set_open(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err set_open(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
     struct u128 cluster;
     memcpy(cluster.b, map->cluster_id.data, sizeof(cluster.b));
@@ -116,20 +116,20 @@ static enum err set_open(struct ctl_backup *b, const Pb__ReadMapResult *map, str
     return OK;
 }
 
-static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
-    SCOPED(ctl_link_close) struct ctl_link link = {.shared = NULL};
-    SCOPED(ctl_hold_close) struct ctl_hold *hold = NULL;
-    TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
-    TRY(ctl_hold_open(&link.verb, &hold));
+    SCOPED(backup_client_close) struct backup_client link = {.shared = NULL};
+    SCOPED(log_pin_close) struct log_pin *pin = NULL;
+    TRY(backup_client_open(&link, b->verb, b->bytes_per_s));
+    TRY(log_pin_open(&link.verb, &pin));
     const size_t n_before = b->set->n;
-    struct choice choice = {.asked = b, .map = map, .hold = hold, .shards = b->set->shards};
-    TRY(ctl_lacks_renewals(b->verb, b->set, &choice.renews));
+    struct choice choice = {.asked = b, .map = map, .pin = pin, .shards = b->set->shards};
+    TRY(lacks_renewals(b->verb, b->set, &choice.renews));
     const struct backup_take_config cfg = {.set = b->set,
                                            .dir = b->stream ? NULL : b->dir,
                                            .stream_fd = STDOUT_FILENO,
                                            .incremental = b->incremental,
-                                           .logs_held = ctl_hold_is_known(hold),
+                                           .logs_held = log_pin_is_known(pin),
                                            .wall_ms = clock_wall_ms(clock_system()),
                                            .level = map->cluster != NULL ? map->cluster->level : 0,
                                            .ctx = &choice,
@@ -141,14 +141,14 @@ static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, s
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
     }
-    TRY(ctl_lacks_record(b->verb, b->set, n_before));
+    TRY(lacks_record(b->verb, b->set, n_before));
     if (b->stream) {
         return backup_take_stream_end(&cfg);
     }
     return OK;
 }
 
-static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err files_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
     TRY(set_open(b, map, why));
     const size_t n_before = b->set->n;
@@ -164,7 +164,7 @@ static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, 
     return backup_dir_save(b->dir, b->set, why);
 }
 
-enum err ctl_backup_take(struct ctl_backup *b, struct buf *why)
+enum err backup_make(struct backup *b, struct buf *why)
 {
     const Pb__ReadMapResult *map;
     int lock = -1;

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "storage/backup/take/backup_take.h"
 
-struct ctl_backup {
+struct backup {
     struct verb *verb;
     const char *dir;
     bool stream;            /* files go to stdout, one after the other, instead of the directory */
@@ -21,22 +21,22 @@ struct ctl_backup {
 };
 
 /* The option --rate. */
-MUST_CHECK enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text,
-                                          uint64_t *out_bytes);
-#define CTL_BACKUP_RATE_PARAM                                                                                          \
+MUST_CHECK enum err backup_rate_check(struct verb *v, const struct verb_param *p, const char *text,
+                                      uint64_t *out_bytes);
+#define BACKUP_RATE_PARAM                                                                                              \
     {                                                                                                                  \
         "rate", PARAM_BYTES, PARAM_OPTION, "at most so many bytes a second", .label = "BYTES",                         \
-                                                                             .check = ctl_backup_rate_check            \
+                                                                             .check = backup_rate_check                \
     }
 
 /* What is said of a set that is unsure. */
-#define CTL_BACKUP_UNSURE "a restore of its last run may lack or double mail that was on its way between shards"
+#define BACKUP_UNSURE "a restore of its last run may lack or double mail that was on its way between shards"
 /* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
-MUST_CHECK enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set);
+MUST_CHECK enum err backup_verdict(struct verb *v, const struct backup_set *set);
 
 /* The whole of a backup, up to its manifest. The set may then be unsure, or lack something. */
-MUST_CHECK enum err ctl_backup_take(struct ctl_backup *b, struct buf *why);
+MUST_CHECK enum err backup_make(struct backup *b, struct buf *why);
 /* Says what was done. */
-void ctl_backup_report(const struct ctl_backup *b);
+void backup_report(const struct backup *b);
 /* Warns if the directory lies in a container's own file system, as far as that can be told. */
-void ctl_backup_warn_ephemeral(struct verb *v, const char *dir);
+void backup_warn_ephemeral(struct verb *v, const char *dir);

@@ -53,7 +53,7 @@ static uint64_t timeout_ms(enum method method, enum err e)
 }
 
 /* Pauses, if the call is to be repeated. */
-static bool asks_again(const struct ctl_link *l, enum method method, enum err e, uint64_t began_ms)
+static bool asks_again(const struct backup_client *l, enum method method, enum err e, uint64_t began_ms)
 {
     if (clock_mono_ms(clock_system()) >= began_ms + timeout_ms(method, e) ||
         __atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
@@ -70,7 +70,7 @@ struct space_wait {
     bool told;
 };
 
-static bool moves_go_on(struct ctl_link *l, struct shard_id shard, struct space_wait *w)
+static bool moves_go_on(struct backup_client *l, struct shard_id shard, struct space_wait *w)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
     const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
@@ -91,7 +91,7 @@ static bool moves_go_on(struct ctl_link *l, struct shard_id shard, struct space_
     return true;
 }
 
-static void rate_keep(struct ctl_link_shared *s, size_t bytes)
+static void rate_keep(struct backup_client_shared *s, size_t bytes)
 {
     uint64_t all = __atomic_add_fetch(&s->bytes, bytes, __ATOMIC_RELAXED);
     if (s->bytes_per_s > 0) {
@@ -103,7 +103,7 @@ static void rate_keep(struct ctl_link_shared *s, size_t bytes)
 static enum err link_call(const struct backup_link *link, struct shard_id shard, enum method method,
                           const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
 {
-    struct ctl_link *l = link->ctx;
+    struct backup_client *l = link->ctx;
     uint64_t began_ms = clock_mono_ms(clock_system());
     struct space_wait space = {.began_ms = began_ms, .asked_ms = began_ms};
     const struct verb_exchange x = {.shard = shard,
@@ -132,7 +132,7 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
     return e;
 }
 
-enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
+enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **out)
 {
     const uint64_t began_ms = clock_mono_ms(clock_system());
     enum err e;
@@ -146,7 +146,7 @@ enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out)
 static enum err link_shards(const struct backup_link *link, uint32_t *out)
 {
     const Pb__ReadMapResult *map;
-    TRY(ctl_link_map(link->ctx, &map));
+    TRY(backup_client_map(link->ctx, &map));
     if (map->shards > SHARDS_MAX) {
         return ERR_PROTOCOL;
     }
@@ -162,7 +162,7 @@ struct turn {
 };
 
 struct round {
-    const struct ctl_link *parent;
+    const struct backup_client *parent;
     struct turn *turns;
     backup_step step;
     void *user;
@@ -209,7 +209,7 @@ static uint32_t turns_order(const Pb__ReadMapResult *map, uint32_t first, struct
 static enum err turn_run(struct verb *v, size_t i, void *user)
 {
     struct round *r = user;
-    struct ctl_link l = {.link = r->parent->link, .verb = *v, .shared = r->parent->shared};
+    struct backup_client l = {.link = r->parent->link, .verb = *v, .shared = r->parent->shared};
     enum err none = OK;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     l.link.ctx = &l;
@@ -226,8 +226,8 @@ static enum err turn_run(struct verb *v, size_t i, void *user)
 static enum err link_each(const struct backup_link *link, uint32_t first, uint32_t last, backup_step step, void *user,
                           struct buf *why)
 {
-    struct ctl_link *l = link->ctx;
-    struct ctl_link_shared *s = l->shared;
+    struct backup_client *l = link->ctx;
+    struct backup_client_shared *s = l->shared;
     const Pb__ReadMapResult *map = &(Pb__ReadMapResult){.n_leaders = 0};
     const size_t n = (size_t)last + 1 - first;
     SCOPED(round_fini)
@@ -249,7 +249,7 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
 
 /* A command that was given a data directory calls other nodes with the certificate of the node that runs there, if it
  * may read that. */
-static const struct rpc_tls *tls_find(struct ctl_link *l)
+static const struct rpc_tls *tls_find(struct backup_client *l)
 {
     const struct ctl *c = ctl_of(&l->verb);
     SCOPED(config_fini) struct config cfg = {0};
@@ -261,7 +261,7 @@ static const struct rpc_tls *tls_find(struct ctl_link *l)
     return l->verb.tls;
 }
 
-static enum err leaders_connect(struct ctl_link *l)
+static enum err leaders_connect(struct backup_client *l)
 {
     const Pb__ReadMapResult *map;
     size_t addresses = 0;
@@ -276,11 +276,11 @@ static enum err leaders_connect(struct ctl_link *l)
     return backend_gateway_bypass(l->verb.backend, tls_find(l));
 }
 
-enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s)
+enum err backup_client_open(struct backup_client *l, struct verb *v, uint64_t bytes_per_s)
 {
     uint32_t shards;
     TRY(verb_shards(v, &shards)); /* the copies of v then need not ask for them */
-    *l = (struct ctl_link){
+    *l = (struct backup_client){
         .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
         .verb = *v,
         .shared = &l->own,
@@ -290,7 +290,7 @@ enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s)
     return leaders_connect(l);
 }
 
-void ctl_link_close(struct ctl_link *l)
+void backup_client_close(struct backup_client *l)
 {
     if (l->shared == NULL) {
         return;

@@ -6,7 +6,7 @@
 #include "storage/backup/backup_link.h"
 
 /* What all threads of a command share. */
-struct ctl_link_shared {
+struct backup_client_shared {
     struct rpc_tls *tls;  /* for the leaders, if the command has none */
     uint64_t bytes_per_s; /* of attachments; 0: as fast as they come */
     uint64_t began_us;
@@ -14,15 +14,15 @@ struct ctl_link_shared {
     enum err failed; /* atomic: a step has, so the others end too */
 };
 
-struct ctl_link {
+struct backup_client {
     struct backup_link link;
     struct verb verb; /* a copy, with an arena and a client of its own */
-    struct ctl_link_shared *shared;
-    struct ctl_link_shared own;
+    struct backup_client_shared *shared;
+    struct backup_client_shared own;
 };
 
 /* It must stay where it is. All zero, it may be closed. */
-MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s);
-void ctl_link_close(struct ctl_link *l);
+MUST_CHECK enum err backup_client_open(struct backup_client *l, struct verb *v, uint64_t bytes_per_s);
+void backup_client_close(struct backup_client *l);
 /* As verb_map, from any node that is up; valid until the link's next call. */
-MUST_CHECK enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out);
+MUST_CHECK enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **out);

@@ -23,7 +23,7 @@ static void file_keep(int dir_fd, const char *dir, const char *name, const struc
     close(fd);
 }
 
-void ctl_owner_keep(const char *dir)
+void data_owner_keep(const char *dir)
 {
     struct stat owner;
     DIR *d = geteuid() == 0 ? opendir(dir) : NULL;

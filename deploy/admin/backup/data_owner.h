@@ -3,4 +3,4 @@
 
 /* Gives files that root made in a data directory to the directory's owner. Otherwise the node could not open them.
  * Prints what it cannot change. */
-void ctl_owner_keep(const char *dir);
+void data_owner_keep(const char *dir);

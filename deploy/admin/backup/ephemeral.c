@@ -50,7 +50,7 @@ static bool dir_is_ephemeral(const char *dir)
     return false;
 }
 
-void ctl_backup_warn_ephemeral(struct verb *v, const char *dir)
+void backup_warn_ephemeral(struct verb *v, const char *dir)
 {
     if (in_container() && dir_is_ephemeral(dir)) {
         verb_warn_plain(v, "warning: %s is on no lasting volume: the backup ends with this container", dir);

@@ -7,10 +7,10 @@
 
 #define DAMAGE_MAX (4 * VOLUME_DAMAGE_MAX)
 
-static enum err damage_alloc(struct verb *v, size_t n, struct ctl_damage *out)
+static enum err damage_alloc(struct verb *v, size_t n, struct known_damage *out)
 {
-    *out = (struct ctl_damage){.list = arena_calloc(&v->arena, n + 1, sizeof(Pb__Damage *)),
-                               .nodes = arena_calloc(&v->arena, n + 1, sizeof(uint64_t))};
+    *out = (struct known_damage){.list = arena_calloc(&v->arena, n + 1, sizeof(Pb__Damage *)),
+                                 .nodes = arena_calloc(&v->arena, n + 1, sizeof(uint64_t))};
     if (out->list == NULL || out->nodes == NULL) {
         return ERR_NOMEM;
     }
@@ -18,7 +18,7 @@ static enum err damage_alloc(struct verb *v, size_t n, struct ctl_damage *out)
 }
 
 /* A node with an older program knows of no damage. */
-static void node_ask(struct verb *v, uint64_t node, struct ctl_damage *io)
+static void node_ask(struct verb *v, uint64_t node, struct known_damage *io)
 {
     Pb__Damage **list;
     size_t n = 0;
@@ -32,7 +32,7 @@ static void node_ask(struct verb *v, uint64_t node, struct ctl_damage *io)
     }
 }
 
-enum err ctl_damage_find(struct verb *v, struct ctl_damage *out)
+enum err known_damage_find(struct verb *v, struct known_damage *out)
 {
     const Pb__ReadMapResult *map;
     TRY(verb_map(v, &map));
@@ -47,8 +47,8 @@ enum err ctl_damage_find(struct verb *v, struct ctl_damage *out)
     return OK;
 }
 
-enum err ctl_damage_of_shard(struct verb *v, const struct ctl_damage *all, struct shard_id shard,
-                             struct ctl_damage *out)
+enum err known_damage_of_shard(struct verb *v, const struct known_damage *all, struct shard_id shard,
+                               struct known_damage *out)
 {
     TRY(damage_alloc(v, all->n, out));
     for (size_t i = 0; i < all->n; i++) {
@@ -67,7 +67,7 @@ static int line_compare(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void lines_sort(struct ctl_damage_lines *lines)
+static void lines_sort(struct known_damage_lines *lines)
 {
     size_t n = 0;
     qsort(lines->at, lines->n, sizeof(*lines->at), line_compare);
@@ -79,7 +79,7 @@ static void lines_sort(struct ctl_damage_lines *lines)
     lines->n = n;
 }
 
-static enum err nameless_add(struct verb *v, const Pb__Damage *d, uint64_t node, struct ctl_damage_lines *io)
+static enum err nameless_add(struct verb *v, const Pb__Damage *d, uint64_t node, struct known_damage_lines *io)
 {
     const char *line;
     if (d->has_shard) {
@@ -92,13 +92,13 @@ static enum err nameless_add(struct verb *v, const Pb__Damage *d, uint64_t node,
     return OK;
 }
 
-enum err ctl_damage_lines(struct verb *v, const struct ctl_damage *d, struct ctl_damage_lines *out)
+enum err known_damage_lines(struct verb *v, const struct known_damage *d, struct known_damage_lines *out)
 {
     Pb__DamageName **names = NULL;
     size_t n = 0;
     (void)!verb_damage_names(v, d->list, d->n, &names, &n); /* what is left without a name gets a line too */
     bool *named = arena_calloc(&v->arena, d->n + 1, sizeof(*named));
-    *out = (struct ctl_damage_lines){.at = arena_calloc(&v->arena, n + d->n + 1, sizeof(const char *))};
+    *out = (struct known_damage_lines){.at = arena_calloc(&v->arena, n + d->n + 1, sizeof(const char *))};
     if (named == NULL || out->at == NULL) {
         return ERR_NOMEM;
     }
@@ -115,7 +115,7 @@ enum err ctl_damage_lines(struct verb *v, const struct ctl_damage *d, struct ctl
     return OK;
 }
 
-bool ctl_damage_lines_have(const struct ctl_damage_lines *lines, const char *line)
+bool known_damage_lines_have(const struct known_damage_lines *lines, const char *line)
 {
     return bsearch(&line, lines->at, lines->n, sizeof(*lines->at), line_compare) != NULL;
 }

@@ -5,13 +5,13 @@
 #define NAMES_MAX 1000 /* of one base, in the manifest */
 
 static enum err base_record(struct verb *v, struct backup_set *set, const struct backup_entry *base,
-                            const struct ctl_damage *all)
+                            const struct known_damage *all)
 {
     const struct slice file = slice_str(base->name);
-    struct ctl_damage_lines lines;
-    struct ctl_damage damage;
-    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
-    TRY(ctl_damage_lines(v, &damage, &lines));
+    struct known_damage_lines lines;
+    struct known_damage damage;
+    TRY(known_damage_of_shard(v, all, base->shard, &damage));
+    TRY(known_damage_lines(v, &damage, &lines));
     for (size_t i = 0; i < lines.n; i++) {
         if (i == NAMES_MAX) {
             return backup_set_lack_add(set, file, slice_str("more than these"));
@@ -21,14 +21,14 @@ static enum err base_record(struct verb *v, struct backup_set *set, const struct
     return OK;
 }
 
-enum err ctl_lacks_record(struct verb *v, struct backup_set *set, size_t first)
+enum err lacks_record(struct verb *v, struct backup_set *set, size_t first)
 {
-    struct ctl_damage all = {.list = NULL};
+    struct known_damage all = {.list = NULL};
     for (size_t i = first; i < set->n; i++) {
         if (set->files[i].left_out == 0) {
             continue;
         }
-        if (all.list == NULL && ctl_damage_find(v, &all) != OK) {
+        if (all.list == NULL && known_damage_find(v, &all) != OK) {
             return OK; /* the backup is worth more than its names */
         }
         TRY(base_record(v, set, &set->files[i], &all));
@@ -51,7 +51,7 @@ static void base_tell(struct verb *v, const struct backup_set *set, const struct
     }
 }
 
-void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms)
+void lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms)
 {
     for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
         const struct backup_entry *base = backup_set_lacking(set, shard, until_ms);
@@ -63,29 +63,29 @@ void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until
 
 /* Later entries may need what has been repaired, so the base would not do for them. */
 static enum err base_is_outdated(struct verb *v, const struct backup_set *set, const struct backup_entry *base,
-                                 const struct ctl_damage *all, bool *out)
+                                 const struct known_damage *all, bool *out)
 {
     struct slice rest = buf_slice(&set->lacks);
     struct slice text;
-    struct ctl_damage_lines lines;
-    struct ctl_damage damage;
-    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
-    TRY(ctl_damage_lines(v, &damage, &lines));
+    struct known_damage_lines lines;
+    struct known_damage damage;
+    TRY(known_damage_of_shard(v, all, base->shard, &damage));
+    TRY(known_damage_lines(v, &damage, &lines));
     *out = damage.n == 0;
     while (!*out && backup_set_lack_next(&rest, base, &text)) {
         const char *line = arena_slice_str(&v->arena, text);
-        *out = line == NULL || !ctl_damage_lines_have(&lines, line);
+        *out = line == NULL || !known_damage_lines_have(&lines, line);
     }
     return OK;
 }
 
-enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out)
+enum err lacks_renewals(struct verb *v, const struct backup_set *set, bool **out)
 {
-    struct ctl_damage all = {.n = 0};
+    struct known_damage all = {.n = 0};
     bool *renews = arena_calloc(&v->arena, set->shards + 1, sizeof(*renews));
     TRY_ALLOC(renews);
     if (backup_set_lacks(set)) {
-        TRY(ctl_damage_find(v, &all));
+        TRY(known_damage_find(v, &all));
     }
     for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
         const struct backup_entry *base = backup_set_lacking(set, shard, BACKUP_NOW);

@@ -19,7 +19,7 @@
 /* The likeliest cause of a trimmed log comes first. */
 enum lapse { LAPSE_OLDER, LAPSE_SPACE, LAPSE_SILENT, LAPSES };
 
-struct ctl_hold {
+struct log_pin {
     struct verb verb; /* a copy for the thread */
     struct job job;
     uint64_t run;
@@ -29,13 +29,13 @@ struct ctl_hold {
     uint64_t lapsed[LAPSES];            /* atomic: a node that did not keep its logs for this reason; 0: none */
 };
 
-static void lapse_record(struct ctl_hold *h, enum lapse lapse, uint64_t node)
+static void lapse_record(struct log_pin *h, enum lapse lapse, uint64_t node)
 {
     __atomic_store_n(&h->lapsed[lapse], node, __ATOMIC_RELAXED);
 }
 
 /* Without a map the nodes of the last one are asked. */
-static void nodes_find(struct ctl_hold *h)
+static void nodes_find(struct log_pin *h)
 {
     const Pb__ReadMapResult *map;
     arena_reset(&h->verb.arena);
@@ -58,7 +58,7 @@ static void nodes_find(struct ctl_hold *h)
     }
 }
 
-static enum err node_call(struct verb *v, struct ctl_hold *h, uint64_t node)
+static enum err node_call(struct verb *v, struct log_pin *h, uint64_t node)
 {
     Pb__ReadBackupHold message = PB__READ_BACKUP_HOLD__INIT;
     const struct backend_request req = {
@@ -77,7 +77,7 @@ static enum err node_call(struct verb *v, struct ctl_hold *h, uint64_t node)
 /* The node that passes the call on may have to connect first. */
 static enum err node_ask(struct verb *v, size_t i, void *user)
 {
-    struct ctl_hold *h = user;
+    struct log_pin *h = user;
     const uint64_t until_ms = clock_mono_ms(clock_system()) + CALL_MS;
     enum err e = node_call(v, h, h->nodes[i]);
     while (e != OK && e != ERR_UNSUPPORTED && h->hold_ms > 0 && clock_mono_ms(clock_system()) < until_ms) {
@@ -90,7 +90,7 @@ static enum err node_ask(struct verb *v, size_t i, void *user)
     return OK;
 }
 
-static enum err nodes_ask(struct ctl_hold *h)
+static enum err nodes_ask(struct log_pin *h)
 {
     if (h->n_nodes == 0) {
         return OK;
@@ -98,44 +98,44 @@ static enum err nodes_ask(struct ctl_hold *h)
     return verb_parallel(&h->verb, THREADS, h->n_nodes, node_ask, h);
 }
 
-static void hold_renew(void *arg)
+static void pin_renew(void *arg)
 {
-    struct ctl_hold *h = arg;
+    struct log_pin *h = arg;
     while (job_sleep(&h->job, RENEW_MS) == OK) {
         nodes_find(h);
-        (void)!nodes_ask(h); /* the hold outlasts several rounds */
+        (void)!nodes_ask(h); /* the pin outlasts several rounds */
     }
 }
 
-static enum err hold_begin(struct ctl_hold *h)
+static enum err pin_begin(struct log_pin *h)
 {
     TRY(verb_audit_new(&h->verb, &h->verb.audit));
     nodes_find(h);
     TRY(nodes_ask(h));
-    return job_start(&h->job, "pb-hold", hold_renew, h);
+    return job_start(&h->job, "pb-hold", pin_renew, h);
 }
 
-enum err ctl_hold_open(const struct verb *v, struct ctl_hold **out)
+enum err log_pin_open(const struct verb *v, struct log_pin **out)
 {
-    struct ctl_hold *h = mem_zalloc(sizeof(*h));
+    struct log_pin *h = mem_zalloc(sizeof(*h));
     TRY_ALLOC(h);
     h->verb = *v;
     h->verb.audit = NULL;
     arena_init(&h->verb.arena, v->arena.limit_bytes);
     h->run = rng_u64(rng_system());
     h->hold_ms = HOLD_MS;
-    enum err e = hold_begin(h);
+    enum err e = pin_begin(h);
     if (e != OK) {
-        ctl_hold_close(&h);
+        log_pin_close(&h);
         return e;
     }
     *out = h;
     return OK;
 }
 
-void ctl_hold_close(struct ctl_hold **io)
+void log_pin_close(struct log_pin **io)
 {
-    struct ctl_hold *h = *io;
+    struct log_pin *h = *io;
     if (h == NULL) {
         return;
     }
@@ -147,12 +147,12 @@ void ctl_hold_close(struct ctl_hold **io)
     mem_free(h);
 }
 
-bool ctl_hold_is_known(const struct ctl_hold *h)
+bool log_pin_is_known(const struct log_pin *h)
 {
     return __atomic_load_n(&h->lapsed[LAPSE_OLDER], __ATOMIC_RELAXED) == 0;
 }
 
-const char *ctl_hold_explain(const struct ctl_hold *h, struct arena *arena)
+const char *log_pin_explain(const struct log_pin *h, struct arena *arena)
 {
     static const char *const texts[LAPSES] = {
         [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which keeps no log for a backup: upgrade "

@@ -3,7 +3,7 @@
 #include "proto/base/explain.h"
 #include "replication/log/kv_checked.h"
 
-enum err ctl_store_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why)
+enum err offline_store_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why)
 {
     struct kv *inner;
     TRY(kv_lmdb_open(cfg, &inner, why));

@@ -5,4 +5,4 @@
 
 /* As kv_lmdb_open, but rows are read and written with their checksums (replication/log/kv_checked.h). A new store has
  * none until a node adds them. */
-MUST_CHECK enum err ctl_store_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why);
+MUST_CHECK enum err offline_store_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why);

@@ -22,32 +22,32 @@ struct restore_asked {
 };
 
 /* A store in a new directory below `parent`. Zero it first, and remove it also after an error. */
-struct ctl_tmp_store {
+struct tmp_store {
     char dir[1024];
     struct kv *kv;
 };
-MUST_CHECK enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_store *out, struct buf *why);
-void ctl_tmp_store_remove(struct ctl_tmp_store *s);
+MUST_CHECK enum err tmp_store_open(struct verb *v, const char *parent, struct tmp_store *out, struct buf *why);
+void tmp_store_remove(struct tmp_store *s);
 
 /* These four report their failures. */
 /* Makes ctl's data directory; leaves it empty when that fails. */
-MUST_CHECK enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
-MUST_CHECK enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
-MUST_CHECK enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
+MUST_CHECK enum err restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
+MUST_CHECK enum err restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
+MUST_CHECK enum err restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 /* Offers the nodes good copies of what is damaged, from a backup or from all chains in a folder. */
-MUST_CHECK enum err ctl_restore_damaged(struct verb *v, const struct restore_asked *a);
+MUST_CHECK enum err restore_damaged(struct verb *v, const struct restore_asked *a);
 
 /* Says what was restored, its figures, and what the operator has to see to. */
-void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us);
+void restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us);
 /* Says what became of the queue of a restored or recovered cluster. */
-void ctl_restore_say_queue(struct verb *v, const struct backup_restored *totals);
+void restore_say_queue(struct verb *v, const struct backup_restored *totals);
 
 /* --- the steps of one account --- */
 
 /* Sets those entries of METADATA that a folder has in the backup and lacks in the account. The name "" is the server's.
  */
-MUST_CHECK enum err ctl_restore_metadata(const struct mail_side *from, const char *from_name,
-                                         const struct mail_side *to, const char *to_name);
+MUST_CHECK enum err restore_metadata(const struct mail_side *from, const char *from_name, const struct mail_side *to,
+                                     const char *to_name);
 
 struct mail_counts {
     uint64_t messages; /* restored */
@@ -56,8 +56,8 @@ struct mail_counts {
 };
 /* Appends the messages of one mailbox that another one does not have. Messages are the same if octets and internal date
  * are. Both mailboxes exist. why gets the reason of a refusal. */
-MUST_CHECK enum err ctl_restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
-                                     const char *to_name, struct mail_counts *out, struct buf *why);
+MUST_CHECK enum err restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
+                                 const char *to_name, struct mail_counts *out, struct buf *why);
 
 /* Stores the Sieve scripts of the backup that the account does not have, and says a line for each script. */
-MUST_CHECK enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_side *to);
+MUST_CHECK enum err restore_scripts(const struct mail_side *from, const struct mail_side *to);

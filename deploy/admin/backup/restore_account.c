@@ -17,7 +17,7 @@ struct account_run {
     struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
-    struct ctl_tmp_store store;
+    struct tmp_store store;
     struct arena arena; /* of replies from the backup */
     struct arena names;
     struct mail_side from;
@@ -42,7 +42,7 @@ static void store_remove(struct account_run *r)
     if (r->from.saved != NULL) {
         kv_abort(r->from.saved);
     }
-    ctl_tmp_store_remove(&r->store);
+    tmp_store_remove(&r->store);
 }
 
 static enum err from_open(struct account_run *r)
@@ -55,7 +55,7 @@ static enum err from_open(struct account_run *r)
         return restore_account_explain(r, e, "no such account in the backup at that time:", r->asked->account);
     }
     TRY(e);
-    TRY(ctl_tmp_store_open(r->verb, r->asked->tmp, &r->store, &r->why));
+    TRY(tmp_store_open(r->verb, r->asked->tmp, &r->store, &r->why));
     cfg.kv = r->store.kv;
     e = backup_account_fill(&cfg, &found, &r->why);
     if (e == ERR_NOTFOUND) {
@@ -162,7 +162,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
 
 static enum err entries_restore(struct account_run *r, const char *from_name, const char *to_name)
 {
-    enum err e = ctl_restore_metadata(&r->from, from_name, &r->to, to_name);
+    enum err e = restore_metadata(&r->from, from_name, &r->to, to_name);
     if (e != OK) {
         return restore_account_explain(r, e, "the entries of METADATA", to_name);
     }
@@ -179,7 +179,7 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
     if (e != OK) {
         return restore_account_explain(r, e, "the folder cannot be made:", name);
     }
-    e = ctl_restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
+    e = restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
     verb_say(r->verb, "%s\t%llu restored\t%llu already there\t%llu bytes", verb_safe(&r->names, name),
              (unsigned long long)counts.messages, (unsigned long long)counts.there, (unsigned long long)counts.bytes);
     verb_flush(r->verb);
@@ -254,14 +254,14 @@ static enum err restore_account_run(struct account_run *r)
     if (r->asked->mailbox != NULL) {
         return OK;
     }
-    e = ctl_restore_scripts(&r->from, &r->to);
+    e = restore_scripts(&r->from, &r->to);
     if (e != OK) {
         return restore_account_explain(r, e, "the mail is restored, but not all Sieve scripts", "");
     }
     return OK;
 }
 
-enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct account_run r = {.verb = v, .set = set, .asked = a};
     r.from.verb = r.to.verb = v;

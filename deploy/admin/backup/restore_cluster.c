@@ -65,7 +65,7 @@ static void store_files_remove(const char *dir)
     }
 }
 
-enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_store *out, struct buf *why)
+enum err tmp_store_open(struct verb *v, const char *parent, struct tmp_store *out, struct buf *why)
 {
     char path[1100];
     snprintf(out->dir, sizeof(out->dir), "%s/pillarbox-restore-XXXXXX", parent);
@@ -78,7 +78,7 @@ enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_s
     return kv_lmdb_open(&kc, &out->kv, why);
 }
 
-void ctl_tmp_store_remove(struct ctl_tmp_store *s)
+void tmp_store_remove(struct tmp_store *s)
 {
     if (s->kv != NULL) {
         kv_close(s->kv);
@@ -96,7 +96,7 @@ static enum err restore_cluster_store(struct verb *v, const struct backup_set *s
     struct kv *kv;
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
-    TRY(ctl_store_open(&kc, &kv, why));
+    TRY(offline_store_open(&kc, &kv, why));
     enum err e = a->has_damaged_rows ? kv_checked_start(kv) : OK; /* only a row with a checksum can be damaged */
     if (e == OK) {
         e = restore_cluster_fill(v, kv, id, set, a, totals, why);
@@ -191,7 +191,7 @@ static enum err restore_cluster_make(struct verb *v, const struct backup_set *se
     return e;
 }
 
-void ctl_restore_say_queue(struct verb *v, const struct backup_restored *totals)
+void restore_say_queue(struct verb *v, const struct backup_restored *totals)
 {
     if (totals->queue_stopped) {
         verb_say(v, "The queue is stopped: no mail leaves until `pillarbox ctl queue start`.");
@@ -204,13 +204,13 @@ void ctl_restore_say_queue(struct verb *v, const struct backup_restored *totals)
     }
 }
 
-void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us)
+void restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us)
 {
     double s = (double)(clock_perf_us() - began_us) / 1e6;
     double mib = (double)totals->bytes / 1048576.0;
     verb_say(v, "%s: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)", what,
              (unsigned long long)totals->rows, (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
-    ctl_restore_say_queue(v, totals);
+    restore_say_queue(v, totals);
     if (totals->broken > 0) {
         verb_warn(v,
                   "parts of messages that were damaged when the backup was taken, and are not restored: %llu. "
@@ -239,15 +239,15 @@ static enum err restore_cluster_locked(struct verb *v, const struct backup_set *
         return OK;
     }
     enum err e = restore_cluster_make(v, set, a, &id, &totals, why);
-    ctl_owner_keep(dir);
+    data_owner_keep(dir);
     TRY(e);
     u128_hex(&id.cluster, hex);
     snprintf(what, sizeof(what), "%s: cluster %s, node 1, %u shards", dir, hex, id.shards);
-    ctl_restore_say(v, what, &totals, began_us);
+    restore_say(v, what, &totals, began_us);
     return OK;
 }
 
-enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     const char *dir = ctl_of(v)->data_dir;
     int lock = -1;

@@ -16,8 +16,8 @@ struct repair_run {
     struct verb *verb;
     const char *tmp;
     struct u128 cluster;
-    struct ctl_damage damage; /* as the nodes said last; in the verb's arena */
-    bool has_own;             /* a backup of this cluster was found */
+    struct known_damage damage; /* as the nodes said last; in the verb's arena */
+    bool has_own;               /* a backup of this cluster was found */
     /* The file in hand. */
     const char *dir;
     struct shard_id shard;
@@ -64,7 +64,7 @@ static enum err repairs_await(struct repair_run *m)
     for (int i = 0; i < POLLS_MAX && m->offered && shard_is_damaged(m); i++) {
         backend_pause(POLL_MS);
         arena_reset(&m->verb->arena);
-        TRY(ctl_damage_find(m->verb, &m->damage));
+        TRY(known_damage_find(m->verb, &m->damage));
     }
     return OK;
 }
@@ -89,8 +89,8 @@ static enum err file_search(struct repair_run *m, const struct backup_input *in,
 static enum err shard_replay(struct repair_run *m, const struct backup_set *set, struct buf *why)
 {
     const struct backup_damaged wanted = {.damage = m->damage.list, .n = m->damage.n, .ctx = m, .found = rows_offer};
-    SCOPED(ctl_tmp_store_remove) struct ctl_tmp_store store = {.kv = NULL};
-    TRY(ctl_tmp_store_open(m->verb, m->tmp, &store, why));
+    SCOPED(tmp_store_remove) struct tmp_store store = {.kv = NULL};
+    TRY(tmp_store_open(m->verb, m->tmp, &store, why));
     const struct backup_restore_config cfg = {.set = set,
                                               .dir = m->dir,
                                               .kv = store.kv,
@@ -163,7 +163,7 @@ static enum err backups_search(struct repair_run *m, const char *from, struct bu
 }
 
 /* The lines outlast the verb's arena. */
-static enum err lines_keep(struct arena *arena, struct ctl_damage_lines *io)
+static enum err lines_keep(struct arena *arena, struct known_damage_lines *io)
 {
     io->at = arena_dup(arena, io->at, (io->n + 1) * sizeof(*io->at));
     for (size_t i = 0; io->at != NULL && i < io->n; i++) {
@@ -174,16 +174,16 @@ static enum err lines_keep(struct arena *arena, struct ctl_damage_lines *io)
     return OK;
 }
 
-static enum err outcome_say(struct repair_run *m, const struct ctl_damage_lines *before, struct buf *why)
+static enum err outcome_say(struct repair_run *m, const struct known_damage_lines *before, struct buf *why)
 {
-    struct ctl_damage_lines after;
+    struct known_damage_lines after;
     if (m->damage.silent != 0) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "node %llu does not say what is damaged: run this again",
                        (unsigned long long)m->damage.silent);
     }
-    TRY(ctl_damage_lines(m->verb, &m->damage, &after));
+    TRY(known_damage_lines(m->verb, &m->damage, &after));
     for (size_t i = 0; i < before->n; i++) {
-        if (!ctl_damage_lines_have(&after, before->at[i])) {
+        if (!known_damage_lines_have(&after, before->at[i])) {
             verb_say(m->verb, "restored: %s", before->at[i]);
         }
     }
@@ -203,15 +203,15 @@ static enum err outcome_say(struct repair_run *m, const struct ctl_damage_lines 
 static enum err damage_restore(struct repair_run *m, const char *from, struct buf *why)
 {
     const Pb__ReadMapResult *map;
-    struct ctl_damage_lines before;
+    struct known_damage_lines before;
     SCOPED_ARENA(kept, m->verb->arena.limit_bytes);
     TRY(verb_map(m->verb, &map));
     if (map->cluster_id.len != sizeof(m->cluster.b)) {
         return ERR_PROTOCOL;
     }
     memcpy(m->cluster.b, map->cluster_id.data, sizeof(m->cluster.b));
-    TRY(ctl_damage_find(m->verb, &m->damage));
-    TRY(ctl_damage_lines(m->verb, &m->damage, &before));
+    TRY(known_damage_find(m->verb, &m->damage));
+    TRY(known_damage_lines(m->verb, &m->damage, &before));
     TRY(lines_keep(&kept, &before));
     TRY(backups_search(m, from, why));
     if (!m->has_own) {
@@ -220,7 +220,7 @@ static enum err damage_restore(struct repair_run *m, const char *from, struct bu
     return outcome_say(m, &before, why);
 }
 
-enum err ctl_restore_damaged(struct verb *v, const struct restore_asked *a)
+enum err restore_damaged(struct verb *v, const struct restore_asked *a)
 {
     struct repair_run m = {.verb = v, .tmp = a->tmp};
     SCOPED_BUF(why, WHY_BYTES_MAX);

@@ -33,7 +33,7 @@ struct fit_shard {
 };
 
 struct fit {
-    struct ctl_link *link;
+    struct backup_client *link;
     struct arena arena;
     uint32_t replicas;
     struct fit_node *nodes;
@@ -71,7 +71,7 @@ static struct fit_node *fit_node_find(const struct fit *f, uint64_t id)
 static enum err fit_nodes_read(struct fit *f)
 {
     const Pb__ReadMapResult *map;
-    TRY(ctl_link_map(f->link, &map));
+    TRY(backup_client_map(f->link, &map));
     f->replicas = verb_replicas(map);
     f->n_nodes = 0;
     f->nodes = arena_calloc(&f->arena, map->n_nodes + 1, sizeof(*f->nodes));
@@ -324,7 +324,7 @@ static enum err fit_check(struct fit *f, const struct restore_sizes *sizes, stru
                    (unsigned long long)fullest->bytes, (unsigned long long)fullest->room);
 }
 
-enum err ctl_restore_fit_check(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why)
+enum err restore_fit_check(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why)
 {
     SCOPED(fit_fini) struct fit f = {.link = l};
     arena_init(&f.arena, ARENA_BYTES);
@@ -354,7 +354,7 @@ static enum err plan_make(struct fit *f, uint32_t shard, Pb__ShardPlan **out)
     return OK;
 }
 
-enum err ctl_restore_fit_place(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why)
+enum err restore_fit_place(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why)
 {
     Pb__ShardPlan *plans[PLANS_AN_ENTRY];
     Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;

@@ -12,6 +12,6 @@ struct restore_sizes {
 };
 
 /* Changes nothing. ERR_FULL: why names the bytes. */
-MUST_CHECK enum err ctl_restore_fit_check(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why);
+MUST_CHECK enum err restore_fit_check(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why);
 /* The same when the cluster has all the shards; it writes the plans. */
-MUST_CHECK enum err ctl_restore_fit_place(struct ctl_link *l, const struct restore_sizes *sizes, struct buf *why);
+MUST_CHECK enum err restore_fit_place(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why);

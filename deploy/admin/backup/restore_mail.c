@@ -305,8 +305,8 @@ static void mail_run_fini(struct mail_run *r)
     buf_fini(&r->b);
 }
 
-enum err ctl_restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
-                          const char *to_name, struct mail_counts *out, struct buf *why)
+enum err restore_mail(const struct mail_side *from, uint64_t from_mailbox, const struct mail_side *to,
+                      const char *to_name, struct mail_counts *out, struct buf *why)
 {
     SCOPED(mail_run_fini)
     struct mail_run r = {

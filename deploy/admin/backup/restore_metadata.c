@@ -48,8 +48,8 @@ static enum err entry_restore(const struct mail_side *from, const struct mail_si
     return mail_side_call(to, METHOD_METADATA_SET, &set.base, slice_str(""), NULL, NULL);
 }
 
-enum err ctl_restore_metadata(const struct mail_side *from, const char *from_name, const struct mail_side *to,
-                              const char *to_name)
+enum err restore_metadata(const struct mail_side *from, const char *from_name, const struct mail_side *to,
+                          const char *to_name)
 {
     char private_root[] = "/private";
     char shared_root[] = "/shared";

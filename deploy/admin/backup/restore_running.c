@@ -27,7 +27,7 @@ struct running {
     struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
-    struct ctl_link link;
+    struct backup_client link;
     struct verb_progress progress;
     uint64_t bytes; /* atomic */
 };
@@ -41,7 +41,7 @@ static enum err on_admit(void *ctx, const uint64_t *bytes, struct buf *why)
 {
     struct running *r = ctx;
     const struct restore_sizes sizes = sizes_of(r, bytes);
-    return ctl_restore_fit_check(&r->link, &sizes, why);
+    return restore_fit_check(&r->link, &sizes, why);
 }
 
 static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
@@ -64,7 +64,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
     }
     r->bytes = 0;
     r->progress = verb_progress_begin(r->verb, "MiB restored", (size_t)(all >> MIB_SHIFT));
-    return ctl_restore_fit_place(&r->link, &sizes, why);
+    return restore_fit_place(&r->link, &sizes, why);
 }
 
 static void on_progress(void *ctx, uint64_t bytes)
@@ -161,13 +161,13 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     TRY(members_await(r, why));
     TRY(verb_require(r->verb, FEATURE_RESTORE));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
-    TRY(ctl_link_open(&r->link, r->verb, 0));
+    TRY(backup_client_open(&r->link, r->verb, 0));
     TRY(backup_load(&r->link.link, &cfg, out, why));
     end_await(r);
     return OK;
 }
 
-enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin(v, "MiB restored", 0)};
     struct backup_loaded loaded = {.before = false};
@@ -175,7 +175,7 @@ enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const
     SCOPED_BUF(why, 8192);
     enum err e = running_restore(&r, &loaded, &why);
     verb_progress_end(&r.progress);
-    ctl_link_close(&r.link);
+    backup_client_close(&r.link);
     TRY(verb_fail_why(v, e, &why));
     if (loaded.before) {
         verb_say(v, "the restore before this one was complete");
@@ -183,6 +183,6 @@ enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const
     }
     char what[64];
     snprintf(what, sizeof(what), "the cluster is restored and serves, %u shards", loaded.shards);
-    ctl_restore_say(v, what, &loaded.totals, began_us);
+    restore_say(v, what, &loaded.totals, began_us);
     return OK;
 }

@@ -107,7 +107,7 @@ static enum err scripts_restore(const struct mail_side *from, const Pb__ReadScri
     return activation_finish(to, &now, active);
 }
 
-enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_side *to)
+enum err restore_scripts(const struct mail_side *from, const struct mail_side *to)
 {
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
     ProtobufCMessage *reply;

@@ -10,7 +10,7 @@ namespace restoring
 constexpr int MOVES_PER_MIN = 300;
 constexpr uint64_t NOTE_MS = 100;
 constexpr uint64_t SLOW_MS = 15000;
-constexpr uint64_t HOLD_MS = 60000, RENEW_MS = 5000; /* as in ctl_hold.c */
+constexpr uint64_t HOLD_MS = 60000, RENEW_MS = 5000; /* as in log_pin.c */
 
 Saved::Saved() : dir(testing::TempDir() + "pb-sim-backup-XXXXXX")
 {

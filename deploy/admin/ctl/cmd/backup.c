@@ -10,7 +10,7 @@ static const struct verb_param params[] = {
     {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
     {"shard", PARAM_NUMBER, PARAM_OPTION, "only this one", .label = "N", .max = UINT16_MAX},
     {"node_id", PARAM_NUMBER, PARAM_OPTION, "only the shards that it leads", .label = "ID", .check = verb_node_check},
-    CTL_BACKUP_RATE_PARAM,
+    BACKUP_RATE_PARAM,
     {NULL},
 };
 
@@ -18,29 +18,29 @@ static enum err backup_run(struct verb *v)
 {
     SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
-    struct ctl_backup b = {.verb = v,
-                           .dir = verb_text(v, "dir"),
-                           .stream = strcmp(verb_text(v, "dir"), "-") == 0,
-                           .set = &set,
-                           .bytes_per_s = verb_number(v, "rate"),
-                           .incremental = verb_given(v, "incremental"),
-                           .one_shard = verb_given(v, "shard"),
-                           .shard = (uint32_t)verb_number(v, "shard"),
-                           .node = verb_number(v, "node_id")};
+    struct backup b = {.verb = v,
+                       .dir = verb_text(v, "dir"),
+                       .stream = strcmp(verb_text(v, "dir"), "-") == 0,
+                       .set = &set,
+                       .bytes_per_s = verb_number(v, "rate"),
+                       .incremental = verb_given(v, "incremental"),
+                       .one_shard = verb_given(v, "shard"),
+                       .shard = (uint32_t)verb_number(v, "shard"),
+                       .node = verb_number(v, "node_id")};
     if (b.stream && (b.incremental || isatty(STDOUT_FILENO))) {
         return verb_fail(v, ERR_INVAL, "dir",
                          "a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup receive DIR`)");
     }
-    enum err e = ctl_backup_take(&b, &why);
+    enum err e = backup_make(&b, &why);
     if (e != OK && why.len > 0) {
         return verb_fail_why(v, e, &why);
     }
     TRY(e);
-    ctl_backup_report(&b);
+    backup_report(&b);
     if (!b.stream) {
-        ctl_backup_warn_ephemeral(v, b.dir);
+        backup_warn_ephemeral(v, b.dir);
     }
-    return ctl_backup_verdict(v, &set);
+    return backup_verdict(v, &set);
 }
 
 CTL_CMD(backup) = {

@@ -32,8 +32,8 @@ static enum err backup_receive_run(struct verb *v)
         return ctl_fail_with_error(v, e, &why);
     }
     verb_say(v, "%s: %zu files", dir, set.n);
-    ctl_backup_warn_ephemeral(v, dir);
-    e = ctl_backup_verdict(v, &set);
+    backup_warn_ephemeral(v, dir);
+    e = backup_verdict(v, &set);
     backup_set_fini(&set);
     return e;
 }

@@ -24,7 +24,7 @@ static const struct verb_param params[] = {
     {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,
      .max = KEEP_MAX},
     {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued"},
-    CTL_BACKUP_RATE_PARAM,
+    BACKUP_RATE_PARAM,
     {NULL},
 };
 
@@ -176,14 +176,14 @@ static enum err room_make(struct rotation *r)
 static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
 {
     backup_set_fini(&r->taken);
-    struct ctl_backup run = {.verb = r->verb,
-                             .dir = dir,
-                             .set = &r->taken,
-                             .bytes_per_s = r->bytes_per_s,
-                             .incremental = incremental,
-                             .verify = true};
-    TRY(ctl_backup_take(&run, &r->why));
-    ctl_backup_report(&run);
+    struct backup run = {.verb = r->verb,
+                         .dir = dir,
+                         .set = &r->taken,
+                         .bytes_per_s = r->bytes_per_s,
+                         .incremental = incremental,
+                         .verify = true};
+    TRY(backup_make(&run, &r->why));
+    backup_report(&run);
     r->taken_ms = UINT64_MAX;
     for (uint32_t i = 0; i <= r->taken.shards; i++) {
         r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&r->taken, (struct shard_id){i})->wall_ms);
@@ -291,7 +291,7 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
     TRY(rotation_take(r));
-    TRY(ctl_backup_verdict(r->verb, &r->taken));
+    TRY(backup_verdict(r->verb, &r->taken));
     while (r->own.n > r->keep && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }
@@ -307,7 +307,7 @@ static enum err rotate(struct rotation *r)
     if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
         return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
     }
-    ctl_backup_warn_ephemeral(r->verb, r->folder);
+    backup_warn_ephemeral(r->verb, r->folder);
     TRY(backup_dir_lock(r->folder, &lock, &r->why));
     enum err e = rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
     (void)close(lock);

@@ -33,9 +33,9 @@ static enum err backup_verify_files(struct verb *v, const char *dir, const struc
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
              (unsigned long long)all.records, bad);
     if (set->unsure) {
-        verb_warn(v, "%s: " CTL_BACKUP_UNSURE, dir);
+        verb_warn(v, "%s: " BACKUP_UNSURE, dir);
     }
-    ctl_lacks_tell(v, set, BACKUP_NOW);
+    lacks_tell(v, set, BACKUP_NOW);
     if (bad > 0 || backup_set_lacks(set)) {
         return verb_fail_quietly(v, ERR_CORRUPT);
     }

@@ -196,7 +196,7 @@ static enum err rows_check(struct verb *v, const char *path, const struct node_i
 {
     struct kv *kv = NULL;
     struct kv_lmdb_config cfg = {.path = path};
-    TRY(ctl_store_open(&cfg, &kv, why));
+    TRY(offline_store_open(&cfg, &kv, why));
     enum err e = check_store(v, kv, id);
     kv_close(kv);
     return e;
@@ -223,7 +223,7 @@ static enum err check_run(struct verb *v)
 {
     SCOPED_BUF(why, 4096);
     enum err e = dir_check(v, ctl_of(v)->data_dir, &why);
-    ctl_owner_keep(ctl_of(v)->data_dir);
+    data_owner_keep(ctl_of(v)->data_dir);
     return verb_fail_why(v, e, &why);
 }
 

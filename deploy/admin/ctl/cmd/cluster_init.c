@@ -51,7 +51,7 @@ static enum err cluster_init_run(struct verb *v)
     SCOPED_BUF(why, WHY_BYTES_MAX);
     TRY(founding_check(v));
     enum err e = node_dir_found(c->data_dir, (uint32_t)u64_min(shards, UINT32_MAX), &id, &why);
-    ctl_owner_keep(c->data_dir);
+    data_owner_keep(c->data_dir);
     TRY(verb_fail_why(v, e, &why));
     u128_hex(&id.cluster, hex);
     verb_say(v, "cluster %s, node %" PRIu64 ", %u shards", hex, id.node.v, id.shards);

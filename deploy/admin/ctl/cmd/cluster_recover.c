@@ -171,7 +171,7 @@ static enum err open_and_recover(struct recovery *r, struct backup_restored *tot
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(r->verb)->map_bytes};
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(r->verb)->data_dir);
     TRY(node_dir_read(ctl_of(r->verb)->data_dir, &r->id, &r->why));
-    TRY(ctl_store_open(&kc, &r->kv, &r->why));
+    TRY(offline_store_open(&kc, &r->kv, &r->why));
     enum err e = cluster_recover_store(r, totals);
     kv_close(r->kv);
     if (e != OK) {
@@ -201,7 +201,7 @@ static enum err cluster_recover_run(struct verb *v)
              "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
              "come back into this cluster.",
              ctl_of(v)->data_dir, hex, (unsigned long long)totals.entries);
-    ctl_restore_say_queue(v, &totals);
+    restore_say_queue(v, &totals);
     return OK;
 }
 

@@ -121,12 +121,12 @@ static enum err restore_from(struct verb *v, const struct backup_set *set, struc
     const struct backup_input in = {.set = set, .dir = a->from, .until_ms = a->until_ms};
     SCOPED_BUF(why, 8192);
     if (a->account != NULL) {
-        return ctl_restore_account(v, set, a);
+        return restore_account(v, set, a);
     }
-    ctl_lacks_tell(v, set, a->until_ms);
+    lacks_tell(v, set, a->until_ms);
     TRY(verb_fail_why(v, backup_lacks_state(&in, &a->has_damaged_rows, &why), &why));
     if (!is_into_running(v, a)) {
-        return ctl_restore_cluster(v, set, a);
+        return restore_cluster(v, set, a);
     }
     if (a->has_damaged_rows) {
         return verb_fail(v, ERR_CORRUPT, NULL,
@@ -134,7 +134,7 @@ static enum err restore_from(struct verb *v, const struct backup_set *set, struc
                          "into the empty data directory of a single server",
                          a->from);
     }
-    return ctl_restore_running(v, set, a);
+    return restore_running(v, set, a);
 }
 
 static enum err restore_run(struct verb *v)
@@ -153,11 +153,11 @@ static enum err restore_run(struct verb *v)
     struct backup_set set;
     SCOPED_BUF(why, 8192);
     if (verb_given(v, "damaged")) {
-        return ctl_restore_damaged(v, &a);
+        return restore_damaged(v, &a);
     }
     TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
-        verb_warn(v, "%s: " CTL_BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
+        verb_warn(v, "%s: " BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
     }
     enum err e = restore_from(v, &set, &a);
     backup_set_fini(&set);
