@@ -1,12 +1,12 @@
-#include <sys/resource.h>
+#include "deploy/config/files_limit.h"
 
-#include "deploy/program/roles/roles.h"
+#include <sys/resource.h>
 
 uint64_t files_limit_raise(void)
 {
     struct rlimit r;
     if (getrlimit(RLIMIT_NOFILE, &r) != 0) {
-        return FILES_UNKNOWN;
+        return UINT64_MAX;
     }
     if (r.rlim_cur < r.rlim_max) {
         struct rlimit raised = {.rlim_cur = r.rlim_max, .rlim_max = r.rlim_max};
@@ -15,7 +15,7 @@ uint64_t files_limit_raise(void)
         }
     }
     if (r.rlim_cur == RLIM_INFINITY) {
-        return FILES_UNKNOWN;
+        return UINT64_MAX;
     }
     return (uint64_t)r.rlim_cur;
 }

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "deploy/program/commands/commands.h"
-#include "deploy/program/commands/probe.h"
 #include "deploy/program/launch/launch.h"
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
@@ -32,7 +31,7 @@ static int version_run(const struct command *self, int argc, char **argv)
 
 const struct command commands[] = {
     {"all", CONFIG_ARGS, "storage and frontends in one process", NULL, launch_role, role_all},
-    {"storage", CONFIG_ARGS, "a storage node", NULL, launch_role, role_storage},
+    {"storage", CONFIG_ARGS, "a storage node", NULL, launch_storage, role_storage},
     {"frontend", CONFIG_ARGS, "SMTP, submission, LMTP, POP3, IMAP and ManageSieve frontends, and the relay", NULL,
      launch_role, role_frontend},
     {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
@@ -40,15 +39,16 @@ const struct command commands[] = {
     {"setup", SETUP_ARGS, "gives a new server its certificate, its first domain and users", setup_more, setup_run,
      NULL},
     {"ctl", CONFIG_ARGS " [--data DIR | --node URL] COMMAND ...",
-     "the operator's tool; `pillarbox ctl help` lists its commands", NULL, launch_ctl, NULL},
+     "the operator's tool; `pillarbox ctl help` lists its commands", NULL, ctl_command_run, NULL},
     {"reload", "[--config FILE | --data DIR | --pid PID]", "makes a running server read its configuration again",
      reload_command_more, reload_command_run, NULL},
     {"prestop", CONFIG_ARGS " [--patience TIME]", "in Kubernetes, drains a storage node whose pod is scaled away",
      prestop_more, prestop_run, NULL},
-    {"probe", "URL...", "tries whether a server answers by SMTP, IMAP or POP3, with TLS", probe_more, probe_run, NULL},
-    {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
-     NULL},
-    {"openapi", "", "prints the OpenAPI document of the HTTP API", NULL, role_openapi, NULL},
+    {"probe", "URL...", "tries whether a server answers by SMTP, IMAP or POP3, with TLS", probe_command_more,
+     probe_command_run, NULL},
+    {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL,
+     config_command_run, NULL},
+    {"openapi", "", "prints the OpenAPI document of the HTTP API", NULL, openapi_command_run, NULL},
     {"metrics", "", "prints the name, help and labels of every metric", NULL, reference_metrics_run, NULL},
     {"commands", "", "prints these commands and those of ctl with their options, as JSON", NULL, reference_commands_run,
      NULL},
@@ -86,7 +86,7 @@ static bool is_help(const char *word)
 static int command_run(const struct command *c, int argc, char **argv)
 {
     /* ctl has help for each of its commands, and completion is given any words that were typed. */
-    bool own_help = c->run == launch_ctl || (c->run == completion_run && argc > 1);
+    bool own_help = c->run == ctl_command_run || (c->run == completion_run && argc > 1);
     for (int i = 0; i < argc && !own_help; i++) {
         if (is_help(argv[i])) {
             manual_help_print(c);

@@ -6,16 +6,21 @@
 #include "frontend/report/report_address.h"
 #include "proto/base/bytes.h"
 #include "proto/base/calendar.h"
+#include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/mail/report.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 
 enum err report_author_make(const char *sender, const char *organization, struct arena *arena,
-                            struct report_author *out)
+                            struct report_author *out, struct buf *why)
 {
     const char *address;
-    TRY(report_address_parse(slice_str(sender), arena, &address));
+    enum err e = report_address_parse(slice_str(sender), arena, &address);
+    if (e == ERR_INVAL) {
+        return EXPLAIN(why, e, "reports.sender must be one plain mail address, such as reports@example.org");
+    }
+    TRY(e);
     const char *domain = mail_address_domain(address);
     *out = (struct report_author){address, domain, organization[0] != '\0' ? organization : domain};
     return OK;

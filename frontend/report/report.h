@@ -19,9 +19,10 @@ struct report_author {
     const char *organization;
 };
 
-/* organization may be empty. The texts lie in the arena, or in the arguments. ERR_INVAL: sender is no plain address. */
+/* organization may be empty. The texts lie in the arena, or in the arguments. ERR_INVAL with the reason: sender is no
+ * plain address. */
 MUST_CHECK enum err report_author_make(const char *sender, const char *organization, struct arena *arena,
-                                       struct report_author *out);
+                                       struct report_author *out, struct buf *why);
 
 struct report {
     const Pb__Report *head;

@@ -5,7 +5,7 @@
 
 The stories mostly wait, so they run side by side, each with nodes of its own.
 """
-# Covers: deploy/program/join
+# Covers: deploy/program/join deploy/admin/survey
 
 import concurrent.futures
 import contextlib

@@ -2,7 +2,7 @@
 """Pending domains in a cluster: nodes_pending.py.
 
 The directory's leader dies after the orders. The next one finds the proofs, and every frontend follows."""
-# Covers: deploy/program deploy/config/** deploy/admin/verbs/tenants
+# Covers: deploy/program/roles/storage deploy/config/** deploy/admin/verbs/tenants
 
 import json
 import smtplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A bad value stops no storage node: `pillarbox config` refuses what a start would, and a node falls back on the file that it served with."""
-# Covers: deploy/program deploy/config/** deploy/program/service
+# Covers: deploy/program/launch deploy/program/commands deploy/program/roles deploy/config/** deploy/program/service
 
 import json
 import os

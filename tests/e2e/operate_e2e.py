@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What an operator does: users and passwords, metrics and probes, a drain under clients, a second start, ctl check."""
-# Covers: deploy/program deploy/config/** frontend/health deploy/admin/verbs/accounts deploy/admin/verbs/users proto/base
+# Covers: deploy/config/** frontend/health deploy/admin/verbs/accounts deploy/admin/verbs/users proto/base
+# Covers: deploy/program/commands deploy/program/roles deploy/program/roles/frontend
 
 import imaplib
 import json

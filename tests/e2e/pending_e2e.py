@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Domains that are ordered as pending: where mail goes until DNS proves them, the proof, and the yielding to another tenant."""
-# Covers: deploy/program deploy/config/** deploy/admin/verbs/tenants deploy/admin/zone frontend/backend frontend/mail frontend/route storage/directory
+# Covers: deploy/config/** deploy/admin/verbs/tenants deploy/admin/zone frontend/backend frontend/mail frontend/route storage/directory
+# Covers: deploy/program/roles/storage
 
 import email
 import imaplib

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Certificates between processes are renewed, and their CAs rotated, while a storage node, a frontend and a relay run."""
-# Covers: proto/tls deploy/program deploy/config/**
+# Covers: proto/tls deploy/program/certificates deploy/config/**
 
 import itertools
 import json

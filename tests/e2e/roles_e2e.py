@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Storage and frontends as processes of their own: started in any order, several frontends, a storage node that is killed."""
-# Covers: deploy/program deploy/config/** frontend/backend proto/rpc/** proto/cluster proto/mail storage/node storage/node/local storage/node/requests
+# Covers: deploy/config/** frontend/backend proto/rpc/** proto/cluster proto/mail storage/node storage/node/local storage/node/requests
+# Covers: deploy/program deploy/program/launch deploy/program/roles deploy/program/roles/frontend
 
 import contextlib
 import pathlib

@@ -3,7 +3,8 @@
 
 A datagram socket of the test stands in for systemd.
 """
-# Covers: deploy/program deploy/config/** deploy/program/service deploy/program/manual
+# Covers: deploy/config/** deploy/program/service deploy/program/manual
+# Covers: deploy/program deploy/program/launch deploy/program/commands deploy/program/roles
 
 import ctypes
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """TLS on every port: STARTTLS and STLS, implicit, ALPN, no passwords in the clear, reload of certificates."""
-# Covers: frontend/net proto/tls deploy/program deploy/config/**
+# Covers: frontend/net proto/tls deploy/program/certificates deploy/config/**
 
 import imaplib
 import os

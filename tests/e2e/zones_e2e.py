@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Storage nodes read their machines' zones from a stand-in for the Kubernetes API server. Replicas follow the zones, and `cluster status`
 and the gauges say what the loss of a zone or host would stop."""
-# Covers: storage/node/balance storage/node/jobs/** deploy/program deploy/config/** deploy/admin/verbs/cluster
+# Covers: storage/node/balance storage/node/jobs/** deploy/program/roles/storage deploy/config/** deploy/admin/verbs/cluster
 
 import json
 import re

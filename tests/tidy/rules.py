@@ -62,6 +62,13 @@ def layers(root: str, outside: list[str], *from_bottom: str) -> dict[str, list[s
     return rows
 
 
+BELOW_PROGRAM = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"]
+
+
+def program(*folders: str) -> list[str]:
+    return [f"deploy/program/{folder}/" for folder in folders]
+
+
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.
 EDGES = {
@@ -176,10 +183,25 @@ EDGES = {
     MIGRATION + "import/": BELOW_MIGRATION + [MIGRATION + "job/", MIGRATION + "import/"],
     MIGRATION: BELOW_MIGRATION + [MIGRATION],
     "deploy/admin/api/": ["proto/", "frontend/", "deploy/config/", VERBS, "deploy/admin/api/"],
-    "deploy/admin/zone/": ["proto/", "frontend/", "deploy/admin/zone/"],
-    "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/", "deploy/program/"],
+    "deploy/admin/zone/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/"],
+    "deploy/admin/survey/": ["proto/", "storage/", "deploy/config/", "deploy/admin/survey/"],
+    "deploy/admin/backup/": ["proto/", "replication/", "storage/", "frontend/backend/", "deploy/config/", "deploy/admin/survey/",
+                             "deploy/admin/verbs/", "deploy/admin/backup/"],
+    "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
     "deploy/config/": ["proto/base/", "deploy/config/"],
-    "deploy/config/connections/": ["proto/", "frontend/", "deploy/admin/zone/", "deploy/config/"],
+    "deploy/config/connections/": ["proto/", "frontend/", "deploy/config/"],
+    # The layers of deploy/program, from the bottom.
+    "deploy/program/service/": ["proto/", "deploy/config/", "deploy/program/service/"],
+    "deploy/program/certificates/": ["proto/", "frontend/", "deploy/config/", "deploy/program/certificates/"],
+    "deploy/program/launch/": ["proto/", "deploy/config/", *program("service", "launch")],
+    "deploy/program/join/": ["proto/", "storage/", "deploy/config/", "deploy/admin/survey/", *program("service", "join")],
+    "deploy/program/scaling/": BELOW_PROGRAM + program("service", "launch", "join", "scaling"),
+    "deploy/program/roles/frontend/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/", *program("roles/frontend")],
+    "deploy/program/roles/storage/": BELOW_PROGRAM + program("roles/storage"),
+    "deploy/program/roles/": BELOW_PROGRAM + program("service", "certificates", "join", "scaling", "roles"),
+    "deploy/program/commands/": BELOW_PROGRAM + program("service", "launch", "roles", "commands"),
+    "deploy/program/setup/": BELOW_PROGRAM + program("service", "certificates", "launch", "setup"),
+    "deploy/program/manual/": BELOW_PROGRAM + program("launch", "manual"),
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }
@@ -222,7 +244,7 @@ BANNED = [
      [r"deploy/config/local_time\.c"]),
     (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
     (r"backend_level", "ask for a feature by its name: backend_has", [r"frontend/backend/", r"frontend/acme/acme\.c"]),
-    (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/role_frontend\.c"]),
+    (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/roles/role_frontend\.c"]),
     (r"(?:\w+_)?now_(?:s|ms|us)", "the name must say which clock it reads: mono or wall", []),
     (r"pthread_create|thrd_create|nng_thread_create", "every thread has a name: job.h, pool.h or thread.h", [r"proto/base/thread\.c"]),
 ]

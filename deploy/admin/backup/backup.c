@@ -76,6 +76,12 @@ enum err backup_verdict(struct verb *v, const struct backup_set *set)
     return OK;
 }
 
+enum err backup_fail(struct verb *v, enum err e, const struct buf *why)
+{
+    return verb_fail(v, e, NULL, "%.*s%s%s", (int)why->len, (const char *)buf_slice(why).p, why->len > 0 ? ": " : "",
+                     err_text(e));
+}
+
 void backup_report(const struct backup *b)
 {
     double s = (double)(clock_perf_us() - b->began_us) / 1e6;

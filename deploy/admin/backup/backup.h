@@ -34,6 +34,9 @@ MUST_CHECK enum err backup_rate_check(struct verb *v, const struct verb_param *p
 /* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
 MUST_CHECK enum err backup_verdict(struct verb *v, const struct backup_set *set);
 
+/* As verb_fail_why, but the error's text follows the reason. */
+enum err backup_fail(struct verb *v, enum err e, const struct buf *why);
+
 /* The whole of a backup, up to its manifest. The set may then be unsure, or lack something. */
 MUST_CHECK enum err backup_make(struct backup *b, struct buf *why);
 /* Says what was done. */

@@ -5,8 +5,7 @@
 
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/config/connections/cluster_tls.h"
-#include "deploy/config/server_config.h"
-#include "deploy/program/roles/roles.h"
+#include "deploy/config/files_limit.h"
 #include "frontend/backend/gateway.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -251,10 +250,10 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
  * may read that. */
 static const struct rpc_tls *tls_find(struct backup_client *l)
 {
-    const struct ctl *c = ctl_of(&l->verb);
+    const struct verb_caller *caller = l->verb.caller;
     SCOPED(config_fini) struct config cfg = {0};
     SCOPED_BUF(quiet, WHY_BYTES_MAX);
-    if (!c->by_url && server_config_load(c->options, c->data_dir, &cfg, &quiet) == OK &&
+    if (!caller->config_is_remote && caller->config(&l->verb, &cfg, &quiet) == OK &&
         cluster_tls_open(&cfg, CLUSTER_SIDE_FRONTEND, &l->own.tls, &quiet) == OK) {
         return l->own.tls;
     }

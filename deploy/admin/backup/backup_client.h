@@ -2,7 +2,7 @@
  * leaders at the same time. */
 #pragma once
 
-#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/verbs/verb.h"
 #include "storage/backup/backup_link.h"
 
 /* What all threads of a command share. */

@@ -4,30 +4,24 @@
 
 #include "deploy/admin/backup/mail_side.h"
 #include "storage/backup/restore/backup_restore.h"
-#include "deploy/admin/ctl/ctl.h"
 
 struct restore_asked {
     const char *from;
     uint64_t until_ms;
-    const char *account; /* NULL: the cluster */
-    const char *mailbox; /* NULL: all of them */
-    const char *to;      /* the account that gets it; NULL: the same name */
-    const char *prefix;  /* the folder below which the mail is restored; empty: none */
-    const char *tmp;     /* where an account or a shard is put together */
+    const char *account;  /* NULL: the cluster */
+    const char *mailbox;  /* NULL: all of them */
+    const char *to;       /* the account that gets it; NULL: the same name */
+    const char *prefix;   /* the folder below which the mail is restored; empty: none */
+    const char *tmp;      /* where an account or a shard is put together */
+    const char *data_dir; /* ctl's: it is filled, or has the node's socket */
+    uint64_t dedupe_ms;   /* storage.dedupe_window */
+    uint64_t map_bytes;   /* storage.map_size, for the stores that are made */
     /* Into a running cluster: */
     bool has_damaged_rows; /* backup_lacks_state */
     bool afresh;           /* an unfinished restore of another backup or time is thrown away */
     bool force;            /* although the backup seems too large */
     uint32_t nodes;        /* members to wait for */
 };
-
-/* A store in a new directory below `parent`. Zero it first, and remove it also after an error. */
-struct tmp_store {
-    char dir[1024];
-    struct kv *kv;
-};
-MUST_CHECK enum err tmp_store_open(struct verb *v, const char *parent, struct tmp_store *out, struct buf *why);
-void tmp_store_remove(struct tmp_store *s);
 
 /* These four report their failures. */
 /* Makes ctl's data directory; leaves it empty when that fails. */

@@ -3,13 +3,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "deploy/admin/backup/backup.h"
+#include "deploy/admin/backup/offline_store.h"
 #include "deploy/admin/backup/restore.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/backup/restore/backup_account.h"
-#include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/verbs/accounts/account.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
 
@@ -48,14 +49,14 @@ static void store_remove(struct account_run *r)
 static enum err from_open(struct account_run *r)
 {
     struct backup_account_config cfg = {
-        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = ctl_of(r->verb)->dedupe_ms};
+        .set = r->set, .dir = r->asked->from, .until_ms = r->asked->until_ms, .dedupe_ms = r->asked->dedupe_ms};
     struct backup_account found;
     enum err e = backup_account_find(&cfg, slice_str(r->asked->account), &found, &r->why);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
         return restore_account_explain(r, e, "no such account in the backup at that time:", r->asked->account);
     }
     TRY(e);
-    TRY(tmp_store_open(r->verb, r->asked->tmp, &r->store, &r->why));
+    TRY(tmp_store_open(r->asked->tmp, r->asked->map_bytes, &r->store, &r->why));
     cfg.kv = r->store.kv;
     e = backup_account_fill(&cfg, &found, &r->why);
     if (e == ERR_NOTFOUND) {
@@ -273,7 +274,7 @@ enum err restore_account(struct verb *v, const struct backup_set *set, const str
     arena_init(&r.names, ARENA_BYTES);
     enum err e = restore_account_run(&r);
     if (e != OK) {
-        ctl_fail_with_error(v, e, &r.why);
+        backup_fail(v, e, &r.why);
     }
     store_remove(&r);
     pack_encoder_free(r.to.encoder);

@@ -1,26 +1,25 @@
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/admin/backup/data_owner.h"
-#include "deploy/admin/backup/restore.h"
 #include "deploy/admin/backup/offline_store.h"
-#include "deploy/program/join/join.h"
+#include "deploy/admin/backup/restore.h"
+#include "deploy/admin/survey/no_cluster.h"
+#include "deploy/config/node_keys.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "replication/volume_owner.h"
 #include "replication/log/kv_checked.h"
+#include "replication/volume_owner.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/restore/backup_restore.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/node/local/node_dir.h"
-#include "deploy/admin/ctl/ctl.h"
 
 /* A file with the new cluster's id. It tells the store of a killed restore from one that has lost its node.id. */
 #define UNFINISHED "restore.unfinished"
@@ -38,68 +37,31 @@ static enum err owner_put(struct kv *kv, const struct node_identity *id)
     return kv_commit(t);
 }
 
-static enum err restore_cluster_fill(struct verb *v, struct kv *kv, const struct node_identity *id,
-                                     const struct backup_set *set, const struct restore_asked *a,
-                                     struct backup_restored *totals, struct buf *why)
+static enum err restore_cluster_fill(struct kv *kv, const struct node_identity *id, const struct backup_set *set,
+                                     const struct restore_asked *a, struct backup_restored *totals, struct buf *why)
 {
     const struct backup_restore_config cfg = {.set = set,
                                               .dir = a->from,
                                               .kv = kv,
                                               .node = id->node,
                                               .until_ms = a->until_ms,
-                                              .dedupe_ms = ctl_of(v)->dedupe_ms,
+                                              .dedupe_ms = a->dedupe_ms,
                                               .new_cluster = true};
     TRY(owner_put(kv, id));
     return backup_restore_cluster(&cfg, totals, why);
 }
 
-/* Deletes the store in the directory, which no process has open, and leaves the directory. */
-static void store_files_remove(const char *dir)
-{
-    static const char *const files[] = {"volume.mdb", "volume.mdb-wal0", "volume.mdb-wal1", "volume.mdb-checkpoint",
-                                        "volume.mdb-lock"};
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        char path[1200];
-        snprintf(path, sizeof(path), "%s/%s", dir, files[i]);
-        (void)unlink(path);
-    }
-}
-
-enum err tmp_store_open(struct verb *v, const char *parent, struct tmp_store *out, struct buf *why)
-{
-    char path[1100];
-    snprintf(out->dir, sizeof(out->dir), "%s/pillarbox-restore-XXXXXX", parent);
-    if (mkdtemp(out->dir) == NULL) {
-        out->dir[0] = '\0';
-        return EXPLAIN(why, ERR_IO, "%s %s", parent, strerror(errno));
-    }
-    snprintf(path, sizeof(path), "%s/volume.mdb", out->dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
-    return kv_lmdb_open(&kc, &out->kv, why);
-}
-
-void tmp_store_remove(struct tmp_store *s)
-{
-    if (s->kv != NULL) {
-        kv_close(s->kv);
-    }
-    if (s->dir[0] != '\0') {
-        store_files_remove(s->dir);
-        (void)rmdir(s->dir);
-    }
-}
-
-static enum err restore_cluster_store(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
+static enum err restore_cluster_store(const struct backup_set *set, const struct restore_asked *a,
                                       struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
     char path[1200];
     struct kv *kv;
-    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
+    snprintf(path, sizeof(path), "%s/volume.mdb", a->data_dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = a->map_bytes};
     TRY(offline_store_open(&kc, &kv, why));
     enum err e = a->has_damaged_rows ? kv_checked_start(kv) : OK; /* only a row with a checksum can be damaged */
     if (e == OK) {
-        e = restore_cluster_fill(v, kv, id, set, a, totals, why);
+        e = restore_cluster_fill(kv, id, set, a, totals, why);
     }
     kv_close(kv);
     id->level = totals->level;
@@ -145,7 +107,7 @@ static bool unfinished_settle(const char *dir)
     }
     enum err e = node_dir_read(dir, &id, &quiet);
     if (e == ERR_NOTFOUND) { /* the file stays, so that a node which waits here goes on waiting */
-        store_files_remove(dir);
+        offline_store_remove(dir);
         return false;
     }
     unfinished_remove(dir);
@@ -155,19 +117,19 @@ static bool unfinished_settle(const char *dir)
 /* --- the restore --- */
 
 /* Nodes that start by themselves would join either cluster. Without them an operator may well restore a copy. */
-static enum err others_check(struct verb *v, struct buf *why)
+static enum err others_check(struct verb *v, const struct restore_asked *a, struct buf *why)
 {
     SCOPED(config_fini) struct config cfg = {0};
     TRY(verb_config(v, &cfg));
-    if (!join_is_automatic(&cfg)) {
+    if (!cluster_starts_by_itself(&cfg)) {
         return OK;
     }
-    TRY(join_no_cluster_check(&cfg, why));
+    TRY(no_cluster_check(&cfg, why));
     if (strcmp(cfg.cluster_start, "auto") == 0) {
         verb_warn(v,
                   "the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
                   "command waits for their cluster, and gives each node its share",
-                  ctl_of(v)->data_dir);
+                  a->data_dir);
     }
     return OK;
 }
@@ -178,16 +140,16 @@ static enum err restore_cluster_make(struct verb *v, const struct backup_set *se
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
     static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "relays", "removed-*", NULL};
-    TRY(backup_dir_check_empty(ctl_of(v)->data_dir, ignored, why));
-    TRY(others_check(v, why));
-    TRY(unfinished_write(ctl_of(v)->data_dir, id, why));
-    enum err e = restore_cluster_store(v, set, a, id, totals, why);
+    TRY(backup_dir_check_empty(a->data_dir, ignored, why));
+    TRY(others_check(v, a, why));
+    TRY(unfinished_write(a->data_dir, id, why));
+    enum err e = restore_cluster_store(set, a, id, totals, why);
     if (e == OK) {
-        TRY(node_dir_restored(ctl_of(v)->data_dir, id, why));
+        TRY(node_dir_restored(a->data_dir, id, why));
     } else if (e != ERR_LOCKED) { /* then the store is that of another process */
-        store_files_remove(ctl_of(v)->data_dir);
+        offline_store_remove(a->data_dir);
     }
-    unfinished_remove(ctl_of(v)->data_dir);
+    unfinished_remove(a->data_dir);
     return e;
 }
 
@@ -228,7 +190,7 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
 static enum err restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                        struct buf *why)
 {
-    const char *dir = ctl_of(v)->data_dir;
+    const char *dir = a->data_dir;
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
     struct backup_restored totals = {0};
     char hex[33];
@@ -249,7 +211,7 @@ static enum err restore_cluster_locked(struct verb *v, const struct backup_set *
 
 enum err restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
-    const char *dir = ctl_of(v)->data_dir;
+    const char *dir = a->data_dir;
     int lock = -1;
     SCOPED_BUF(why, 8192);
     if (mkdir(dir, 0700) != 0 && errno != EEXIST) {

@@ -1,6 +1,7 @@
 /* Puts good copies of damaged bodies and rows back in their places, so UIDs and flags stay. A node takes only what it
  * needs, so an offer does no harm. */
 #include "deploy/admin/backup/known_damage.h"
+#include "deploy/admin/backup/offline_store.h"
 #include "deploy/admin/backup/restore.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
@@ -14,7 +15,7 @@
 
 struct repair_run {
     struct verb *verb;
-    const char *tmp;
+    const struct restore_asked *asked;
     struct u128 cluster;
     struct known_damage damage; /* as the nodes said last; in the verb's arena */
     bool has_own;               /* a backup of this cluster was found */
@@ -90,13 +91,13 @@ static enum err shard_replay(struct repair_run *m, const struct backup_set *set,
 {
     const struct backup_damaged wanted = {.damage = m->damage.list, .n = m->damage.n, .ctx = m, .found = rows_offer};
     SCOPED(tmp_store_remove) struct tmp_store store = {.kv = NULL};
-    TRY(tmp_store_open(m->verb, m->tmp, &store, why));
+    TRY(tmp_store_open(m->asked->tmp, m->asked->map_bytes, &store, why));
     const struct backup_restore_config cfg = {.set = set,
                                               .dir = m->dir,
                                               .kv = store.kv,
                                               .node = {1},
                                               .until_ms = BACKUP_NOW,
-                                              .dedupe_ms = ctl_of(m->verb)->dedupe_ms};
+                                              .dedupe_ms = m->asked->dedupe_ms};
     return backup_damaged_replay(&cfg, m->shard, &wanted, why);
 }
 
@@ -222,7 +223,7 @@ static enum err damage_restore(struct repair_run *m, const char *from, struct bu
 
 enum err restore_damaged(struct verb *v, const struct restore_asked *a)
 {
-    struct repair_run m = {.verb = v, .tmp = a->tmp};
+    struct repair_run m = {.verb = v, .asked = a};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     const enum err e = damage_restore(&m, a->from, &why);
     if (why.len == 0) {

@@ -3,18 +3,17 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "deploy/admin/backup/restore.h"
+#include "deploy/admin/backup/restore_fit.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "deploy/admin/verbs/parallel.h"
-#include "deploy/admin/backup/restore.h"
-#include "deploy/admin/backup/restore_fit.h"
 #include "frontend/backend/backend_node.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/restore/backup_load.h"
-#include "deploy/admin/ctl/ctl.h"
 
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
@@ -81,11 +80,11 @@ static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
 }
 
 /* A node opens its socket when it has a cluster. */
-static bool socket_is_missing(const struct verb *v)
+static bool socket_is_missing(const struct running *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    snprintf(path, sizeof(path), "%s/ctl.sock", ctl_of(v)->data_dir);
-    return !ctl_of(v)->by_url && access(path, F_OK) != 0 && errno == ENOENT;
+    snprintf(path, sizeof(path), "%s/ctl.sock", r->asked->data_dir);
+    return !r->verb->caller->config_is_remote && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 /* Nodes that start by themselves may have no cluster yet, or not have joined it. */
@@ -93,8 +92,8 @@ static enum err members_await(struct running *r, struct buf *why)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
     size_t members = 0;
-    if (r->asked->nodes > 0 && socket_is_missing(r->verb)) {
-        verb_warn(r->verb, "waits for a node in %s to start and have a cluster", ctl_of(r->verb)->data_dir);
+    if (r->asked->nodes > 0 && socket_is_missing(r)) {
+        verb_warn(r->verb, "waits for a node in %s to start and have a cluster", r->asked->data_dir);
     }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
@@ -102,7 +101,7 @@ static enum err members_await(struct running *r, struct buf *why)
             return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
         }
         arena_reset(&r->verb->arena);
-        if (!socket_is_missing(r->verb) && verb_map(r->verb, &map) == OK) {
+        if (!socket_is_missing(r) && verb_map(r->verb, &map) == OK) {
             members = verb_members(map);
         }
         if (members < r->asked->nodes) {
@@ -151,7 +150,7 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     const struct backup_load_config cfg = {.set = r->set,
                                            .dir = r->asked->from,
                                            .until_ms = r->asked->until_ms,
-                                           .dedupe_ms = ctl_of(r->verb)->dedupe_ms,
+                                           .dedupe_ms = r->asked->dedupe_ms,
                                            .afresh = r->asked->afresh,
                                            .ctx = r,
                                            .admit = on_admit,

@@ -29,6 +29,9 @@ struct ctl {
     uint64_t map_bytes;      /* storage.map_size */
 };
 
+/* Runs a command line from which --config and --set have been taken. Returns the exit status. */
+int ctl_main(const struct config *config, const struct config_options *options, int argc, char **argv);
+
 /* Fills in `caller`, from the fields that are set. Without `out` only notes can be printed. */
 void ctl_caller_init(struct ctl *c);
 /* The ctl that runs this verb or command. */
@@ -40,13 +43,6 @@ static inline struct ctl *ctl_of(const struct verb *v)
 /* Begins the descriptor of cmd/NAME.c: a command whose subject is a directory of this machine. It is written like a
  * verb, but it may use ctl_of, paths and stdio. */
 #define CTL_CMD(name) const struct verb_def ctl_##name
-
-/* As verb_fail_why, but the error's text follows the reason. */
-static inline enum err ctl_fail_with_error(struct verb *v, enum err e, const struct buf *why)
-{
-    return verb_fail(v, e, NULL, "%.*s%s%s", (int)why->len, (const char *)buf_slice(why).p, why->len > 0 ? ": " : "",
-                     err_text(e));
-}
 
 /* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
 const struct verb_def *ctl_command_next(const struct verb_def *after);

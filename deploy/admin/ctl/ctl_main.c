@@ -6,7 +6,6 @@
 
 #include "deploy/config/connections/cluster_tls.h"
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/program/roles/roles.h"
 #include "proto/base/scope.h"
 #include "deploy/admin/ctl/ctl_out.h"
 #include "deploy/admin/ctl/ctl_words.h"

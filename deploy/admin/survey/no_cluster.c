@@ -1,6 +1,7 @@
+#include "deploy/admin/survey/no_cluster.h"
+
 #include "deploy/admin/survey/survey.h"
 #include "deploy/config/connections/cluster_tls.h"
-#include "deploy/program/join/join.h"
 #include "proto/base/explain.h"
 
 static enum err answers_check(struct survey *s, const struct config *c, struct buf *why)
@@ -32,7 +33,7 @@ static enum err seeds_check(const struct config *c, const struct rpc_tls *tls, s
     return e;
 }
 
-enum err join_no_cluster_check(const struct config *c, struct buf *why)
+enum err no_cluster_check(const struct config *c, struct buf *why)
 {
     struct rpc_tls *tls;
     if (c->cluster_seeds[0] == '\0' && c->cluster_statefulset[0] == '\0') {

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "deploy/admin/survey/direct_call.h"
 #include "deploy/config/connections/kubernetes.h"
 #include "deploy/config/open_ports.h"
-#include "deploy/program/join/calls.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -279,7 +279,7 @@ static enum err question_ask(const struct question *q)
     struct cluster_addresses self = q->survey->self;
     Pb__ReadMap request = PB__READ_MAP__INIT;
     const Pb__ReadMapResult *map;
-    SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    SCOPED_ARENA(arena, DIRECT_MAP_BYTES);
     Pb__MapAbout about = PB__MAP_ABOUT__INIT;
     about.node = q->requester->node.v;
     about.peer = self.peer;
@@ -288,7 +288,7 @@ static enum err question_ask(const struct question *q)
     if (q->requester->disk == JOIN_DISK_MEMBER) {
         request.member_rpc = self.rpc;
     }
-    TRY(join_map(q->target->client, &request, &arena, &map));
+    TRY(direct_call_map(q->target->client, &request, &arena, &map));
     q->answer->node.v = map->node;
     if (map->cluster_id.len == sizeof(q->answer->cluster.b)) {
         memcpy(q->answer->cluster.b, map->cluster_id.data, sizeof(q->answer->cluster.b));
@@ -308,7 +308,7 @@ static void *question_run(void *user)
     const struct question *q = user;
     struct target *t = q->target;
     if (t->client == NULL) {
-        t->unusable = t->unusable || join_client_open(t->url, q->survey->tls, q->by_ctl, &t->client) != OK;
+        t->unusable = t->unusable || direct_call_open(t->url, q->survey->tls, q->by_ctl, &t->client) != OK;
     }
     if (t->unusable) {
         return NULL;

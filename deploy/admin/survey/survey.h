@@ -2,12 +2,13 @@
  * cluster they have. Connections stay open from one survey to the next. One thread at a time. */
 #pragma once
 
-#include "deploy/program/join/cluster_wait.h"
-#include "deploy/program/join/plan.h"
+#include "deploy/admin/survey/answers.h"
+#include "deploy/config/node_keys.h"
 
 #define SURVEY_CALLERS_MAX 16
 
 struct rpc_client;
+struct rpc_tls;
 struct survey;
 
 struct survey_callers {

@@ -1,7 +1,13 @@
-/* `pillarbox reload`: finds the running processes, has each read its configuration again, and prints its report. */
+/* The commands that are one file each: their `run` and `more` for the table in main.c. */
 #pragma once
 
 #include "deploy/program/launch/command.h"
 
-extern const char reload_command_more[];
+int config_command_run(const struct command *self, int argc, char **argv);
+int ctl_command_run(const struct command *self, int argc, char **argv);
+int openapi_command_run(const struct command *self, int argc, char **argv);
+int probe_command_run(const struct command *self, int argc, char **argv);
 int reload_command_run(const struct command *self, int argc, char **argv);
+
+extern const char probe_command_more[];
+extern const char reload_command_more[];

@@ -1,16 +1,16 @@
-#include "deploy/program/commands/probe.h"
-
+/* `pillarbox probe`: tries mail ports as a client would, from an image that has no other client. */
 #include <signal.h>
 #include <stdio.h>
 
 #include "deploy/admin/readers/protocols/source_probe.h"
+#include "deploy/program/commands/commands.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
 
 #define HOST_BYTES 256
 #define WHY_BYTES_MAX 2048
 
-const char probe_more[] =
+const char probe_command_more[] =
     "A URL is smtp://, smtps://, imap://, imaps://, pop3:// or pop3s://, and HOST or HOST:PORT. The command reads the "
     "greeting, asks for the capabilities and starts TLS. It takes any certificate, does not log in, and sends no mail. "
     "It prints a line for each URL, and the exit status is 1 if one has failed.";
@@ -53,7 +53,7 @@ static enum err server_try(const struct scheme *scheme, const struct endpoint *e
     return e;
 }
 
-int probe_run(const struct command *self, int argc, char **argv)
+int probe_command_run(const struct command *self, int argc, char **argv)
 {
     int status = 0;
     (void)self;

@@ -1,5 +1,4 @@
-#include "deploy/program/commands/commands.h"
-
+/* `pillarbox reload`: finds the running processes, has each read its configuration again, and prints its report. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +6,7 @@
 #include "deploy/admin/ctl/ctl_words.h"
 #include "deploy/config/config_load.h"
 #include "deploy/config/installed.h"
+#include "deploy/program/commands/commands.h"
 #include "deploy/program/service/control.h"
 #include "proto/base/scope.h"
 

@@ -1,90 +1,20 @@
 #include "deploy/program/join/calls.h"
 
-#include "proto/base/clock.h"
-#include "proto/base/log.h"
-#include "proto/base/rng.h"
+#include "deploy/admin/survey/direct_call.h"
 #include "proto/base/scope.h"
 #include "proto/cluster/level.h"
-#include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
-
-#define MAP_MS 1000
-#define CALL_MS 2000
-#define INFLIGHT_MAX 4
-#define SMALL_BYTES (64 * 1024)
-
-enum err join_client_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out)
-{
-    const struct rpc_client_config cfg = {
-        .url = url, .inflight_max = INFLIGHT_MAX, .tls = tls, .between_nodes = !by_ctl};
-    SCOPED_BUF(why, 1024);
-    enum err e = rpc_client_open(&cfg, out, &why);
-    if (e != OK) {
-        log_warn("cluster.seed", "an address of the cluster cannot be used", LOG_STR("url", url),
-                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
-    }
-    return e;
-}
-
-static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, ProtobufCMessage **out)
-{
-    TRY(call->reply.head.status);
-    if (out == NULL) {
-        return OK;
-    }
-    enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
-    if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
-    }
-    return e;
-}
-
-/* out may be NULL. */
-static enum err call_make(struct rpc_client *c, enum method method, uint32_t shard, const ProtobufCMessage *request,
-                          struct arena *arena, ProtobufCMessage **out)
-{
-    const uint32_t ms = method == METHOD_MAP ? MAP_MS : CALL_MS;
-    SCOPED_BUF(meta, SMALL_BYTES);
-    TRY(pb_pack(request, &meta));
-    struct rpc_call call = {.head = {.method = (uint16_t)method,
-                                     .forward = method != METHOD_MAP,
-                                     .shard = {shard},
-                                     .request_id = rng_u128(rng_system()),
-                                     .issue_ms = clock_wall_ms(clock_system()),
-                                     .budget_ms = ms},
-                            .meta = buf_slice(&meta),
-                            .timeout_ms = ms};
-    TRY(rpc_client_call(c, &call));
-    enum err e = reply_unpack(&call, arena, out);
-    rpc_reply_fini(&call.reply);
-    return e;
-}
-
-/* --- maps --- */
-
-enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena, const Pb__ReadMapResult **out)
-{
-    ProtobufCMessage *reply;
-    TRY(call_make(c, METHOD_MAP, 0, &request->base, arena, &reply));
-    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
-    bool whole = map->cluster_id.len == sizeof(struct u128) && map->shards != 0 && map->shards <= SHARDS_MAX;
-    if (!whole && !(request->survey && map->waiting != NULL)) {
-        return ERR_CORRUPT;
-    }
-    *out = map;
-    return OK;
-}
 
 enum err join_cluster_of(struct rpc_client *c, struct node_identity *out)
 {
     Pb__ReadMap request = PB__READ_MAP__INIT;
     Pb__MapAbout nothing = PB__MAP_ABOUT__INIT;
     const Pb__ReadMapResult *map;
-    SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    SCOPED_ARENA(arena, DIRECT_MAP_BYTES);
     request.about = &nothing;
-    TRY(join_map(c, &request, &arena, &map));
+    TRY(direct_call_map(c, &request, &arena, &map));
     *out = (struct node_identity){.shards = map->shards, .level = LEVEL_FIRST};
     if (map->cluster != NULL && map->cluster->level >= LEVEL_GROWTH) {
         out->level = LEVEL_GROWTH; /* the node opens only the replicas that it gets */
@@ -111,13 +41,13 @@ enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, 
     struct cluster_addresses own = *self;
     Pb__OpNodeClaim op = PB__OP_NODE_CLAIM__INIT;
     ProtobufCMessage *reply;
-    SCOPED_ARENA(arena, SMALL_BYTES);
+    SCOPED_ARENA(arena, DIRECT_MESSAGE_BYTES);
     op.peer = own.peer;
     op.rpc = own.rpc;
     op.events = own.events;
     op.level = LEVEL_NOW;
     op.token = pb_bytes(slice_make(token->b, sizeof(token->b)));
-    TRY(call_make(c, METHOD_NODE_CLAIM, 0, &op.base, &arena, &reply));
+    TRY(direct_call(c, METHOD_NODE_CLAIM, 0, &op.base, &arena, &reply));
     const uint64_t node = ((const Pb__OpNodeClaimResult *)(const void *)reply)->node;
     if (node == 0) {
         return ERR_CORRUPT;
@@ -132,7 +62,7 @@ enum err join_add(struct rpc_client *c, const struct cluster_addresses *self)
     struct cluster_addresses own = *self;
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
     op.peer = own.peer;
-    return call_make(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+    return direct_call(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
 }
 
 enum err join_remove(struct rpc_client *c, struct node_id node)
@@ -140,7 +70,7 @@ enum err join_remove(struct rpc_client *c, struct node_id node)
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
     op.node = node.v;
     op.remove = true;
-    return call_make(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+    return direct_call(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
 }
 
 /* --- groups --- */
@@ -150,9 +80,9 @@ enum err join_group_read(struct rpc_client *c, uint32_t shard, struct join_serve
 {
     Pb__ReadShard request = PB__READ_SHARD__INIT;
     ProtobufCMessage *reply;
-    SCOPED_ARENA(arena, SMALL_BYTES);
+    SCOPED_ARENA(arena, DIRECT_MESSAGE_BYTES);
     request.shard = shard;
-    TRY(call_make(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
+    TRY(direct_call(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
     const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
     if (group->n_servers == 0 || group->n_servers > NODE_GROUP_SERVERS_MAX) {
         return ERR_CORRUPT;

@@ -2,21 +2,12 @@
  * leader. They are operations of the first level, so nodes of every version take them. */
 #pragma once
 
-#include "deploy/program/join/cluster_wait.h"
+#include "deploy/config/node_keys.h"
 #include "deploy/program/join/plan.h"
-#include "proto/base/arena.h"
 #include "proto/rpc/client.h"
-#include "proto/schema/read.pb-c.h"
 #include "storage/method/node_info.h"
 #include "storage/node/local/node_dir.h"
 
-#define JOIN_MAP_BYTES ((size_t)4 << 20) /* of an arena for one map */
-
-/* Logs an address that cannot be used. by_ctl: the caller is ctl, which uses libnng; else it is a node. */
-MUST_CHECK enum err join_client_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out);
-/* Waits for a second at most. ERR_CORRUPT: the answer is neither a map nor that of a waiting node. */
-MUST_CHECK enum err join_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena,
-                             const Pb__ReadMapResult **out);
 /* The cluster and its number of shards; the node is 0. */
 MUST_CHECK enum err join_cluster_of(struct rpc_client *c, struct node_identity *out);
 /* ERR_STALE: the address leads to another cluster by now. */

@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "deploy/admin/survey/direct_call.h"
+#include "deploy/config/server_config.h"
 #include "deploy/program/join/calls.h"
-#include "deploy/program/roles/roles.h"
 #include "deploy/program/service/notify.h"
+#include "deploy/program/service/signals.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -21,28 +23,6 @@ struct claimant {
     enum err said; /* the last refusal that was logged */
 };
 
-/* --- addresses --- */
-
-/* Copies the first address of a list. */
-static bool join_first(char out[CLUSTER_ADDRESS_BYTES_MAX], const char *given, const char *fallback)
-{
-    const char *from = given[0] != '\0' ? given : fallback;
-    from += strspn(from, ", ");
-    int n = (int)strcspn(from, ", ");
-    return snprintf(out, CLUSTER_ADDRESS_BYTES_MAX, "%.*s", n, from) < CLUSTER_ADDRESS_BYTES_MAX;
-}
-
-enum err cluster_addresses(const struct config *c, struct cluster_addresses *out)
-{
-    bool fits = join_first(out->peer, c->cluster_peer_address, c->cluster_peer_listen) &&
-                join_first(out->rpc, c->cluster_rpc_address, c->storage_listen) &&
-                join_first(out->events, c->cluster_events_address, c->storage_publish);
-    if (!fits) {
-        return ERR_LIMIT;
-    }
-    return OK;
-}
-
 /* --- the claim --- */
 
 static enum err claim_at(const struct claimant *j, struct rpc_client *seed, struct node_identity *out)
@@ -54,7 +34,7 @@ static enum err claim_at(const struct claimant *j, struct rpc_client *seed, stru
 static enum err try_seed(const struct claimant *j, const char *seed, struct node_identity *out)
 {
     struct rpc_client *client;
-    TRY(join_client_open(seed, j->tls, false, &client));
+    TRY(direct_call_open(seed, j->tls, false, &client));
     enum err e = claim_at(j, client, out);
     rpc_client_close(client);
     return e;

@@ -8,18 +8,6 @@
 struct node_identity;
 struct rpc_tls;
 
-#define CLUSTER_ADDRESS_BYTES_MAX 256
-
-/* The addresses at which others dial this node; empty where nothing is configured. */
-struct cluster_addresses {
-    char peer[CLUSTER_ADDRESS_BYTES_MAX];
-    char rpc[CLUSTER_ADDRESS_BYTES_MAX];
-    char events[CLUSTER_ADDRESS_BYTES_MAX];
-};
-
-/* ERR_LIMIT: one is too long. */
-MUST_CHECK enum err cluster_addresses(const struct config *c, struct cluster_addresses *out);
-
 /* Whether the data directory belongs to no cluster yet (no node.id). */
 bool cluster_is_new(const struct config *c);
 /* True when the configuration says wait and the data directory is new. */

@@ -1,10 +1,13 @@
 #include "deploy/program/join/join.h"
 
 #include "deploy/config/connections/kubernetes.h"
+#include "deploy/config/node_keys.h"
+#include "deploy/config/server_config.h"
 #include "deploy/program/join/calls.h"
+#include "deploy/program/join/cluster_wait.h"
 #include "deploy/program/join/reasons.h"
 #include "deploy/program/join/waiting.h"
-#include "deploy/program/roles/roles.h"
+#include "deploy/program/service/signals.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"
@@ -39,11 +42,6 @@ struct join {
     bool outside;    /* atomic, as the next */
     bool must_restart;
 };
-
-bool join_is_automatic(const struct config *c)
-{
-    return strcmp(c->cluster_start, "auto") == 0 || strcmp(c->cluster_start, "restore") == 0;
-}
 
 static enum err keys_check(const struct config *c, struct buf *why)
 {

@@ -7,9 +7,6 @@
 struct join;
 struct rpc_tls;
 
-/* Whether cluster.start is auto or restore. */
-bool join_is_automatic(const struct config *c);
-
 /* c and tls (may be NULL) outlive it. ERR_INVAL with the reason: the keys of the cluster do not suffice. */
 MUST_CHECK enum err join_open(const struct config *c, const struct rpc_tls *tls, struct join **out, struct buf *why);
 /* Returns when the data directory has an identity and may be served. Blocks. ERR_SHUTDOWN: SIGTERM or SIGINT came; they
@@ -30,7 +27,3 @@ bool join_belongs(const struct join *j);
 bool join_must_restart(const struct join *j);
 /* Appends a line with what the node waits for. */
 void join_notes(const struct join *j, struct buf *out);
-
-/* For commands that make a cluster. ERR_EXISTS with the reason: a seed or pod answers that it has one. Those that do
- * not answer are passed over. Blocks for some seconds. */
-MUST_CHECK enum err join_no_cluster_check(const struct config *c, struct buf *why);

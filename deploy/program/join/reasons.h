@@ -2,6 +2,7 @@
 #pragma once
 
 #include "deploy/admin/survey/survey.h"
+#include "deploy/program/join/plan.h"
 
 struct reasons {
     struct join_step told;

@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <stdio.h>
 
-#include "deploy/program/roles/roles.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"

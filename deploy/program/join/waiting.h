@@ -3,6 +3,7 @@
 #pragma once
 
 #include "deploy/admin/survey/survey.h"
+#include "deploy/program/join/plan.h"
 
 struct waiting;
 

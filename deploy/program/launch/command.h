@@ -17,7 +17,7 @@ struct command {
 
 #define COMMAND_USAGE (-1)
 
-/* Ends with a row without a name. */
+/* In main.c. Ends with a row without a name. */
 extern const struct command commands[];
 /* NULL: there is none. */
 const struct command *command_find(const char *name);

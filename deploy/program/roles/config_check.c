@@ -1,37 +1,24 @@
-#include <stdio.h>
-#include <stdlib.h>
+#include "deploy/program/roles/config_check.h"
 
 #include "deploy/config/config_load.h"
 #include "deploy/config/connections/cluster_tls.h"
 #include "deploy/config/connections/routing.h"
+#include "deploy/config/node_keys.h"
 #include "deploy/program/certificates/certificates.h"
 #include "deploy/program/roles/frontend/abuse.h"
 #include "deploy/program/roles/frontend/incoming.h"
 #include "deploy/program/roles/frontend/public_profile.h"
 #include "deploy/program/roles/frontend/recipient_delimiter.h"
 #include "deploy/program/roles/frontend/reports.h"
-#include "deploy/program/roles/roles.h"
+#include "deploy/program/roles/listeners.h"
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/imap_capability.h"
 #include "proto/base/explain.h"
-#include "proto/base/scope.h"
 #include "proto/rpc/transport/socket.h"
 #include "storage/directory/nodes.h"
 
-#define TEXT_BYTES_MAX (1024 * 1024)
 #define MAP_BYTES_MIN ((uint64_t)64 << 20)
 #define URLS_BYTES_MAX 1024
-
-static enum err role_config_print(const struct config *c)
-{
-    SCOPED_BUF(out, TEXT_BYTES_MAX);
-    TRY(config_print(c, &out));
-    struct slice s = buf_slice(&out);
-    if (fwrite(s.p, 1, s.n, stdout) == s.n && fflush(stdout) == 0) {
-        return OK;
-    }
-    return ERR_IO;
-}
 
 /* A watermark close to the map's size would refuse mail from the first day on. */
 static enum err room_check(const struct config *c, struct buf *why)
@@ -54,7 +41,7 @@ static enum err location_check(const char *key, const char *name, struct buf *wh
     return OK;
 }
 
-enum err storage_config_check(const struct config *c, struct buf *why)
+enum err config_check_storage(const struct config *c, struct buf *why)
 {
     TRY(room_check(c, why));
     TRY(location_check("cluster.zone", c->cluster_zone, why));
@@ -74,7 +61,7 @@ static enum err urls_check(const struct config *c, const char *key, struct buf *
     return OK;
 }
 
-/* What concerns the connections between processes. Files are not read: a check may run where they are not. */
+/* What concerns the connections between processes. */
 static enum err cluster_check(const struct config *c, struct buf *why)
 {
     static const char *const keys[] = {"storage.listen",         "storage.publish",      "cluster.peer_listen",
@@ -86,7 +73,7 @@ static enum err cluster_check(const struct config *c, struct buf *why)
     return cluster_tls_keys_check(c, why);
 }
 
-enum err role_config_check(const struct config *c, struct buf *why)
+enum err config_check_frontend(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
     TRY(imap_hidden_check(c->imap_hidden, why));
@@ -100,17 +87,10 @@ enum err role_config_check(const struct config *c, struct buf *why)
     return certificates_acme_check(c, why);
 }
 
-int role_config(const struct config *c)
+enum err config_check_all(const struct config *c, struct buf *why)
 {
-    SCOPED_BUF(why, TEXT_BYTES_MAX);
-    if (role_config_check(c, &why) != OK || cluster_check(c, &why) != OK || storage_config_check(c, &why) != OK ||
-        listeners_others_check(c, &why) != OK) {
-        struct slice w = slice_trim(buf_slice(&why));
-        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
-        return 2;
-    }
-    if (getenv("PILLARBOX_QUIET") == NULL && role_config_print(c) != OK) {
-        return 1;
-    }
-    return 0;
+    TRY(config_check_frontend(c, why));
+    TRY(cluster_check(c, why));
+    TRY(config_check_storage(c, why));
+    return listeners_others_check(c, why);
 }

@@ -1,11 +1,9 @@
-/* The listeners of a configuration: splits their lists, and finds those that cannot be used. */
+#include "deploy/program/roles/listeners.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "frontend/net/server.h"
-#include "frontend/limits/networks.h"
 #include "deploy/config/config_keys.h"
-#include "deploy/program/roles/roles.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 
@@ -139,15 +137,4 @@ enum err listeners_others_check(const struct config *c, struct buf *why)
     TRY(places_add(&api, "api.admin_listen", c->api_admin_listen, why));
     TRY(server_places_check(api.list, api.n, why));
     return networks_of_key("api.trusted_proxies", c->api_trusted_proxies, &proxies, why);
-}
-
-size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])
-{
-    size_t n = 0;
-    snprintf(copy, copy_n, "%s", list);
-    char *save = NULL;
-    for (char *p = strtok_r(copy, ", ", &save); p != NULL && n < STORAGE_URLS_MAX; p = strtok_r(NULL, ", ", &save)) {
-        out[n++] = p;
-    }
-    return n;
 }

@@ -1,5 +1,8 @@
+#include "deploy/config/node_keys.h"
 #include "deploy/program/join/cluster_wait.h"
-#include "deploy/program/join/join.h"
+#include "deploy/program/roles/config_check.h"
+#include "deploy/program/roles/role_frontend.h"
+#include "deploy/program/roles/role_storage.h"
 #include "deploy/program/roles/roles.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -8,7 +11,7 @@
 
 static enum err all_start(const struct config *c, struct storage *storage, struct frontend **out_front, struct buf *why)
 {
-    if (cluster_must_wait(c) || (join_is_automatic(c) && cluster_is_new(c))) {
+    if (cluster_must_wait(c) || (cluster_starts_by_itself(c) && cluster_is_new(c))) {
         return EXPLAIN(why, ERR_INVAL,
                        "cluster.start = %s is for the role storage, or for a data directory that has an identity",
                        c->cluster_start);
@@ -40,6 +43,7 @@ int role_all(struct service *s)
     s->user = front;
     s->ready = frontend_ready;
     s->certificates_reload = frontend_reload;
+    s->config_check = config_check_frontend;
     service_run(s);
     log_info("all.stop", "draining");
     frontend_stop(front);

@@ -1,12 +1,13 @@
-/* The role api, and `pillarbox openapi`. */
 #include <poll.h>
-#include <stdio.h>
 
 #include "deploy/admin/api/api.h"
 #include "deploy/config/config_keys.h"
+#include "deploy/config/files_limit.h"
 #include "deploy/config/open_ports.h"
 #include "deploy/program/certificates/certificates.h"
-#include "deploy/program/launch/command.h"
+#include "deploy/program/certificates/cluster_certificates.h"
+#include "deploy/program/roles/config_check.h"
+#include "deploy/program/roles/listeners.h"
 #include "deploy/program/roles/process_reporter.h"
 #include "deploy/program/roles/roles.h"
 #include "frontend/backend/gateway.h"
@@ -265,26 +266,10 @@ int role_api(struct service *s)
     s->user = &r;
     s->ready = api_role_ready;
     s->certificates_reload = api_role_reload;
+    s->config_check = config_check_frontend;
     service_run(s);
     log_info("api.stop", "draining");
     api_role_stop(&r);
     log_info("api.stopped", "stopped");
     return 0;
-}
-
-int role_openapi(const struct command *self, int argc, char **argv)
-{
-    SCOPED_BUF(document, TEXT_BYTES_MAX);
-    SCOPED_BUF(why, 4096);
-    (void)self;
-    (void)argv;
-    if (argc > 0) {
-        return COMMAND_USAGE;
-    }
-    enum err e = api_describe(&document, &why);
-    if (e != OK) {
-        fprintf(stderr, "pillarbox openapi: %s: %.*s\n", err_text(e), (int)why.len, (const char *)buf_slice(&why).p);
-        return 1;
-    }
-    return fwrite(buf_slice(&document).p, 1, document.len, stdout) != document.len || fflush(stdout) != 0;
 }

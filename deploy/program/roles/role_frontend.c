@@ -1,34 +1,42 @@
+#include "deploy/program/roles/role_frontend.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "frontend/health/admin.h"
+#include "deploy/config/files_limit.h"
+#include "deploy/config/memory_limit.h"
+#include "deploy/config/open_ports.h"
+#include "deploy/program/certificates/certificates.h"
+#include "deploy/program/certificates/cluster_certificates.h"
+#include "deploy/program/roles/config_check.h"
+#include "deploy/program/roles/frontend/abuse.h"
+#include "deploy/program/roles/frontend/incoming.h"
+#include "deploy/program/roles/frontend/public_profile.h"
+#include "deploy/program/roles/frontend/recipient_delimiter.h"
+#include "deploy/program/roles/frontend/reports.h"
+#include "deploy/program/roles/frontend/sending.h"
+#include "deploy/program/roles/listeners.h"
+#include "deploy/program/roles/process_reporter.h"
+#include "deploy/program/roles/roles.h"
+#include "frontend/abuse/srs_rate.h"
+#include "frontend/auth/auth.h"
 #include "frontend/autoconfig/autoconfig.h"
+#include "frontend/backend/backend.h"
 #include "frontend/backend/share_name.h"
+#include "frontend/external/external.h"
+#include "frontend/health/admin.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_capability.h"
+#include "frontend/limits/networks.h"
 #include "frontend/managesieve/managesieve.h"
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/proxy/proxy.h"
 #include "frontend/smtp/session/smtp_refusals.h"
-#include "frontend/source/source.h"
-#include "frontend/auth/auth.h"
-#include "frontend/backend/backend.h"
-#include "frontend/external/external.h"
-#include "frontend/limits/networks.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "frontend/smtp/smtp.h"
-#include "deploy/program/roles/frontend/abuse.h"
-#include "deploy/program/certificates/certificates.h"
-#include "deploy/program/roles/frontend/incoming.h"
-#include "deploy/config/memory_limit.h"
-#include "deploy/config/open_ports.h"
-#include "deploy/program/roles/process_reporter.h"
-#include "deploy/program/roles/frontend/public_profile.h"
-#include "deploy/program/roles/frontend/recipient_delimiter.h"
-#include "deploy/program/roles/frontend/reports.h"
-#include "deploy/program/roles/roles.h"
-#include "frontend/abuse/srs_rate.h"
+#include "frontend/smtp/smtp_refusals.h"
+#include "frontend/source/source.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -590,6 +598,7 @@ static int frontend_serve(const struct config *c, struct service *s)
     s->user = f;
     s->ready = frontend_ready;
     s->must_restart = storage_is_replaced;
+    s->config_check = config_check_frontend;
     service_run(s);
     log_info("frontend.stop", "draining");
     frontend_stop(f);

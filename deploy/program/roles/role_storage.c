@@ -1,19 +1,25 @@
+#include "deploy/program/roles/role_storage.h"
+
 #include <string.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "frontend/health/admin.h"
-#include "frontend/net/server.h"
+#include "deploy/config/files_limit.h"
+#include "deploy/config/node_keys.h"
+#include "deploy/config/open_ports.h"
 #include "deploy/program/join/cluster_wait.h"
 #include "deploy/program/join/join.h"
-#include "deploy/config/open_ports.h"
+#include "deploy/program/roles/config_check.h"
+#include "deploy/program/roles/roles.h"
 #include "deploy/program/roles/storage/proof_watch.h"
 #include "deploy/program/roles/storage/relay_pods.h"
-#include "deploy/program/roles/roles.h"
+#include "deploy/program/roles/storage/zone_watch.h"
 #include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
-#include "deploy/program/roles/storage/zone_watch.h"
+#include "deploy/program/service/signals.h"
+#include "frontend/health/admin.h"
+#include "frontend/net/server.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
@@ -50,7 +56,7 @@ static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_
 
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
-    TRY(storage_config_check(c, why));
+    TRY(config_check_storage(c, why));
     TRY(open_ports_storage(c, cluster_is_new(c), why));
     TRY(cluster_certificates_open(&s->certificates, c, true, why));
     s->rpc_tls = s->certificates.to_callers;
@@ -159,7 +165,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .peer_listen = c->cluster_peer_listen,
         .operators = c->cluster_operator_ca[0] != '\0',
         .frontend_here = in_process,
-        .self_started = join_is_automatic(c),
+        .self_started = cluster_starts_by_itself(c),
         .pods = relay_pods_of(c),
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,
@@ -304,7 +310,7 @@ static enum err role_start(const struct config *c, struct storage_role *r, struc
 {
     TRY(admin_start(c, r, why));
     TRY(storage_tls(c, &r->storage, why));
-    if (join_is_automatic(c)) {
+    if (cluster_starts_by_itself(c)) {
         return role_start_by_itself(c, r, why);
     }
     if (cluster_must_wait(c)) {
@@ -332,6 +338,7 @@ static enum err role_run(struct service *s)
         s->user = &r;
         s->ready = role_storage_serves;
         s->must_restart = role_storage_must_restart;
+        s->config_check = config_check_frontend;
         service_run(s);
     }
     log_info("storage.stop", "stopping");

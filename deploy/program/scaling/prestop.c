@@ -6,22 +6,23 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_words.h"
 #include "deploy/admin/verbs/access/audit.h"
-#include "deploy/config/connections/cluster_tls.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
+#include "deploy/config/connections/cluster_tls.h"
 #include "deploy/config/connections/kubernetes.h"
 #include "deploy/program/launch/launch.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "deploy/program/scaling/leaving.h"
 #include "deploy/program/scaling/stop_check.h"
+#include "deploy/program/service/fallback.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/node/local/node_dir.h"
 #include "storage/node/local/stop_mark.h"
-#include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/ctl/ctl_words.h"
 
 #define TIMEOUT_MS (10 * 60 * 1000)
 #define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */
@@ -454,18 +455,22 @@ static int prestop_node(const struct config *c, uint64_t timeout_ms)
 
 int prestop_run(const struct command *self, int argc, char **argv)
 {
+    struct config_options o = {0};
     struct config c;
     uint64_t timeout_ms = TIMEOUT_MS;
     const char *timeout = ctl_option(&argc, argv, "--patience");
     if (timeout != NULL && config_ms_parse(timeout, &timeout_ms) != OK) {
         return COMMAND_USAGE;
     }
-    int rc = launch_config_load(self, argc, argv, &c);
-    if (rc != 0) {
-        return rc;
+    if (!launch_options_parse(self, argc, argv, &o)) {
+        return COMMAND_USAGE;
+    }
+    o.file = fallback_file_of_node(o.file);
+    if (!launch_load_and_warn(&o, &c)) {
+        return 2;
     }
     signal(SIGPIPE, SIG_IGN); /* the kubelet may stop reading */
-    rc = prestop_node(&c, timeout_ms);
+    int rc = prestop_node(&c, timeout_ms);
     config_fini(&c);
     return rc;
 }

@@ -1,5 +1,6 @@
 #include "deploy/program/scaling/stop_check.h"
 
+#include "deploy/admin/survey/direct_call.h"
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/config/connections/kubernetes.h"
 #include "deploy/program/join/calls.h"
@@ -35,10 +36,10 @@ static enum err answer_read(struct rpc_client *client, uint64_t node, struct ans
     Pb__ReadMap request = PB__READ_MAP__INIT;
     Pb__MapAbout nothing = PB__MAP_ABOUT__INIT;
     const Pb__ReadMapResult *map;
-    SCOPED_ARENA(arena, JOIN_MAP_BYTES);
+    SCOPED_ARENA(arena, DIRECT_MAP_BYTES);
     request.about = &nothing;
     request.survey = true;
-    TRY(join_map(client, &request, &arena, &map));
+    TRY(direct_call_map(client, &request, &arena, &map));
     if (map->waiting != NULL || map->node != node) {
         return ERR_UNAVAILABLE;
     }
@@ -49,7 +50,7 @@ static enum err answer_read(struct rpc_client *client, uint64_t node, struct ans
 static enum err url_ask(const struct verb *v, const char *url, uint64_t node, struct answer *out)
 {
     struct rpc_client *client;
-    TRY(join_client_open(url, v->tls, true, &client));
+    TRY(direct_call_open(url, v->tls, true, &client));
     enum err e = answer_read(client, node, out);
     rpc_client_close(client);
     return e;
@@ -152,7 +153,7 @@ static enum stop_cost shard_cost(struct rpc_client *own, const struct members *a
 static void shards_ask(const struct verb *v, const struct members *all, struct stop_check *io)
 {
     struct rpc_client *own;
-    if (join_client_open(v->url, NULL, true, &own) != OK) {
+    if (direct_call_open(v->url, NULL, true, &own) != OK) {
         io->cost = STOP_UNKNOWN;
         return;
     }

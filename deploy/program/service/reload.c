@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include "deploy/config/config_keys.h"
-#include "deploy/program/roles/roles.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -48,7 +47,7 @@ static enum err fresh_load(const struct reload *r, struct config *out, struct fi
     TRY(config_load(out, o->file, o->sets, o->n_sets, &f->refused));
     (void)!buf_append_slice(&f->warnings, buf_slice(&f->refused));
     buf_reset(&f->refused);
-    return role_config_check(out, &f->refused);
+    return r->service->config_check(out, &f->refused);
 }
 
 /* Gives the changed keys of this kind their old values back, and lists them. */

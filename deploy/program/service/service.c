@@ -4,10 +4,10 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "deploy/program/roles/roles.h"
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/reload.h"
+#include "deploy/program/service/signals.h"
 #include "deploy/program/service/watchdog.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -15,6 +15,8 @@ struct service {
     void *user;
     bool (*ready)(void *user);        /* what /readyz asks */
     bool (*must_restart)(void *user); /* asked every second; may be NULL */
+    /* What a reload checks beyond single values. ERR_INVAL with the reasons. */
+    enum err (*config_check)(const struct config *c, struct buf *why);
     /* As certificates_reload; ERR_UNSUPPORTED: the change needs a restart. NULL: the role has no clients. */
     enum err (*certificates_reload)(void *user, const struct config *c, struct buf *why);
     /* service_run sets this: after the role has stopped, the process is to start again. */

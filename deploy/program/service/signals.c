@@ -1,8 +1,8 @@
+#include "deploy/program/service/signals.h"
+
 #include <signal.h>
 #include <sys/signalfd.h>
 #include <time.h>
-
-#include "deploy/program/roles/roles.h"
 
 static void stop_signals(sigset_t *set)
 {

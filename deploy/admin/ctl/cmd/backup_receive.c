@@ -29,7 +29,7 @@ static enum err backup_receive_run(struct verb *v)
     SCOPED_BUF(why, 8192);
     enum err e = backup_receive_locked(dir, &set, &why);
     if (e != OK) {
-        return ctl_fail_with_error(v, e, &why);
+        return backup_fail(v, e, &why);
     }
     verb_say(v, "%s: %zu files", dir, set.n);
     backup_warn_ephemeral(v, dir);

@@ -2,7 +2,8 @@
 
 #include "deploy/admin/backup/data_owner.h"
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/program/join/join.h"
+#include "deploy/admin/survey/no_cluster.h"
+#include "deploy/config/node_keys.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -17,8 +18,8 @@ static const struct verb_param params[] = {
 
 static enum err seeds_check(const struct config *server, struct buf *why)
 {
-    TRY(join_no_cluster_check(server, why));
-    if (join_is_automatic(server)) {
+    TRY(no_cluster_check(server, why));
+    if (cluster_starts_by_itself(server)) {
         return EXPLAIN(why, ERR_PERM,
                        "cluster.start is %s, so the nodes start by themselves; their logs say what they wait for",
                        server->cluster_start);

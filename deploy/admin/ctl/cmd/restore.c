@@ -146,6 +146,9 @@ static enum err restore_run(struct verb *v)
                               .to = verb_text_or(v, "to", verb_text(v, "account")),
                               .prefix = verb_text(v, "prefix"),
                               .tmp = verb_text_or(v, "tmp", tmp_default()),
+                              .data_dir = ctl_of(v)->data_dir,
+                              .dedupe_ms = ctl_of(v)->dedupe_ms,
+                              .map_bytes = ctl_of(v)->map_bytes,
                               .afresh = verb_given(v, "afresh"),
                               .force = verb_given(v, "force"),
                               .nodes = (uint32_t)verb_number(v, "nodes")};

@@ -3,8 +3,9 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/report.h"
 #include "deploy/admin/verbs/verb.h"
+#include "deploy/config/config.h"
 #include "deploy/config/local_time.h"
-#include "deploy/program/roles/frontend/reports.h"
+#include "frontend/report/report.h"
 #include "proto/base/scope.h"
 #include "proto/mail/report.h"
 
@@ -35,7 +36,8 @@ static enum err author_make(struct verb *v, struct config config, struct report_
     if (config.reports_sender[0] == '\0') {
         config.reports_sender = NO_SENDER;
     }
-    return verb_fail_why(v, reports_author(&config, &v->arena, out, &why), &why);
+    return verb_fail_why(
+        v, report_author_make(config.reports_sender, config.reports_organization, &v->arena, out, &why), &why);
 }
 
 static enum err report_print_run(struct verb *v)

@@ -1,20 +1,10 @@
 #include "deploy/program/roles/frontend/reports.h"
 
 #include "deploy/config/connections/routing.h"
-#include "proto/base/explain.h"
 #include "proto/base/scope.h"
 
 #define ARENA_BYTES (64 * 1024)
 #define STORES_PER_LEASE 5
-
-enum err reports_author(const struct config *c, struct arena *arena, struct report_author *out, struct buf *why)
-{
-    enum err e = report_author_make(c->reports_sender, c->reports_organization, arena, out);
-    if (e == ERR_INVAL) {
-        return EXPLAIN(why, e, "reports.sender must be one plain mail address, such as reports@example.org");
-    }
-    return e;
-}
 
 enum err reports_check(const struct config *c, struct buf *why)
 {
@@ -23,7 +13,7 @@ enum err reports_check(const struct config *c, struct buf *why)
     if (c->reports_sender[0] == '\0') {
         return OK;
     }
-    return reports_author(c, &arena, &author, why);
+    return report_author_make(c->reports_sender, c->reports_organization, &arena, &author, why);
 }
 
 static enum err reporter_start(const struct config *c, struct reports *r, const struct smtp_server_config *smtp,
@@ -44,7 +34,7 @@ enum err reports_open(const struct config *c, struct reports *r, struct smtp_ser
         return OK;
     }
     arena_init(&r->arena, ARENA_BYTES);
-    TRY(reports_author(c, &r->arena, &r->author, why));
+    TRY(report_author_make(c->reports_sender, c->reports_organization, &r->arena, &r->author, why));
     if (c->reports_dmarc) {
         TRY(dmarc_counter_open(smtp->backend, r->author.address, c->reports_lease_ms / STORES_PER_LEASE, &r->counter));
         smtp->dmarc_counter = r->counter;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "deploy/config/config.h"
-#include "frontend/smtp/smtp.h"
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/report/reporter.h"
+#include "frontend/smtp/smtp.h"
 
 struct reports {
     struct arena arena;
@@ -13,9 +13,7 @@ struct reports {
     struct reporter *reporter;
 };
 
-/* Both: ERR_INVAL with the reason in why. */
-MUST_CHECK enum err reports_author(const struct config *c, struct arena *arena, struct report_author *out,
-                                   struct buf *why);
+/* ERR_INVAL with the reason in why. */
 MUST_CHECK enum err reports_check(const struct config *c, struct buf *why);
 /* Takes backend and signer from smtp, and gives it the DMARC counter. Starts nothing without reports.sender. The caller
  * has zeroed r, and closes it in any case: after the event loops have ended, and before signer and backend. */

@@ -1,4 +1,5 @@
-/* Sending, inside a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
+#include "deploy/program/roles/frontend/sending.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,9 +7,8 @@
 #include <unistd.h>
 
 #include "deploy/config/connections/routing.h"
+#include "deploy/config/files_limit.h"
 #include "deploy/config/server_config.h"
-#include "deploy/program/roles/roles.h"
-#include "frontend/relay/relay.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/bom.h"
 #include "proto/base/explain.h"

@@ -1,0 +1,72 @@
+#include "deploy/admin/survey/direct_call.h"
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
+#include "storage/method/node_info.h"
+
+#define MAP_MS 1000
+#define CALL_MS 2000
+#define INFLIGHT_MAX 4
+
+enum err direct_call_open(const char *url, const struct rpc_tls *tls, bool by_ctl, struct rpc_client **out)
+{
+    const struct rpc_client_config cfg = {
+        .url = url, .inflight_max = INFLIGHT_MAX, .tls = tls, .between_nodes = !by_ctl};
+    SCOPED_BUF(why, 1024);
+    enum err e = rpc_client_open(&cfg, out, &why);
+    if (e != OK) {
+        log_warn("cluster.seed", "an address of the cluster cannot be used", LOG_STR("url", url),
+                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+    }
+    return e;
+}
+
+static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, ProtobufCMessage **out)
+{
+    TRY(call->reply.head.status);
+    if (out == NULL) {
+        return OK;
+    }
+    enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
+    if (e == ERR_INVAL) {
+        return ERR_CORRUPT;
+    }
+    return e;
+}
+
+enum err direct_call(struct rpc_client *c, enum method method, uint32_t shard, const ProtobufCMessage *request,
+                     struct arena *arena, ProtobufCMessage **out)
+{
+    const uint32_t ms = method == METHOD_MAP ? MAP_MS : CALL_MS;
+    SCOPED_BUF(meta, DIRECT_MESSAGE_BYTES);
+    TRY(pb_pack(request, &meta));
+    struct rpc_call call = {.head = {.method = (uint16_t)method,
+                                     .forward = method != METHOD_MAP,
+                                     .shard = {shard},
+                                     .request_id = rng_u128(rng_system()),
+                                     .issue_ms = clock_wall_ms(clock_system()),
+                                     .budget_ms = ms},
+                            .meta = buf_slice(&meta),
+                            .timeout_ms = ms};
+    TRY(rpc_client_call(c, &call));
+    enum err e = reply_unpack(&call, arena, out);
+    rpc_reply_fini(&call.reply);
+    return e;
+}
+
+enum err direct_call_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena,
+                         const Pb__ReadMapResult **out)
+{
+    ProtobufCMessage *reply;
+    TRY(direct_call(c, METHOD_MAP, 0, &request->base, arena, &reply));
+    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    bool whole = map->cluster_id.len == sizeof(struct u128) && map->shards != 0 && map->shards <= SHARDS_MAX;
+    if (!whole && !(request->survey && map->waiting != NULL)) {
+        return ERR_CORRUPT;
+    }
+    *out = map;
+    return OK;
+}
