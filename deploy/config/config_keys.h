@@ -1,4 +1,4 @@
-/* The table of configuration keys: the one place where a key, its default, range and documentation stand. */
+/* The rows of config_keys.def as data, for code that walks all keys. */
 #pragma once
 
 #include <stddef.h>

@@ -9,7 +9,7 @@ PROGRAM = ("proto/", "storage/", "replication/", "frontend/", "deploy/config/", 
 C_CODE = (".c", ".h")
 CXX_CODE = (".cc", ".hh")
 TEXT = C_CODE + CXX_CODE + (".py", ".sh", ".cmake", ".txt", ".md", ".proto", ".json", ".yaml", ".yml", ".js", ".mjs",
-                            ".conf", "")
+                            ".conf", ".def", "")
 
 # A comment, a string, a character: what the rules about code must not look into.
 NOT_CODE = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
