@@ -7,6 +7,7 @@
 #include "deploy/config/config_load.h"
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define PROBLEMS_MAX 20
@@ -76,11 +77,10 @@ static struct slice choice_of(const char *choices, const char *text)
 {
     struct slice rest = slice_str(choices);
     while (rest.n > 0) {
-        struct slice one = slice_sub(rest, 0, slice_find(rest, '|'));
+        struct slice one = piece_cut(&rest, '|');
         if (slice_ieq_str(one, text)) {
             return one;
         }
-        rest = slice_sub(rest, one.n + 1, rest.n);
     }
     return rest;
 }

@@ -6,6 +6,7 @@
 
 #include "proto/base/file.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define FILE_BYTES_MAX 65536
@@ -36,21 +37,13 @@ static uint64_t limit_of_group(const char *mount, const char *controller, struct
     return bytes;
 }
 
-/* Takes the text before the separator, and that, from the front. */
-static struct slice field_take(struct slice *io_rest, uint8_t separator)
-{
-    const struct slice field = slice_sub(*io_rest, 0, slice_find(*io_rest, separator));
-    *io_rest = slice_sub(*io_rest, field.n + 1, io_rest->n);
-    return field;
-}
-
 uint64_t memory_limit_of_cgroups(struct slice membership, const char *mount)
 {
     uint64_t bytes = UINT64_MAX;
     while (membership.n > 0) {
-        struct slice line = field_take(&membership, '\n');
-        (void)field_take(&line, ':');
-        const struct slice controllers = field_take(&line, ':');
+        struct slice line = piece_cut(&membership, '\n');
+        (void)piece_cut(&line, ':');
+        const struct slice controllers = piece_cut(&line, ':');
         if (controllers.n == 0) {
             bytes = u64_min(bytes, limit_of_group(mount, "", line, "memory.max"));
         } else if (slice_eq_str(controllers, "memory")) {

@@ -59,7 +59,7 @@ const struct command commands[] = {
     {NULL},
 };
 
-const struct command *command_find(const char *name)
+static const struct command *command_find(const char *name)
 {
     for (const struct command *c = commands; c->name != NULL; c++) {
         if (strcmp(c->name, name) == 0) {

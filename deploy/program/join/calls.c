@@ -23,7 +23,8 @@ enum err join_cluster_of(struct rpc_client *c, struct node_identity *out)
     return OK;
 }
 
-enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cluster)
+/* ERR_STALE: the address leads to another cluster by now. */
+static enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cluster)
 {
     struct node_identity now;
     TRY(join_cluster_of(c, &now));

@@ -10,8 +10,6 @@
 
 /* The cluster and its number of shards; the node is 0. */
 MUST_CHECK enum err join_cluster_of(struct rpc_client *c, struct node_identity *out);
-/* ERR_STALE: the address leads to another cluster by now. */
-MUST_CHECK enum err join_cluster_check(struct rpc_client *c, const struct node_identity *cluster);
 
 /* Sets io_id->node. Errors as of storage/apply/op/node_claim.c; ERR_PERM: this is no node's certificate. */
 MUST_CHECK enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, const struct u128 *token,

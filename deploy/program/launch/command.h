@@ -19,5 +19,3 @@ struct command {
 
 /* In main.c. Ends with a row without a name. */
 extern const struct command commands[];
-/* NULL: there is none. */
-const struct command *command_find(const char *name);

@@ -9,11 +9,6 @@
 #define WHY_BYTES_MAX 1024
 #define ARENA_BYTES (64 * 1024)
 
-static char *field(const char *text)
-{
-    return (char *)(uintptr_t)text;
-}
-
 enum err public_profile_check(const struct config *c, struct buf *why)
 {
     const Pb__PublicProfile p = public_profile_of(c);
@@ -25,7 +20,7 @@ static enum err profile_write(struct public_profile *p)
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
     setting.kind = PB__SETTING_KIND__SETTING_PUBLIC;
-    setting.name = field(PUBLIC_BY_FRONTENDS);
+    setting.name = PUBLIC_BY_FRONTENDS;
     setting.public_profile = &p->value;
     op.setting = &setting;
     return settings_set(p->backend, &op);
@@ -88,7 +83,7 @@ enum err public_profile_start(struct public_profile *p, const struct config *c, 
         TRY(listeners_note(p, c));
     }
     if (c->public_hostname[0] == '\0' && is_full_host_name(c->hostname)) {
-        p->value.hostname = field(c->hostname);
+        p->value.hostname = (char *)(uintptr_t)c->hostname;
     }
     return job_start(&p->job, "pb-public", profile_run, p);
 }
