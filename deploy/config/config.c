@@ -231,8 +231,13 @@ static enum err variables_expand(const char *text, struct buf *out)
     while (*text != '\0') {
         size_t n = 0;
         const char *value = variable_at(text, &n);
-        TRY(buf_append_slice(out, value != NULL ? slice_str(value) : slice_make(text, 1)));
-        text += value != NULL ? n : 1;
+        if (value == NULL) {
+            TRY(buf_append(out, text, 1));
+            text++;
+        } else {
+            TRY(buf_append_str(out, value));
+            text += n;
+        }
     }
     return buf_append_u8(out, 0);
 }

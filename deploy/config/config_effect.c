@@ -74,7 +74,10 @@ static uint64_t number_of(const struct config *c, const struct config_key *k)
 
 static bool is_off(const struct config *c, const struct config_key *k)
 {
-    return k->kind == CONFIG_STR ? config_text(c, k)[0] == '\0' : number_of(c, k) == 0;
+    if (k->kind == CONFIG_STR) {
+        return config_text(c, k)[0] == '\0';
+    }
+    return number_of(c, k) == 0;
 }
 
 static void key_check(struct config_loader *l, const struct config_key *k)

@@ -62,7 +62,7 @@ static bool is_section(const char *path)
 static void null_assign(struct config_loader *l, const char *where, const char *path)
 {
     const struct config_key *k = config_key_find(path);
-    if (k == NULL ? !is_section(path) : k->kind == CONFIG_STR) {
+    if ((k == NULL && !is_section(path)) || (k != NULL && k->kind == CONFIG_STR)) {
         config_assign(l, where, path, "");
         l->settings++;
     }
