@@ -1,6 +1,6 @@
-pb_library(pb_service DIRS deploy/program/service LINK pb_config)
+pb_library(pb_service DIRS deploy/program/service LINK pb_config pb_node)
 pb_library(pb_launch DIRS deploy/program/launch LINK pb_service)
-pb_library(pb_certificates DIRS deploy/program/certificates LINK pb_connections pb_acme)
+pb_library(pb_certificates DIRS deploy/program/certificates LINK pb_connections pb_zone pb_acme)
 pb_library(pb_join DIRS deploy/program/join LINK pb_service pb_survey)
 pb_library(pb_scaling DIRS deploy/program/scaling LINK pb_launch pb_join pb_ctl)
 pb_library(pb_roles_frontend DIRS deploy/program/roles/frontend LINK pb_connections pb_zone pb_imap pb_smtp pb_relay)

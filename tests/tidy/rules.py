@@ -191,8 +191,8 @@ EDGES = {
     "deploy/config/": ["proto/base/", "deploy/config/"],
     "deploy/config/connections/": ["proto/", "frontend/", "deploy/config/"],
     # The layers of deploy/program, from the bottom.
-    "deploy/program/service/": ["proto/", "deploy/config/", "deploy/program/service/"],
-    "deploy/program/certificates/": ["proto/", "frontend/", "deploy/config/", "deploy/program/certificates/"],
+    "deploy/program/service/": ["proto/", "storage/node/node_dir.h", "deploy/config/", "deploy/program/service/"],
+    "deploy/program/certificates/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/public_site.h", "deploy/program/certificates/"],
     "deploy/program/launch/": ["proto/", "deploy/config/", *program("service", "launch")],
     "deploy/program/join/": ["proto/", "storage/", "deploy/config/", "deploy/admin/survey/", *program("service", "join")],
     "deploy/program/scaling/": BELOW_PROGRAM + program("service", "launch", "join", "scaling"),
