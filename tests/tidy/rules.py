@@ -62,13 +62,6 @@ def layers(root: str, outside: list[str], *from_bottom: str) -> dict[str, list[s
     return rows
 
 
-BELOW_PROGRAM = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"]
-
-
-def program(*folders: str) -> list[str]:
-    return [f"deploy/program/{folder}/" for folder in folders]
-
-
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.
 EDGES = {
@@ -169,7 +162,7 @@ EDGES = {
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
     "frontend/": ["proto/", "frontend/"],
     "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
-                               "frontend/auth/credentials_hash.h", "deploy/admin/account_files/"],
+                                    "frontend/auth/credentials_hash.h", "deploy/admin/account_files/"],
     READERS: ["proto/", READERS + "mail_reader.h", READERS + "lists.h"],
     READERS + "protocols/": ["proto/", "frontend/", READERS + "mail_reader.h", READERS + "protocols/"],
     READERS + "maildir/format/": MAILDIR,
@@ -190,18 +183,8 @@ EDGES = {
     "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
     "deploy/config/": ["proto/base/", "deploy/config/"],
     "deploy/config/connections/": ["proto/", "frontend/", "deploy/config/"],
-    # The layers of deploy/program, from the bottom.
-    "deploy/program/service/": ["proto/", "storage/node/node_dir.h", "deploy/config/", "deploy/program/service/"],
-    "deploy/program/certificates/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/public_site.h", "deploy/program/certificates/"],
-    "deploy/program/launch/": ["proto/", "deploy/config/", *program("service", "launch")],
-    "deploy/program/join/": ["proto/", "storage/", "deploy/config/", "deploy/admin/survey/", *program("service", "join")],
-    "deploy/program/scaling/": BELOW_PROGRAM + program("service", "launch", "join", "scaling"),
-    "deploy/program/roles/frontend/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/", *program("roles/frontend")],
-    "deploy/program/roles/storage/": BELOW_PROGRAM + program("roles/storage"),
-    "deploy/program/roles/": BELOW_PROGRAM + program("service", "certificates", "join", "scaling", "roles"),
-    "deploy/program/commands/": BELOW_PROGRAM + program("service", "launch", "roles", "commands"),
-    "deploy/program/setup/": BELOW_PROGRAM + program("service", "certificates", "launch", "setup"),
-    "deploy/program/manual/": BELOW_PROGRAM + program("launch", "manual"),
+    **layers("deploy/program/", ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
+             "service certificates", "launch join", "scaling", "roles/frontend roles/storage", "roles", "commands setup manual"),
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }
