@@ -89,7 +89,7 @@ struct __attribute__((may_alias)) lmdb_path {
 /* Of a cursor that stands at a row. No call of LMDB gives it; eight pointers come before it. */
 static inline const struct lmdb_path *lmdb_cursor_path(const MDB_cursor *cursor)
 {
-    return (const void *)((const char *)cursor + 8 * sizeof(void *));
+    return (const struct lmdb_path *)(const void *)((const char *)cursor + 8 * sizeof(void *));
 }
 
 /* No call of LMDB gives the map's address. In MDB_env it follows the path, which a call does give. */
@@ -101,7 +101,7 @@ static inline const uint8_t *lmdb_env_map(MDB_env *env)
     memcpy(words, env, sizeof(words));
     for (size_t i = 0; i + 1 < ENV_WORDS; i++) {
         if (words[i] == path) {
-            return words[i + 1];
+            return (const uint8_t *)words[i + 1];
         }
     }
     return NULL;
