@@ -12,7 +12,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-#define READER_STAMP_BYTES_MAX 48
 /* The range of `chosen_uidvalidity`. It lies above the times of day that servers take, and below 2^31. */
 #define READER_CHOSEN_UIDVALIDITY_MIN 2000000000U
 #define READER_CHOSEN_UIDVALIDITIES 100000000U

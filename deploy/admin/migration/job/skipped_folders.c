@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-bool skipped_folders_have(const Pb__Source *source, const char *name)
+/* By its stored name. */
+static bool skipped_folders_have(const Pb__Source *source, const char *name)
 {
     for (size_t i = 0; i < source->n_skip_folders; i++) {
         const size_t n = strlen(source->skip_folders[i]);

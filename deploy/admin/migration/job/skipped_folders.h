@@ -3,7 +3,5 @@
 
 #include "deploy/admin/migration/job/job.h"
 
-/* By its stored name. */
-bool skipped_folders_have(const Pb__Source *source, const char *name);
 /* Takes them and their subscriptions out of what the job's source has listed. A note names each that is not empty. */
 void skipped_folders_drop(struct account_job *j, const struct reader_options *options);

@@ -1,26 +1,10 @@
 #include "deploy/admin/verbs/directory/source.h"
 
-#include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/text.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "frontend/backend/folders.h"
 #include "proto/base/piece.h"
 #include "proto/tls/tls_pem.h"
-
-enum err verb_source_get(struct verb *v, const char *name, Pb__Source **out)
-{
-    Pb__Setting *setting = NULL;
-    enum err e = ERR_INVAL;
-    if (name[0] != '\0') {
-        e = verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, name, &setting);
-    }
-    if (e == ERR_INVAL || (e == OK && setting == NULL)) {
-        return verb_fail_on(v, ERR_NOTFOUND, NULL, verb_safe(&v->arena, name), VERB_NO_SOURCE);
-    }
-    TRY(e);
-    *out = setting->source;
-    return OK;
-}
 
 static enum err source_note(struct verb *v, const Pb__Setting *setting, void *any)
 {

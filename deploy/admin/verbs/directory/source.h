@@ -10,8 +10,6 @@
 #define VERB_SOURCE_TLS_WORDS "verify|require|may|off"
 #define VERB_SOURCE_LAYOUT_WORDS "maildir++|fs"
 
-/* In the arena. Reports that there is none, with ERR_NOTFOUND. */
-MUST_CHECK enum err verb_source_get(struct verb *v, const char *name, Pb__Source **out);
 /* Sets *io_any if the cluster has a source. */
 MUST_CHECK enum err verb_sources_exist(struct verb *v, bool *io_any);
 
