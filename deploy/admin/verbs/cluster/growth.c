@@ -14,7 +14,7 @@
 static const struct shard_id directory = {0};
 static const struct account_id nobody = {0};
 
-enum err verb_growth_read(struct verb *v, struct verb_growth *out)
+enum err verb_growth_read(struct verb *v, struct verb_shard_growth *out)
 {
     const Pb__ReadGrowth req = PB__READ_GROWTH__INIT;
     ProtobufCMessage *reply;
@@ -66,7 +66,7 @@ static enum err adding_look(struct verb *v, void *user, bool *out_done)
 
 enum err verb_shards_add(struct verb *v, Pb__OpShardAdd op, uint32_t *out_before, uint32_t *out_total)
 {
-    struct verb_growth g;
+    struct verb_shard_growth g;
     ProtobufCMessage *reply;
     TRY(verb_growth_read(v, &g));
     const uint32_t before = u32_max(g.shards, g.now.wanted);
@@ -156,7 +156,7 @@ static enum err accounts_left(struct verb *v, const struct awaited *w, uint64_t 
 static enum err splits_look(struct verb *v, void *user, bool *out_done)
 {
     struct awaited *w = user;
-    struct verb_growth g;
+    struct verb_shard_growth g;
     uint64_t left;
     TRY(verb_growth_read(v, &g));
     *out_done = !goes_on(&g.now, w);

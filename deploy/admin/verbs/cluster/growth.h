@@ -7,14 +7,14 @@
 #include "proto/schema/growth.pb-c.h"
 #include "storage/directory/growth.h"
 
-struct verb_growth {
+struct verb_shard_growth {
     uint32_t shards; /* that serve */
     struct dir_growth now;
     const Pb__ReadGrowthResult *read; /* in the arena */
 };
 
 /* As the directory's leader has it. verb_shards gives the new number from then on. */
-MUST_CHECK enum err verb_growth_read(struct verb *v, struct verb_growth *out);
+MUST_CHECK enum err verb_growth_read(struct verb *v, struct verb_shard_growth *out);
 /* The cluster gets shards until it has `total`. Waits until they serve. ERR_LIMIT.
  * ERR_TIMEOUT: none has come for a minute; the cluster goes on trying. Leaves the arena as it is. */
 MUST_CHECK enum err verb_shards_grow(struct verb *v, uint32_t total);

@@ -10,7 +10,7 @@
 /* The directory's leader may know of more shards than the node that is asked. */
 static enum err split_shard_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    struct verb_growth g;
+    struct verb_shard_growth g;
     TRY(verb_growth_read(v, &g));
     return verb_account_shard_check(v, p, text, out);
 }
@@ -71,7 +71,7 @@ static const struct verb_cell fields[] = {
 
 /* --- what goes on --- */
 
-static void adding_list(struct verb *v, const struct verb_growth *g)
+static void adding_list(struct verb *v, const struct verb_shard_growth *g)
 {
     verb_list(v, "adding");
     for (uint32_t i = 0; i < g->now.n_founding; i++) {
@@ -81,7 +81,7 @@ static void adding_list(struct verb *v, const struct verb_growth *g)
     }
 }
 
-static enum err splits_list(struct verb *v, const struct verb_growth *g)
+static enum err splits_list(struct verb *v, const struct verb_shard_growth *g)
 {
     verb_list(v, "splits");
     for (uint32_t i = 0; i < g->now.n_splits; i++) {
@@ -97,7 +97,7 @@ static enum err splits_list(struct verb *v, const struct verb_growth *g)
     return OK;
 }
 
-static enum err large_list(struct verb *v, const struct verb_growth *g)
+static enum err large_list(struct verb *v, const struct verb_shard_growth *g)
 {
     const Pb__ReadShardSize req = PB__READ_SHARD_SIZE__INIT;
     verb_list(v, "large");
@@ -114,7 +114,7 @@ static enum err large_list(struct verb *v, const struct verb_growth *g)
     return OK;
 }
 
-static enum err status_show(struct verb *v, const struct verb_growth *g)
+static enum err status_show(struct verb *v, const struct verb_shard_growth *g)
 {
     VERB_FIELDS(v, {"shards", .number = g->shards}, {"wanted", .number = u32_max(g->shards, g->now.wanted)},
                 {"size", .number = dir_growth_split_bytes(&g->now)}, {"stopped", .flag = g->now.stopped});
@@ -130,7 +130,7 @@ static const char *settings_words(struct verb *v, uint64_t bytes, bool stopped)
     return arena_printf(&v->arena, "split_size=%" PRIu64 " stopped=%s", bytes, stopped ? "yes" : "no");
 }
 
-static enum err settings_change(struct verb *v, const struct verb_growth *g)
+static enum err settings_change(struct verb *v, const struct verb_shard_growth *g)
 {
     Pb__OpSplitSet op = PB__OP_SPLIT_SET__INIT;
     const uint64_t before = dir_growth_split_bytes(&g->now);
@@ -162,7 +162,7 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     return OK;
 }
 
-static enum err shard_halve(struct verb *v, const struct verb_growth *g, struct shard_id shard)
+static enum err shard_halve(struct verb *v, const struct verb_shard_growth *g, struct shard_id shard)
 {
     struct dir_split split;
     if (dir_growth_splits(&g->now, shard)) {
@@ -182,7 +182,7 @@ static enum err shard_halve(struct verb *v, const struct verb_growth *g, struct 
 
 static enum err shard_split_run(struct verb *v)
 {
-    struct verb_growth g;
+    struct verb_shard_growth g;
     if (verb_form(v) == FORM_JSON && !verb_given(v, "status")) {
         return verb_misuse(v, "status", "only the status is given as JSON");
     }

@@ -138,7 +138,7 @@ static enum err splits_run(struct spread *s, bool no_wait)
 
 static enum err shard_spread_run(struct verb *v)
 {
-    struct verb_growth g;
+    struct verb_shard_growth g;
     TRY(verb_growth_read(v, &g));
     if (g.now.n_splits > 0) {
         return ERR_EXISTS;
