@@ -6,13 +6,15 @@ static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadM
                           const Pb__ReadMailboxesResult **out)
 {
     ProtobufCMessage *reply = NULL;
-    struct arena callers = v->arena;
-    v->arena = *arena;
-    enum err e = verb_call(v, shard, (struct account_id){req->account}, METHOD_MAILBOXES, &req->base, &reply);
-    *arena = v->arena;
-    v->arena = callers;
+    const struct verb_exchange x = {.shard = shard,
+                                    .account = {req->account},
+                                    .method = METHOD_MAILBOXES,
+                                    .message = &req->base,
+                                    .out_reply = &reply,
+                                    .arena = arena};
+    TRY(verb_exchange(v, &x));
     *out = (const Pb__ReadMailboxesResult *)(const void *)reply;
-    return e;
+    return OK;
 }
 
 static enum err entries_visit(struct verb *v, struct shard_id shard, struct account_id account, const char *name,

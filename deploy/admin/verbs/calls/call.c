@@ -149,7 +149,8 @@ enum err verb_exchange(struct verb *v, const struct verb_exchange *x)
         (void)verb_audit_answered(v->audit, x->method, e);
         return e;
     }
-    TRY(backend_call(v->backend, &req, x->out_reply != NULL ? &v->arena : &unwanted, &reply));
+    struct arena *arena = x->arena != NULL ? x->arena : &v->arena;
+    TRY(backend_call(v->backend, &req, x->out_reply != NULL ? arena : &unwanted, &reply));
     if (x->out_reply != NULL && reply.message != NULL) {
         *x->out_reply = reply.message;
     }

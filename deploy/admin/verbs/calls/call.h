@@ -17,6 +17,7 @@ struct verb_exchange {
     const ProtobufCMessage *message;
     struct slice attach;
     ProtobufCMessage **out_reply; /* may be NULL */
+    struct arena *arena;          /* for that reply; NULL: the verb's */
     struct buf *out_attach;       /* appended to; may be NULL */
     enum feature needs;           /* these three as in struct backend_request */
     bool once;

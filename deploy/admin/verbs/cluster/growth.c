@@ -3,13 +3,13 @@
 #include <inttypes.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/pb.h"
 
 #define POLL_MS 200
 #define POLLS_STUCK (60000 / POLL_MS)
 #define POLLS_A_LINE 25
-#define POLL_ARENA_BYTES ((size_t)64 << 20)
 
 static const struct shard_id directory = {0};
 static const struct account_id nobody = {0};
@@ -28,17 +28,12 @@ enum err verb_growth_read(struct verb *v, struct verb_shard_growth *out)
 /* Calls `look` until it says that all is done, with an arena that lasts for one call. */
 static enum err poll_until(struct verb *v, enum err (*look)(struct verb *v, void *user, bool *out_done), void *user)
 {
-    const struct arena callers = v->arena;
-    bool done = false;
-    enum err e = OK;
-    while (e == OK && !done) {
+    for (bool done = false; !done;) {
+        VERB_OWN_ARENA(v);
         backend_pause(POLL_MS);
-        arena_init(&v->arena, POLL_ARENA_BYTES);
-        e = look(v, user, &done);
-        arena_fini(&v->arena);
+        TRY(look(v, user, &done));
     }
-    v->arena = callers;
-    return e;
+    return OK;
 }
 
 /* --- adding --- */

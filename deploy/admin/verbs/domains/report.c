@@ -4,13 +4,8 @@
 static enum err call_directory(void *user, enum method method, const ProtobufCMessage *request, struct arena *arena,
                                ProtobufCMessage **out_reply)
 {
-    struct verb *v = user;
-    struct arena own = v->arena;
-    v->arena = *arena;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, method, request, out_reply);
-    *arena = v->arena;
-    v->arena = own;
-    return e;
+    const struct verb_exchange x = {.method = method, .message = request, .out_reply = out_reply, .arena = arena};
+    return verb_exchange(user, &x);
 }
 
 struct report_source verb_report_source(struct verb *v)

@@ -18,15 +18,16 @@ struct merge {
 static enum err source_read_page(struct verb *v, Pb__ReadTrace req, struct source *s)
 {
     ProtobufCMessage *page = NULL;
-    struct arena callers = v->arena;
+    struct arena arena;
     if (s->page != NULL) {
         req.after = s->page->next;
     }
-    arena_init(&v->arena, callers.limit_bytes);
-    enum err e = verb_call(v, s->shard, (struct account_id){0}, METHOD_TRACE, &req.base, &page);
+    arena_init(&arena, v->arena.limit_bytes);
+    const struct verb_exchange x = {
+        .shard = s->shard, .method = METHOD_TRACE, .message = &req.base, .out_reply = &page, .arena = &arena};
+    enum err e = verb_exchange(v, &x);
     arena_fini(&s->arena);
-    s->arena = v->arena;
-    v->arena = callers;
+    s->arena = arena;
     s->page = (const Pb__ReadTraceResult *)(const void *)page;
     s->at = 0;
     return e;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/list.h"
 
 struct search {
@@ -62,15 +63,16 @@ static enum err owner_gather(struct verb *v, const Pb__DirectoryItem *item, void
 }
 
 /* The list resets the arena, so it gets one of its own. */
+static enum err owners_gather(struct verb *v, const char *domain, struct search *s)
+{
+    VERB_OWN_ARENA(v);
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, owner_gather, s);
+}
+
 enum err verb_left_rights_check(struct verb *v, const char *domain, uint64_t *ids, size_t n)
 {
     struct search s = {.ids = ids, .n_ids = n};
-    struct arena callers = v->arena;
     qsort(ids, n, sizeof(*ids), by_id);
-    arena_init(&v->arena, callers.limit_bytes);
-    const enum err e = verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, owner_gather, &s);
-    arena_fini(&v->arena);
-    v->arena = callers;
-    TRY(e);
+    TRY(owners_gather(v, domain, &s));
     return owners_check(v, &s);
 }
