@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/piece.h"
 
 /* --- accounts --- */
@@ -11,18 +12,13 @@ static int folder_names_compare(const void *a, const void *b)
     return strcmp(((const struct reader_folder *)a)->name, ((const struct reader_folder *)b)->name);
 }
 
-static int subscriptions_compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 void lists_account_sort(struct reader_account *io_account)
 {
     if (io_account->n_folders > 0) {
         qsort(io_account->folders, io_account->n_folders, sizeof(*io_account->folders), folder_names_compare);
     }
     if (io_account->n_subscriptions > 0) {
-        qsort(io_account->subscriptions, io_account->n_subscriptions, sizeof(char *), subscriptions_compare);
+        qsort(io_account->subscriptions, io_account->n_subscriptions, sizeof(char *), compare_strings);
     }
 }
 
@@ -42,8 +38,8 @@ const struct reader_folder *lists_mailbox_find(const struct reader_account *acco
 
 bool lists_is_subscribed(const struct reader_account *account, const char *name)
 {
-    return account->n_subscriptions > 0 && bsearch(&name, account->subscriptions, account->n_subscriptions,
-                                                   sizeof(name), subscriptions_compare) != NULL;
+    return account->n_subscriptions > 0 &&
+           bsearch(&name, account->subscriptions, account->n_subscriptions, sizeof(name), compare_strings) != NULL;
 }
 
 const struct reader_script *lists_script_find(const struct reader_account *account, const char *name)

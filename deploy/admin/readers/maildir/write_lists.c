@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/hash.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -80,13 +81,6 @@ struct letters write_lists_letters(const struct letters_table *table, const stru
 
 /* --- the uidlist --- */
 
-static int compare_pop3_keys(const void *x, const void *y)
-{
-    const uint64_t a = *(const uint64_t *)x;
-    const uint64_t b = *(const uint64_t *)y;
-    return (a > b) - (a < b);
-}
-
 /* Each message's number in POP3, or NULL without memory. A key is the place, with 0 last, and then the index. */
 static uint32_t *pop3_numbers(const struct reader_list *list, struct arena *arena)
 {
@@ -98,7 +92,7 @@ static uint32_t *pop3_numbers(const struct reader_list *list, struct arena *aren
     for (size_t i = 0; i < list->n; i++) {
         keys[i] = (uint64_t)(uint32_t)(list->messages[i].place - 1) << 32 | i;
     }
-    qsort(keys, list->n, sizeof(*keys), compare_pop3_keys);
+    qsort(keys, list->n, sizeof(*keys), compare_u64s);
     for (size_t i = 0; i < list->n; i++) {
         numbers[(uint32_t)keys[i]] = (uint32_t)i + 1;
     }

@@ -2,16 +2,13 @@
 
 #include <stdlib.h>
 
-static int text_order(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
+#include "proto/base/compare.h"
 
 struct verb_set verb_set_of(char **list, size_t n)
 {
     struct verb_set s = {list, 0};
     if (n > 0) {
-        qsort(list, n, sizeof(*list), text_order);
+        qsort(list, n, sizeof(*list), compare_strings);
     }
     for (size_t i = 0; i < n; i++) {
         if (s.n == 0 || strcmp(list[s.n - 1], list[i]) != 0) {
@@ -23,7 +20,7 @@ struct verb_set verb_set_of(char **list, size_t n)
 
 bool verb_set_has(const struct verb_set *s, const char *text)
 {
-    return s->n > 0 && bsearch(&text, s->list, s->n, sizeof(*s->list), text_order) != NULL;
+    return s->n > 0 && bsearch(&text, s->list, s->n, sizeof(*s->list), compare_strings) != NULL;
 }
 
 bool verb_set_same(const struct verb_set *a, const struct verb_set *b)

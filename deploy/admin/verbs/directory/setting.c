@@ -3,8 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/base/minmax.h"
 #include "deploy/admin/verbs/context/own_arena.h"
+#include "proto/base/compare.h"
+#include "proto/base/minmax.h"
 #include "storage/directory/settings.h"
 
 #define CHANGE_TRIES 50
@@ -38,11 +39,6 @@ enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name
         *out = r->settings[0];
     }
     return OK;
-}
-
-static int names_compare(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 /* Drops the names up to `name`. True: that was one of them. */
@@ -105,7 +101,7 @@ enum err verb_setting_list_named(struct verb *v, Pb__SettingKind kind, struct ve
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
     if (names.n > 0) {
-        qsort(names.list, names.n, sizeof(*names.list), names_compare);
+        qsort(names.list, names.n, sizeof(*names.list), compare_strings);
     }
     for (size_t at = 0; at < names.n; at += NAMES_AT_ONCE) {
         req.names = names.list + at;

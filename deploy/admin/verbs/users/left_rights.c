@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/list.h"
+#include "proto/base/compare.h"
 
 struct search {
     const uint64_t *ids;
@@ -13,16 +14,9 @@ struct search {
     struct verb_batch_item owners[VERB_BATCH_MAX];
 };
 
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static bool is_wanted(const struct search *s, uint64_t id)
 {
-    return bsearch(&id, s->ids, s->n_ids, sizeof(id), by_id) != NULL;
+    return bsearch(&id, s->ids, s->n_ids, sizeof(id), compare_u64s) != NULL;
 }
 
 static enum err owner_check(struct verb *v, size_t i, void *user)
@@ -72,7 +66,7 @@ static enum err owners_gather(struct verb *v, const char *domain, struct search 
 enum err verb_left_rights_check(struct verb *v, const char *domain, uint64_t *ids, size_t n)
 {
     struct search s = {.ids = ids, .n_ids = n};
-    qsort(ids, n, sizeof(*ids), by_id);
+    qsort(ids, n, sizeof(*ids), compare_u64s);
     TRY(owners_gather(v, domain, &s));
     return owners_check(v, &s);
 }

@@ -5,6 +5,7 @@
 
 #include "deploy/admin/readers/maildir/format/lines.h"
 #include "frontend/imap_syntax/imap_utf7.h"
+#include "proto/base/compare.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/name.h"
@@ -67,14 +68,9 @@ enum err disk_name_decode(struct slice name, uint8_t between, struct folder_name
     return keep_text(&stored, arena, out);
 }
 
-static int compare_subscriptions(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void keep_each_once(struct disk_subscriptions *s)
 {
-    qsort(s->names, s->n, sizeof(*s->names), compare_subscriptions);
+    qsort(s->names, s->n, sizeof(*s->names), compare_strings);
     size_t kept = 0;
     for (size_t i = 0; i < s->n; i++) {
         if (kept == 0 || strcmp(s->names[kept - 1], s->names[i]) != 0) {
