@@ -1,7 +1,7 @@
+#include "deploy/admin/readers/maildir/files/file_list.h"
 #include "deploy/admin/readers/maildir/files/findings.h"
 #include "deploy/admin/readers/maildir/format/octets.h"
 #include "deploy/admin/readers/maildir/reading.h"
-#include "deploy/admin/readers/maildir/files/file_list.h"
 #include "proto/base/explain.h"
 #include "proto/mail/flags.h"
 

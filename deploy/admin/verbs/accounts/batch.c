@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/default_namespace.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "frontend/auth/auth.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "deploy/admin/verbs/accounts/account.h"
-#include "deploy/admin/verbs/accounts/default_namespace.h"
 
 /* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
  * ended leaves the round's names reserved, and the next run makes those one by one. */

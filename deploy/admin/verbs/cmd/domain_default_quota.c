@@ -1,12 +1,12 @@
 #include <stdio.h>
 
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/domains/state.h"
-#include "storage/directory/directory.h"
 #include "deploy/admin/verbs/verb.h"
-#include "deploy/admin/verbs/accounts/account.h"
+#include "storage/directory/directory.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},

@@ -1,13 +1,13 @@
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/domains/relayed.h"
-#include "deploy/admin/verbs/domains/dkim.h"
-#include "deploy/admin/verbs/domains/spf.h"
 #include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/domains/dkim.h"
+#include "deploy/admin/verbs/domains/relayed.h"
+#include "deploy/admin/verbs/domains/spf.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/zone/zone_public.h"
+#include "deploy/config/config.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "deploy/config/config.h"
 
 #define TEXT_BYTES_MAX 4096
 

@@ -1,16 +1,16 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/access/audit.h"
-#include "deploy/admin/verbs/users/items.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/domains/relayed.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/relayed.h"
+#include "deploy/admin/verbs/users/items.h"
+#include "deploy/admin/verbs/verb.h"
 #include "frontend/route/route_mx.h"
 #include "frontend/route/route_rule.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},

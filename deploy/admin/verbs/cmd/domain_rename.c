@@ -6,23 +6,23 @@
 #include <string.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/parallel.h"
-#include "deploy/admin/verbs/domains/relayed.h"
-#include "deploy/admin/verbs/users/rename.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/domains/relayed.h"
 #include "deploy/admin/verbs/logins/masters.h"
-#include "deploy/admin/verbs/directory/limits.h"
-#include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/tenants/revoke.h"
+#include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/tenants/owner.h"
+#include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/verb.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
-#include "deploy/admin/verbs/verb.h"
 
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/users/identity.h"
-#include "proto/message/mail_address.h"
 #include "deploy/admin/verbs/verb.h"
+#include "proto/message/mail_address.h"
 
 static enum err grant_add(struct verb *v, Pb__Identities *identities, char *address, size_t at)
 {

@@ -1,9 +1,9 @@
 #include <stdio.h>
 
-#include "deploy/admin/verbs/aliases/aliases_of.h"
 #include "deploy/admin/verbs/access/scope.h"
-#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/aliases/aliases_of.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {

@@ -3,17 +3,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/config/config.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/verb.h"
+#include "deploy/config/config.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/mail/fetch_columns.h"
 #include "storage/mailbox/pb.h"
-#include "deploy/admin/verbs/verb.h"
-#include "deploy/admin/verbs/accounts/account.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define UIDS_BYTES_MAX (16 * OP_UIDS_MAX)

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/audit.h"
-#include "proto/base/scope.h"
 #include "deploy/admin/verbs/context/own_arena.h"
+#include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 
 #define CURSOR_BYTES_MAX 512

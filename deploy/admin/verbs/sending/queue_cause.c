@@ -3,11 +3,11 @@
  * recipients to which it does not lead in another way are the user's. */
 #include "deploy/admin/verbs/sending/queue_cause.h"
 
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
-#include "deploy/admin/verbs/context/own_arena.h"
-#include "proto/mail/queue.h"
 
 _Static_assert(QUEUE_PARCEL_RCPTS_MAX <= 64, "each recipient has a bit");
 
