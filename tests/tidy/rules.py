@@ -18,27 +18,11 @@ APPLY = ["proto/", "replication/", "storage/mailbox/", "storage/directory/", "st
 VERBS = "deploy/admin/verbs/"
 READERS = "deploy/admin/readers/"
 MIGRATION = "deploy/admin/migration/"
-# The layers of the verbs, from the bottom, as their README draws them. The folders of one layer do not include each other.
-VERB_LAYERS = [["context/"], ["calls/", "json/"], ["directory/"], ["access/"], ["verb.", "parallel.", "quiet."],
-               ["accounts/", "aliases/", "sending/", "health/"], ["logins/", "sieve/", "cluster/"], ["tokens/"], ["users/"], ["domains/"],
-               ["tenants/"], ["import/", "apply/"], ["cmd/"]]
 BELOW_VERBS = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/account_files/", "deploy/admin/zone/", READERS]
+# What every verb needs: the runner, and the layers below it.
+RUNNER = BELOW_VERBS + [VERBS + name for name in "context/ calls/ json/ directory/ access/ verb.h parallel.h quiet.h".split()]
 BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS, VERBS]
 MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap_syntax/", READERS + "maildir/format/"]
-
-
-def verb_edges():
-    """A row of EDGES for each part of VERB_LAYERS. A folder that is missing there may include nothing."""
-    rows = {VERBS: []}
-    below = BELOW_VERBS
-    for layer in VERB_LAYERS:
-        parts = [VERBS + name for name in layer]
-        files = [part for part in parts if not part.endswith("/")]
-        rows.update({part: below + (files or [part]) for part in parts})
-        below = below + parts
-    return rows
-
-
 # What the folders of a layered component may include besides each other.
 IMAP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/imap_syntax/", "frontend/limits/client_limits.h", "frontend/auth/",
         "frontend/mail/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h"]
@@ -163,7 +147,9 @@ EDGES = {
     READERS + "maildir/format/": MAILDIR,
     READERS + "maildir/files/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/files/"],
     READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
-    **verb_edges(),
+    **layers(VERBS, BELOW_VERBS, "context", "calls json", "directory", "access"),
+    VERBS: RUNNER,
+    **layers(VERBS, RUNNER, "accounts aliases sending health", "logins sieve cluster", "tokens", "users", "domains", "tenants", "import apply", "cmd"),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",
                            READERS + "maildir/files/tree.h", READERS + "protocols/imap_client.h"],

@@ -135,7 +135,7 @@ class Rules(Case):
         self.assertEqual(self.found(rules.verbs), [])
 
     def test_a_folder_of_the_verbs_includes_only_lower_layers(self):
-        for folder, other in [("directory", "verb.h"), ("users", "tenants/a.h"), ("aliases", "accounts/a.h"), ("unlisted", "verb.h")]:
+        for folder, other in [("directory", "verb.h"), ("users", "tenants/a.h"), ("aliases", "accounts/a.h"), ("unlisted", "users/a.h")]:
             with self.subTest(folder=folder):
                 self.fails(rules.edges, f"{rules.VERBS}{folder}/a.c", f'#include "{rules.VERBS}{other}"\n', "may not include")
                 self.put(f"{rules.VERBS}{folder}/a.c", "")
