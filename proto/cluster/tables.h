@@ -14,7 +14,6 @@
 
 #define TABLES_ROWS_MAX 65536
 #define TABLES_VALUE_BYTES_MAX (32 * 1024)
-#define TABLES_PAGE_BYTES (128 * 1024)
 
 struct tables_row {
     Pb__TableKind kind;
