@@ -13,6 +13,15 @@
 #define QUEUE_NOTIFY_FAILURE 4u
 #define QUEUE_NOTIFY_DELAY 8u
 
+/* A NOTIFY that asks for the same, except for a notice of success. */
+static inline uint32_t queue_notify_without_success(uint32_t notify)
+{
+    if (notify == QUEUE_NOTIFY_SUCCESS) {
+        return QUEUE_NOTIFY_NEVER;
+    }
+    return notify & ~QUEUE_NOTIFY_SUCCESS;
+}
+
 /* QueueMessage.flags */
 #define QUEUE_FLAG_8BIT (1u << 0)         /* the content has octets above 127 */
 #define QUEUE_FLAG_UTF8 (1u << 1)         /* SMTPUTF8 was given, and the sender or the header needs it */

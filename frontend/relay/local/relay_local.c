@@ -135,15 +135,6 @@ static enum err spool_queued_message(const struct relay_parcel *p, struct spoole
 
 /* --- the delivery --- */
 
-/* Success is told by the entry that removes the parcel, so it must not be told again. */
-static uint32_t notify_without_success(uint32_t notify)
-{
-    if (notify == QUEUE_NOTIFY_SUCCESS) {
-        return QUEUE_NOTIFY_NEVER;
-    }
-    return notify & ~QUEUE_NOTIFY_SUCCESS;
-}
-
 static enum err deliver_spooled(struct local_delivery *d, struct spooled_message *mail)
 {
     Pb__QueueWork *work = d->parcel->work;
@@ -161,7 +152,8 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .settles = &work->ref,
         .n_settles = 1,
         .told = work->message,
-        .notify = notify_without_success(work->parcel->rcpts[0]->notify),
+        /* Success is told by the entry that removes the parcel, so it must not be told again. */
+        .notify = queue_notify_without_success(work->parcel->rcpts[0]->notify),
     };
     snprintf(delivery.account.name, sizeof(delivery.account.name), "%s", d->target->name);
     TRY(d->junk ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));

@@ -48,7 +48,7 @@ static void withhold_success(const struct smtp_session *s, struct smtp_rcpt_opti
     log_info("smtp.no_notice", "a sender who is not proven has asked for a notice of delivery",
              LOG_STR("id", s->envelope.id), LOG_STR("from", s->envelope.reverse_path),
              LOG_STR("ip", conn_peer_ip(s->conn)));
-    options->notify = smtp_options_without_success(options->notify);
+    options->notify = queue_notify_without_success(options->notify);
 }
 
 struct smtp_status smtp_notify_rcpt(struct smtp_session *s, const Pb__ReadResolveResult *to,

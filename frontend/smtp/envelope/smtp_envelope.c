@@ -196,7 +196,7 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
         if (r->n + r->n_remotes > 0) { /* one target answers for the success of an alias (RFC 3461, 5.2.7.3) */
-            r->dsn.notify = smtp_options_without_success(r->dsn.notify);
+            r->dsn.notify = queue_notify_without_success(r->dsn.notify);
         }
         if (t->account == 0) {
             TRY(add_elsewhere(e, r, t));

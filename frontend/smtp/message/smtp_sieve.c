@@ -9,6 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
+#include "proto/mail/queue.h"
 
 #define PENDING_ID_BYTES 10 /* of a pending delivery's number in a request */
 
@@ -99,7 +100,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     *io_pending_left -= d->n_pending_ids;
     e->bytes += d->room_bytes + d->n_pending_ids * PENDING_ID_BYTES;
     if (d->refusal != NULL) {
-        t->dsn.notify = smtp_options_without_success(t->dsn.notify);
+        t->dsn.notify = queue_notify_without_success(t->dsn.notify);
     }
     return OK;
 }

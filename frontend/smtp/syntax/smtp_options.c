@@ -302,11 +302,3 @@ struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_
     *out = (struct smtp_rcpt_options){.orcpt = slice_str("")};
     return parse_parameters(&p, rcpt_parameters, text);
 }
-
-uint32_t smtp_options_without_success(uint32_t notify)
-{
-    if (notify == QUEUE_NOTIFY_SUCCESS) {
-        return QUEUE_NOTIFY_NEVER;
-    }
-    return notify & ~QUEUE_NOTIFY_SUCCESS;
-}

@@ -47,5 +47,3 @@ struct smtp_status smtp_options_parse_mail(struct slice text, const struct smtp_
                                            struct smtp_mail_options *out);
 struct smtp_status smtp_options_parse_rcpt(struct slice text, const struct smtp_offer *offer,
                                            struct smtp_rcpt_options *out);
-/* A NOTIFY that asks for the same, except for a notice of success. */
-uint32_t smtp_options_without_success(uint32_t notify);
