@@ -2,7 +2,7 @@
 // Covers: deploy/site/**
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { launch, PHONE } from './browser.js';
@@ -16,7 +16,7 @@ const SEARCHES = {
   'pillarbox ctl node drain': 'commands.html#ctl-node-drain',
   'PUT /v1/users': 'routes.html#put-v1-users-address',
   pillarbox_queue_oldest_seconds: 'metrics.html#pillarbox_queue_oldest_seconds',
-  'rpc.refused': 'log-events.html#rpc.refused',
+  '{"level":"warn","event":"rpc.refused","why":"x"}': 'log-events.html#rpc.refused',
   'mail.example.org does not give our token': 'certificates.html#',
   upgrade: 'upgrading.html#',
   'add user': 'commands.html#ctl-user-add',
@@ -24,6 +24,10 @@ const SEARCHES = {
 };
 
 process.env.PB_CHROMIUM ??= '/usr/bin/chromium';
+if (![process.env.PB_CHROMIUM, '/usr/bin/mkdocs'].every(existsSync)) {
+  console.log('skipped: chromium or mkdocs is not installed (tests/run.sh rest installs them)');
+  process.exit(77);
+}
 const folder = mkdtempSync(join(tmpdir(), 'pb-site-'));
 const browser = await launch();
 try {

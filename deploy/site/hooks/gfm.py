@@ -20,4 +20,5 @@ def on_page_markdown(markdown: str, **_: Any) -> str:
 
 def on_page_content(content: str, page: Any, **_: Any) -> str:
     html = cmarkgfm.markdown_to_html_with_extensions(Path(page.file.abs_src_path).read_text(), extensions=["table", "strikethrough"])
+    html = html.replace("<pre", '<pre tabindex="0"')  # so that a keyboard can scroll it
     return re.sub(r"<table>.*?</table>", labelled, html, flags=re.S)

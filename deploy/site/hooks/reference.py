@@ -71,7 +71,8 @@ def operations() -> list[tuple[str, dict[str, Any]]]:
 
 
 def usage(name: str, command: dict[str, Any]) -> str:
-    return f'<pre class="usage">{code(name + " " + command["usage"])}</pre>' if command["usage"] else ""
+    line = re.sub(r"\[?--[\w-]+", r"<span>\g<0></span>", code(name + " " + command["usage"]))  # no line ends within an option
+    return f'<pre class="usage">{line}</pre>' if command["usage"] else ""
 
 
 def commands(content: str, config: Any) -> str:

@@ -16,33 +16,37 @@ function loadIndex() {
   return loading;
 }
 
-/** Plain words lose their endings, so that "upgrade" finds "upgrading". */
+/** Of a line from the log only the event counts. Plain words lose their endings, so that "upgrade" finds "upgrading". */
 function queryOf(typed) {
-  const whole = typed.toLowerCase().replace(/^\s*(sudo )?(pillarbox )?ctl (?=\S)/, '').match(/[^\s"`]+/g) ?? [];
-  return { phrase: whole.join(' '), words: whole.map((word) => word.replace(/^([a-z]{4,}?)(ing|ed|es|e|s)$/, '$1')) };
+  const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed).toLowerCase().replace(/^\s*(sudo )?(pillarbox )?ctl (?=\S)/, '');
+  const whole = wanted.match(/[^\s"`]+/g) ?? [];
+  return {
+    phrase: whole.join(' '),
+    pairs: whole.slice(1).map((word, i) => `${whole[i]} ${word}`),
+    words: whole.map((word) => word.replace(/^([a-z]{4,}?)(ing|ed|es|e|s)$/, '$1')),
+  };
 }
 
-/** The whole query counts more than its words, and a title more than a text. */
-function scoreOf({ part, page, title, text }, { phrase, words }) {
+/** A title counts more than a text, and words in the query's order more than single ones. */
+function scoreOf({ part, page, title, text }, { phrase, pairs, words }) {
   let score = KIND_SCORES[part.kind];
   if (title.replace(/^ctl |^pillarbox[ _]/, '') === phrase || title === phrase) score += 40;
   else if (words.every((word) => title.includes(word))) score += (title === page ? 42 : 12) + 16 * phrase.length / title.length;
-  if (words.length > 1 && (title.includes(phrase) || text.includes(phrase))) score += 10 * words.length;
+  score += 15 * pairs.filter((pair) => title.includes(pair) || text.includes(pair)).length;
   for (const word of words) {
     score += 5 * title.includes(word) + 4 * page.includes(word) + Math.min(text.split(word).length - 1, 4);
   }
   // Pages on the design come later, and so do routes unless the query has a path.
   const wanted = part.url.startsWith('operating/routes') ? phrase.includes('/') : part.url.startsWith('operating/');
-  return wanted ? score : score * 0.7;
+  return wanted ? score : score * 0.4;
 }
 
-/** The parts that have all words. If none has, those with most: a pasted message has addresses and numbers that the manual lacks. */
+/** A part may lack a third of the words, since a pasted message has addresses and numbers that the manual does not have. */
 function find(index, query) {
-  const { words } = query;
-  const counts = index.map(({ page, title, text }) => words.filter((word) => title.includes(word) || text.includes(word) || page.includes(word)).length);
-  const most = Math.max(...counts, Math.floor(words.length / 2) + 1);
-  const found = index.filter((_, i) => counts[i] === most).map((row) => ({ ...row, score: scoreOf(row, query) }));
-  return { found: found.sort((a, b) => b.score - a.score), whole: most === words.length };
+  const lacks = ({ page, title, text }) => query.words.filter((word) => !title.includes(word) && !text.includes(word) && !page.includes(word)).length;
+  return index.filter((row) => lacks(row) <= query.words.length / 3)
+    .map((row) => ({ ...row, score: scoreOf(row, query) - 10 * lacks(row) }))
+    .sort((a, b) => b.score - a.score);
 }
 
 function element(tag, properties, ...children) {
@@ -56,16 +60,16 @@ function marked(text, words) {
   return text.split(pattern).map((piece, i) => (i % 2 ? element('mark', {}, piece) : piece));
 }
 
-function snippet({ part, title, text }, { phrase, words }) {
-  const longestFirst = [phrase, ...words].filter((word) => !title.includes(word)).sort((a, b) => b.length - a.length);
+function snippet({ part, title, text }, { phrase, pairs, words }) {
+  const longestFirst = [phrase, ...pairs, ...words].filter((word) => !title.includes(word)).sort((a, b) => b.length - a.length);
   const at = longestFirst.map((word) => text.indexOf(word)).find((i) => i >= 0) ?? 0;
   const start = at < SNIPPET_CHARS / 2 ? 0 : text.lastIndexOf(' ', at - SNIPPET_CHARS / 4) + 1;
   return (start > 0 ? '… ' : '') + part.text.slice(start, start + SNIPPET_CHARS) + (start + SNIPPET_CHARS < text.length ? ' …' : '');
 }
 
-function statusOf(count, whole) {
-  if (count === 0) return 'Nothing found';
-  return `${count} found${whole ? '' : ', with some of the words'}${count > RESULTS_MAX ? `; the best ${RESULTS_MAX}` : ''}`;
+function statusOf(count) {
+  if (count > RESULTS_MAX) return `The best ${RESULTS_MAX} of ${count}`;
+  return `${count || 'Nothing'} found`;
 }
 
 async function search() {
@@ -73,8 +77,8 @@ async function search() {
   const query = queryOf(input.value);
   const { words } = query;
   results.hidden = words.length === 0;
-  const { found, whole } = find(index, query);
-  results.querySelector('p').textContent = statusOf(found.length, whole);
+  const found = words.length > 0 ? find(index, query) : [];
+  results.querySelector('p').textContent = statusOf(found.length);
   results.querySelector('ol').replaceChildren(...found.slice(0, RESULTS_MAX).map((row) => element('li', {},
     element('a', { href: new URL(row.part.url, root) },
       element('b', {}, ...marked(row.part.title, words)),
