@@ -289,7 +289,7 @@ class Covers(Case):
 
     def setUp(self):
         super().setUp()
-        self.names = "# Covers: proto/base proto/rpc storage storage/kv\n# Covers: frontend/net frontend/imap/** deploy/program\n"
+        self.names = "# Covers: proto/base proto/rpc/** storage storage/kv\n# Covers: frontend/net frontend/imap/** deploy/program\n"
         self.put(self.SUITE, self.names)
         self.assertEqual(self.found(covers.covered), [])
 
