@@ -262,6 +262,12 @@ class Words(Case):
         self.put("deploy/docs/GLOSSARY.md", "| `lessons`, `judged` | what the filters have seen |\n")
         self.assertEqual(self.found(words.retired), [])
 
+    def test_a_page_may_only_quote_a_dropped_meaning(self):
+        self.put("deploy/docs/a.md", "It prints `a new base is taken`.\n\n    ctl console link\n\nHeld mail waits.\n")
+        self.assertEqual(self.found(words.meanings), [])
+        self.fails(words.meanings, "deploy/docs/a.md", "    code\nIt takes a new base.\n", ':2: "new base": say full backup')
+        self.fails(words.meanings, "deploy/docs/a.md", "The account is remote or held.\n", "say freeze")
+
     def test_a_frozen_name_does_not_excuse_its_line(self):
         self.fails(words.retired, "deploy/docs/a.md", "The teacher logs `smtp.judged`.\n", '"teacher"')
 

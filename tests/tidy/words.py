@@ -43,6 +43,16 @@ FROZEN = re.compile("|".join(map(re.escape, [
     "a client that DNS lists refuse", "clients on DNS lists,", "is no DNS list (", "a DNS list gives no usable answer",
 ])))
 
+# These words have one meaning in the pages. Output keeps their other meanings, so pages may quote them as code.
+MEANINGS = {
+    r"(?:remote|local) (?:or|and|nor) held|held (?:or|and) (?:remote|local)|(?:switch|export) holds|hold of (?:a|the) switch": "freeze or frozen",
+    r"(?:backup|ctl) holds (?:the|its|all) logs?|hold (?:of|on) (?:the|its) logs?|backup's hold": "log pin",
+    r"(?:new|first|last|latest|later|shard's|backup's) bases?": "full backup",
+    r"(?:folder|mailbox)'s stamps?": "change token",
+    r"links? that signs?|(?:console|login) links?": "sign-in link",
+}
+CODE = re.compile(r"`[^`\n]*`|^    .*", re.M)
+
 EXEMPT = ("deploy/docs/GLOSSARY.md", "proto/pack/dictionary/", "tests/tidy/words.py", "tests/tidy/tidy_selftest.py")
 
 
@@ -73,4 +83,14 @@ def retired(tree):
                 yield f'{path}:{line_of(tree.text(path), at)}: "{word}": say {instead}'
 
 
-ALL = [retired]
+def meanings(tree):
+    """No page of deploy/docs uses hold, base, stamp or link for something that has a word of its own."""
+    for path in tree.select((".md",)):
+        if path.startswith("deploy/docs/"):
+            prose = CODE.sub("`", tree.text(path))
+            for pattern, instead in MEANINGS.items():
+                for m in re.finditer(rf"\b(?:{pattern})\b", prose, re.I):
+                    yield f'{path}:{line_of(prose, m.start())}: "{m.group(0)}": say {instead}'
+
+
+ALL = [retired, meanings]
