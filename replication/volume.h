@@ -193,7 +193,7 @@ MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard,
 uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard);
 /* Until this time of the monotonic clock, logs are trimmed only for lack of space. It counts from the next turn on, and
  * replaces the time given before. */
-void volume_logs_hold(struct volume *v, uint64_t until_ms);
+void volume_logs_pin(struct volume *v, uint64_t until_ms);
 struct volume_stats {
     uint64_t turns, commits, entries, body_bytes, full_refusals;
     uint64_t commit_us_total;

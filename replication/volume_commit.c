@@ -83,7 +83,7 @@ static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g,
     }
     size_t appended = group_is_alone(g) ? g->appended : g->written;
     if (appended > 0) {
-        TRY(group_stamp_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
+        TRY(group_timestamp_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
     }
     TRY(group_stats_write(g, t));
     if (g->copied > 0) {

@@ -87,7 +87,7 @@ struct volume {
     uint64_t count_at_ms;     /* monotonic: next step of counting rows */
     bool count_fails;         /* its last step did */
     uint64_t space_at_ms;     /* monotonic: next look at the room */
-    uint64_t held_until_ms;   /* monotonic, atomic: volume_logs_hold */
+    uint64_t pinned_until_ms; /* monotonic, atomic: volume_logs_pin */
     uint64_t bytes_since_check;
     uint64_t free_bytes;       /* at the last look, less what peers have sent and the store did not have then */
     struct volume_stats stats; /* written with relaxed atomics */

@@ -103,20 +103,20 @@ static uint64_t space_of_each(const struct volume *v, const struct space *r, uin
     return low;
 }
 
-void volume_logs_hold(struct volume *v, uint64_t until_ms)
+void volume_logs_pin(struct volume *v, uint64_t until_ms)
 {
-    __atomic_store_n(&v->held_until_ms, until_ms, __ATOMIC_RELAXED);
+    __atomic_store_n(&v->pinned_until_ms, until_ms, __ATOMIC_RELAXED);
 }
 
-static void check_hold(struct volume *v, uint64_t now_ms)
+static void check_pin(struct volume *v, uint64_t now_ms)
 {
-    const bool held = now_ms < __atomic_load_n(&v->held_until_ms, __ATOMIC_RELAXED);
-    if (held == v->limits.held) {
+    const bool pinned = now_ms < __atomic_load_n(&v->pinned_until_ms, __ATOMIC_RELAXED);
+    if (pinned == v->limits.pinned) {
         return;
     }
-    v->limits.held = held;
+    v->limits.pinned = pinned;
     for (size_t i = 0; i < v->n_groups; i++) {
-        v->groups[i]->limits.held = held;
+        v->groups[i]->limits.pinned = pinned;
     }
     v->space_at_ms = now_ms;
 }
@@ -174,7 +174,7 @@ static void check_space(struct volume *v, const struct turn *turn)
 void volume_space_check(struct volume *v, const struct turn *turn)
 {
     uint64_t check_bytes = v->cfg.reserve_bytes == 0 ? CHECK_BYTES : u64_min(CHECK_BYTES, v->cfg.reserve_bytes / 4);
-    check_hold(v, turn->now_ms);
+    check_pin(v, turn->now_ms);
     if (!list_empty(&v->counting) && turn->now_ms >= v->count_at_ms) {
         v->count_fails = count_rows(v) != OK;
         v->count_at_ms = turn->now_ms + (v->count_fails ? VOLUME_RETRY_MS : COUNT_MS);

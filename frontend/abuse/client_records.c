@@ -10,7 +10,7 @@
 
 struct slot {
     uint64_t key;
-    uint64_t stamp; /* twice the time, and one more when the record is withdrawn */
+    uint64_t timestamp; /* twice the time, and one more when the record is withdrawn */
 };
 
 struct record_table {
@@ -51,7 +51,7 @@ static struct slot *slot_for(struct record_table *table, uint64_t key)
         if (s->key == key) {
             return s;
         }
-        if (s->stamp < oldest->stamp) {
+        if (s->timestamp < oldest->timestamp) {
             oldest = s;
         }
     }
@@ -60,12 +60,12 @@ static struct slot *slot_for(struct record_table *table, uint64_t key)
 
 static struct slot slot_of(struct client_record record)
 {
-    return (struct slot){.key = record.key, .stamp = record.at_ms * 2 + record.withdrawn};
+    return (struct slot){.key = record.key, .timestamp = record.at_ms * 2 + record.withdrawn};
 }
 
 static bool slot_lives(const struct slot *s, enum client_record_kind kind, uint64_t now_ms)
 {
-    return s->key != 0 && now_ms < s->stamp / 2 + client_record_lifetime_ms(kind);
+    return s->key != 0 && now_ms < s->timestamp / 2 + client_record_lifetime_ms(kind);
 }
 
 bool client_records_get(struct client_records *n, enum client_record_kind kind, uint64_t key, uint64_t now_ms,
@@ -77,7 +77,7 @@ bool client_records_get(struct client_records *n, enum client_record_kind kind, 
     if (s.key != key || !slot_lives(&s, kind, now_ms)) {
         return false;
     }
-    *out = (struct client_record){.key = key, .at_ms = s.stamp / 2, .withdrawn = s.stamp % 2 == 1};
+    *out = (struct client_record){.key = key, .at_ms = s.timestamp / 2, .withdrawn = s.timestamp % 2 == 1};
     return true;
 }
 

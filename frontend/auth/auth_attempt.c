@@ -155,7 +155,7 @@ enum err attempt_read(struct attempt *t, uint64_t have_version)
     }
     t->state = r;
     t->account.names = namespace_of(r->folder_namespace);
-    t->account.local = r->remote == NULL || (!r->remote->remote && !r->remote->held);
+    t->account.local = r->remote == NULL || (!r->remote->remote && !r->remote->frozen);
     t->login.version = r->version;
     return OK;
 }

@@ -72,7 +72,7 @@ struct account_ref {
     uint64_t version; /* of the credentials, when they were verified; 0: not said */
     uint64_t tenant;  /* the id of its tenant at the login; 0: none, or not said */
     char name[256];   /* canonical "alice@example.test" */
-    bool local;       /* at that version it was neither remote nor held; false: it may be (frontend/proxy) */
+    bool local;       /* at that version it was neither remote nor frozen; false: it may be (frontend/proxy) */
     bool by_password; /* the login gave the user's own password */
     struct login_grant grant;
     struct folder_namespace names; /* known after a login, and after one of the account's scripts was loaded */

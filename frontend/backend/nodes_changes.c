@@ -1,7 +1,7 @@
 /* The map as changes (proto/schema/map.proto): what a node is asked for, and what its answer says. Refresh thread.
  *
- * The tables have one version on all nodes. Leaders and states are stamped by each node, and the first answer of a node
- * has all of them. That is why a few nodes stay the sources for a while (nodes_refresh.c). */
+ * The tables have one version on all nodes. Leaders and states are numbered by each node, and the first answer of a
+ * node has all of them. That is why a few nodes stay the sources for a while (nodes_refresh.c). */
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/nodes_internal.h"
 #include "proto/base/minmax.h"
@@ -19,7 +19,7 @@ struct slice nodes_changes_request(struct nodes *m, struct node *n, uint64_t now
     req.since = &since;
     if (n->asked_changes) {
         since.run = n->run;
-        since.stamp = n->stamp;
+        since.seq = n->seq;
         since.leaders = since.states = since.reports = true;
     }
     if (n->asked_changes && (m->fetcher == NULL || now_ms - m->fetcher->sent_ms >= FETCH_TIMEOUT_MS)) {
@@ -71,9 +71,9 @@ static void plan_take(struct nodes *m, const struct tables_row *r)
 static void rows_take(struct nodes *m, uint64_t since)
 {
     for (const struct tables_row *r = m->tables.rows; r < m->tables.rows + m->tables.n; r++) {
-        if (r->stamp > since && r->kind == PB__TABLE_KIND__TABLE_NODE) {
+        if (r->seq > since && r->kind == PB__TABLE_KIND__TABLE_NODE) {
             node_row_take(m, r);
-        } else if (r->stamp > since && r->kind == PB__TABLE_KIND__TABLE_PLAN && r->id <= SHARDS_MAX) {
+        } else if (r->seq > since && r->kind == PB__TABLE_KIND__TABLE_PLAN && r->id <= SHARDS_MAX) {
             plan_take(m, r);
         }
     }
@@ -141,7 +141,7 @@ void nodes_changes_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResu
         return;
     }
     n->run = c->run;
-    n->stamp = c->stamp;
+    n->seq = c->seq;
     bool pages = m->fetcher == n && tables_take(m, c);
     n->more = c->more || pages;
     nodes_states_absorb(m, map);

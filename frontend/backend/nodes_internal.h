@@ -62,7 +62,7 @@ struct node {
     bool asked_changes; /* by the probe; else only who it is */
     bool more;          /* its last answer said that further changes wait */
     uint64_t run;       /* these two are of that answer */
-    uint64_t stamp;
+    uint64_t seq;
 };
 
 struct shard_route {

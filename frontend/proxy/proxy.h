@@ -1,4 +1,4 @@
-/* Logins by IMAP, POP3 and ManageSieve, for accounts that may be remote or held. A remote account's session is passed
+/* Logins by IMAP, POP3 and ManageSieve, for accounts that may be remote or frozen. A remote account's session is passed
  * to its source. One struct proxies serves all threads; the other calls run on the connection's fiber.
  *
  *     SCOPED(proxy_drop) struct proxy *proxy = NULL;
@@ -10,7 +10,7 @@
 
 #include "frontend/auth/auth.h"
 
-#define PROXY_HOLD_WAIT_MS 30000
+#define PROXY_FREEZE_WAIT_MS 30000
 
 struct proxies;
 struct proxy;
@@ -20,9 +20,10 @@ MUST_CHECK enum err proxies_open(struct backend *b, struct sources *sources, str
 /* After the last connection has ended. NULL is fine. */
 void proxies_close(struct proxies *p);
 
-/* As auth_login, but it waits while the account is held, and logs in at the source if it is remote. *out_proxy stays
+/* As auth_login, but it waits while the account is frozen, and logs in at the source if it is remote. *out_proxy stays
  * NULL if this cluster serves the account, and always if `p` is NULL. The request's texts must stay while it waits.
- * ERR_UNAVAILABLE: the hold goes on, or the source has failed or refused. ERR_LOCKED: the source's maildrop is in use.
+ * ERR_UNAVAILABLE: the freeze goes on, or the source has failed or refused. ERR_LOCKED: the source's maildrop is in
+ * use.
  */
 MUST_CHECK enum err proxy_login(struct proxies *p, struct auth *auth, struct conn *c,
                                 const struct auth_request *request, struct account_ref *out_account,

@@ -13,7 +13,7 @@ MUST_CHECK enum err proxy_leases_open(struct backend *b, struct proxy_leases **o
 void proxy_leases_close(struct proxy_leases *all);
 
 /* On the connection's fiber. The connection is notified when a renewal is refused. ERR_STALE: the account has moved,
- * or is not remote any more, or is held. */
+ * or is not remote any more, or is frozen. */
 MUST_CHECK enum err proxy_lease_take(struct proxy_leases *all, const struct account_ref *account, struct conn *c,
                                      struct proxy_lease **out);
 struct splice_permit proxy_lease_permit(const struct proxy_lease *lease);

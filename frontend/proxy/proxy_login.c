@@ -1,10 +1,10 @@
-/* Who serves a login: this cluster, the account's source, or nobody until a hold is over. */
+/* Who serves a login: this cluster, the account's source, or nobody until a freeze is over. */
 #include "frontend/proxy/proxy_session.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
-#define HOLD_POLL_MS 250
+#define FREEZE_POLL_MS 250
 #define TRIES_MAX 5 /* each follows a change of the account */
 #define ARENA_BYTES (64 * 1024)
 
@@ -35,17 +35,17 @@ static enum err account_state_read(struct proxy_attempt *t, struct arena *arena,
     return OK;
 }
 
-static enum err hold_pause(struct proxy_attempt *t)
+static enum err freeze_pause(struct proxy_attempt *t)
 {
     if (conn_gone(t->conn) || conn_draining(t->conn)) {
         return ERR_UNAVAILABLE;
     }
-    if (clock_mono_ms(clock_system()) >= t->until_ms || ++t->polls > PROXY_HOLD_WAIT_MS / HOLD_POLL_MS) {
+    if (clock_mono_ms(clock_system()) >= t->until_ms || ++t->polls > PROXY_FREEZE_WAIT_MS / FREEZE_POLL_MS) {
         log_info("remote.held", "the login has waited in vain for the end of a hold", LOG_STR("user", t->account.name),
                  LOG_STR("protocol", conn_proto(t->conn)->name), LOG_STR("ip", conn_peer_ip(t->conn)));
         return ERR_UNAVAILABLE;
     }
-    conn_pause(t->conn, HOLD_POLL_MS);
+    conn_pause(t->conn, FREEZE_POLL_MS);
     return OK;
 }
 
@@ -55,8 +55,8 @@ static enum err login_route(struct proxy_attempt *t, struct proxy **out)
     const Pb__ReadAccountResult *r;
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(account_state_read(t, &arena, &r));
-    while (r->remote != NULL && r->remote->held) {
-        TRY(hold_pause(t));
+    while (r->remote != NULL && r->remote->frozen) {
+        TRY(freeze_pause(t));
         TRY(account_state_read(t, &arena, &r));
     }
     if (r->version != t->account.version) {
@@ -73,7 +73,7 @@ enum err proxy_login(struct proxies *p, struct auth *auth, struct conn *c, const
                      struct account_ref *out_account, struct proxy **out_proxy)
 {
     struct proxy_attempt t = {
-        .proxies = p, .conn = c, .request = request, .until_ms = clock_mono_ms(clock_system()) + PROXY_HOLD_WAIT_MS};
+        .proxies = p, .conn = c, .request = request, .until_ms = clock_mono_ms(clock_system()) + PROXY_FREEZE_WAIT_MS};
     enum err e = ERR_STALE;
     for (unsigned i = 0; i < TRIES_MAX && e == ERR_STALE; i++) {
         TRY(auth_login(auth, c, request, out_account));

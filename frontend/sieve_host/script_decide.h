@@ -47,7 +47,7 @@ struct script_recipient {
 struct script_decision {
     bool ran;        /* false: there is no script, and the recipient gets a plain copy */
     bool plain;      /* the scripts ask for no more than that copy, so only the pending deliveries are needed */
-    bool unfiltered; /* no script has run, since the account is remote or held */
+    bool unfiltered; /* no script has run, since the account is remote or frozen */
     ProtobufCBinaryData outcome;
     uint64_t pending_ids[SCRIPT_PENDING_MAX];
     size_t n_pending_ids;

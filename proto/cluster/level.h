@@ -69,7 +69,7 @@
 #define LEVEL_SRS_SENDERS 9   /* the directory keeps senders that do not fit into an SRS address */
 #define LEVEL_MANY_NODES 9    /* more than 16 nodes, and nodes without a replica of the directory */
 #define LEVEL_CHECKSUMS 9     /* every row has a checksum, and replicas compare their states */
-#define LEVEL_MIGRATION 9     /* accounts are remote or held, and their mail is imported */
+#define LEVEL_MIGRATION 9     /* accounts are remote or frozen, and their mail is imported */
 #define LEVEL_AUDIT 9         /* audit lines are stored */
 #define LEVEL_TRACE 9         /* the trace has incoming mail and refusals, and says who may see an event */
 #define LEVEL_STAMPS 9        /* bundles between nodes have a head of stamps */

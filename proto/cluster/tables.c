@@ -71,7 +71,7 @@ void tables_fini(struct tables *t)
     *t = (struct tables){.n = 0};
 }
 
-/* --- tables that are being built: they have no stamps, and no rows that are gone --- */
+/* --- tables that are being built: they have no `seq`, and no rows that are gone --- */
 
 static enum err row_insert(struct tables *t, size_t at, Pb__TableKind kind, uint64_t id, struct slice value)
 {
@@ -121,7 +121,7 @@ static struct tables_row row_gone(const struct tables_row *was, uint64_t version
     if (was->gone) {
         return *was;
     }
-    return (struct tables_row){.kind = was->kind, .id = was->id, .stamp = version, .gone = true};
+    return (struct tables_row){.kind = was->kind, .id = was->id, .seq = version, .gone = true};
 }
 
 /* Moves the rows of `fresh` to out, with the old ones between them as gone. Returns how many there are. */
@@ -135,9 +135,9 @@ static size_t rows_merge(const struct tables *old, struct tables *fresh, uint64_
             out[n++] = row_gone(&old->rows[i++], version);
         }
         const bool known = is_at(old, i, row.kind, row.id);
-        row.stamp = version;
+        row.seq = version;
         if (known && !old->rows[i].gone && slice_eq(old->rows[i].value, row.value)) {
-            row.stamp = old->rows[i].stamp;
+            row.seq = old->rows[i].seq;
         }
         out[n++] = row;
         i += known;
@@ -200,7 +200,7 @@ bool tables_compare(struct tables *t, uint64_t version, uint64_t digest)
 
 static bool is_sent(const struct tables_row *r, const Pb__TablesPage *page, uint64_t since)
 {
-    return page->whole ? !r->gone : r->stamp > since;
+    return page->whole ? !r->gone : r->seq > since;
 }
 
 /* Sets n_rows and more. */

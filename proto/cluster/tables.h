@@ -2,8 +2,8 @@
  * (proto/schema/map.proto), and their way from one process to another by MAP. Pure; the caller does the locking.
  *
  * A version is an index of the directory's log, and the tables of a version are what the directory had at that index.
- * So versions mean the same everywhere, and each page may come from another node. Each row is stamped with the version
- * at which this process first saw its value, and the changes since a version are the rows with later stamps. That
+ * So versions mean the same everywhere, and each page may come from another node. A row's `seq` is the version
+ * at which this process first saw its value, and the changes since a version are the rows with a later `seq`. That
  * misses a row that changed and changed back between two versions that the process saw. Therefore a receiver compares a
  * digest of all rows before it takes anything, and fetches all rows if it differs. */
 #pragma once
@@ -18,7 +18,7 @@
 struct tables_row {
     Pb__TableKind kind;
     uint64_t id;
-    uint64_t stamp;
+    uint64_t seq;
     bool gone; /* it was deleted, and has no value */
     struct slice value;
 };
@@ -42,8 +42,8 @@ const struct tables_row *tables_find(const struct tables *t, Pb__TableKind kind,
 /* Adds a row behind the others, to tables that are being built; the value is copied. ERR_CORRUPT: it is out of order,
  * or beyond the limits above. ERR_NOMEM. */
 MUST_CHECK enum err tables_append(struct tables *t, Pb__TableKind kind, uint64_t id, struct slice value);
-/* Makes t what `fresh` is, at a later version, and stamps the rows that differ. Empties `fresh`. ERR_STALE (the version
- * is not later) and ERR_NOMEM leave t as it was. */
+/* Makes t what `fresh` is, at a later version, and gives that `seq` to the rows that differ. Empties `fresh`. ERR_STALE
+ * (the version is not later) and ERR_NOMEM leave t as it was. */
 MUST_CHECK enum err tables_advance(struct tables *t, struct tables *fresh, uint64_t version);
 /* Whether another process's tables are newer, and must be fetched. If t is known to be right at their version or at a
  * later one, it only takes that version. */

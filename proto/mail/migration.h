@@ -5,13 +5,13 @@
 
 #define REMOTE_SOURCE_BYTES_MAX 255
 #define REMOTE_ERROR_BYTES_MAX 512
-#define REMOTE_HOLD_MS UINT64_C(300000)
-/* A hold is valid for its holder until this long before its end. So no leader, whatever its clock says, makes an
+#define REMOTE_FREEZE_MS UINT64_C(300000)
+/* A freeze is valid for its owner until this long before its end. So no leader, whatever its clock says, makes an
  * account local after another one has let sessions reach the source again. */
-#define REMOTE_HOLD_MARGIN_MS UINT64_C(30000)
-#define REMOTE_HOLD_LASTS UINT64_MAX /* Remote.hold_end_ms */
+#define REMOTE_FREEZE_MARGIN_MS UINT64_C(30000)
+#define REMOTE_FREEZE_LASTS UINT64_MAX /* Remote.freeze_end_ms */
 
-#define IMPORT_STAMP_BYTES_MAX 64
+#define IMPORT_CHANGE_TOKEN_BYTES_MAX 64
 /* An imported mailbox's MODSEQ begins so far above that of its source, whose clients remember numbers that we do not
  * know. */
 #define IMPORT_MODSEQ_HEAD_START UINT64_C(1000000000)

@@ -43,7 +43,7 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */
 #define QUEUE_FLAG_LOCAL (1u << 18)      /* each parcel has one recipient, a user of ours: a relay stores it there */
 #define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.known_flags: the relay obeys QueueParcel.for_owner */
-#define QUEUE_FLAG_REMOTE (1u << 20)     /* it came for a remote or held account, and begins with its Return-Path */
+#define QUEUE_FLAG_REMOTE (1u << 20)     /* it came for a remote or frozen account, and begins with its Return-Path */
 #define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
@@ -65,14 +65,14 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_SITE_NOTICES 1
 /* Parcels of a message with QUEUE_FLAG_LOCAL are queued under the site that has this name, which is no domain. */
 #define QUEUE_SITE_LOCAL_NAME "local delivery"
-/* Mail for remote and held accounts is queued under this site, and stays there when its account becomes local. */
+/* Mail for remote and frozen accounts is queued under this site, and stays there when its account becomes local. */
 #define QUEUE_SITE_REMOTE_NAME "remote accounts"
 /* The header field in QueueMessage.prefix by which such a message is recognised at the source. */
 #define QUEUE_DELIVERY_ID_FIELD "Pillarbox-Delivery-Id"
 /* Parcels that have failed, with nobody to tell of it, are held under this site. */
 #define QUEUE_SITE_UNDELIVERABLE_NAME "undeliverable mail"
 
-/* When mail for a remote or held account is due while it waits for its turn, or for the end of a lasting hold. */
+/* When mail for a remote or frozen account is due while it waits for its turn, or for the end of a lasting freeze. */
 #define QUEUE_DUE_NEVER UINT64_MAX
 
 /* Leases of such mail are no longer than this, since a switch has to outwait that of a relay that has died. */

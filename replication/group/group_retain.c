@@ -1,5 +1,5 @@
 /* How much of the log is kept: by entries, bytes, age and the free space in the store, and longer for followers that
- * can still catch up with it. While a backup holds the logs, only the free space counts. */
+ * can still catch up with it. While a backup pins the logs, only the free space counts. */
 #include "proto/base/minmax.h"
 #include "replication/group/group_run.h"
 #include "replication/log/rows.h"
@@ -56,7 +56,7 @@ static uint64_t wanted_from(struct group *g, uint64_t now_ms)
 /* The last entry that goes if the log may have `times` its limits; 0: none. */
 static uint64_t too_much(const struct group *g, uint64_t times)
 {
-    if (g->limits.held) {
+    if (g->limits.pinned) {
         return 0;
     }
     if (entries_of(g) / times > entries_max(g)) {
@@ -94,18 +94,18 @@ static uint64_t step_ms(const struct group *g)
 }
 
 /* When the last entry that a timestamp covers is too old. */
-static uint64_t expiry_ms(const struct group *g, uint64_t stamped_ms)
+static uint64_t expiry_ms(const struct group *g, uint64_t timestamp_ms)
 {
-    return stamped_ms + step_ms(g) + g->limits.log_age_ms;
+    return timestamp_ms + step_ms(g) + g->limits.log_age_ms;
 }
 
-enum err group_stamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms)
+enum err group_timestamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms)
 {
-    uint64_t *stamped_ms = &g->next_stats.stamped_ms;
-    if (!knows_age(g) || (*stamped_ms != 0 && wall_ms >= *stamped_ms && wall_ms <= *stamped_ms + step_ms(g))) {
+    uint64_t *timestamp_ms = &g->next_stats.timestamp_ms;
+    if (!knows_age(g) || (*timestamp_ms != 0 && wall_ms >= *timestamp_ms && wall_ms <= *timestamp_ms + step_ms(g))) {
         return OK;
     }
-    *stamped_ms = wall_ms;
+    *timestamp_ms = wall_ms;
     g->age_at_ms = u64_min(g->age_at_ms, expiry_ms(g, wall_ms));
     return log_time_put(t, g->replica, (struct log_time){.index = first, .wall_ms = wall_ms});
 }
@@ -120,27 +120,27 @@ bool group_age_is_due(struct group *g, uint64_t wall_ms)
 }
 
 /* A time far ahead is from a clock that was wrong, and must not keep the log for ever. */
-static bool is_too_old(const struct group *g, uint64_t stamped_ms, uint64_t wall_ms)
+static bool is_too_old(const struct group *g, uint64_t timestamp_ms, uint64_t wall_ms)
 {
-    return stamped_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, stamped_ms);
+    return timestamp_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, timestamp_ms);
 }
 
 /* Entries before the first timestamp go with it. A log without timestamps is as old as the start. */
 enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 {
-    struct log_time stamp = {.wall_ms = g->started_ms};
+    struct log_time timestamp = {.wall_ms = g->started_ms};
     bool found;
-    TRY(row_optional(log_time_from(t, g->replica, 0, &stamp), &found));
-    while (is_too_old(g, stamp.wall_ms, wall_ms)) {
-        TRY(row_optional(log_time_from(t, g->replica, stamp.index + 1, &stamp), &found));
+    TRY(row_optional(log_time_from(t, g->replica, 0, &timestamp), &found));
+    while (is_too_old(g, timestamp.wall_ms, wall_ms)) {
+        TRY(row_optional(log_time_from(t, g->replica, timestamp.index + 1, &timestamp), &found));
         if (!found) {
             g->aged = g->meta.log_last;
             g->age_at_ms = UINT64_MAX;
             return OK;
         }
-        g->aged = u64_min(stamp.index - 1, g->meta.log_last);
+        g->aged = u64_min(timestamp.index - 1, g->meta.log_last);
     }
-    g->age_at_ms = expiry_ms(g, stamp.wall_ms);
+    g->age_at_ms = expiry_ms(g, timestamp.wall_ms);
     return OK;
 }
 
@@ -154,7 +154,7 @@ static uint64_t trim_target(const struct group *g, uint64_t wanted)
     if (g->health.told_commit != 0) {
         applied = u64_min(applied, raft_driver_commit_index(g->raft)); /* raft may not know of the rest yet */
     }
-    uint64_t target = u64_max(u64_max(too_much(g, 1), g->limits.held ? 0 : g->aged), in_the_way(g));
+    uint64_t target = u64_max(u64_max(too_much(g, 1), g->limits.pinned ? 0 : g->aged), in_the_way(g));
     if (target >= wanted) {
         target = u64_max(too_much(g, RETAIN_FACTOR), wanted - 1);
     }
@@ -194,7 +194,7 @@ enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *
         *rows_left = u64_minus(*rows_left, rows);
         *out_changed = true;
     }
-    if (g->aged == 0 && g->next_stats.stamped_ms == 0) {
+    if (g->aged == 0 && g->next_stats.timestamp_ms == 0) {
         return OK;
     }
     return log_times_trim(t, g->replica, g->next.log_first);

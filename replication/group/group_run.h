@@ -67,10 +67,10 @@ struct group_slot {
 /* What this node keeps about a replica beside its meta row. */
 struct group_stats {
     struct usage usage;
-    uint64_t stamped_ms; /* wall clock of the newest timestamp since the start (log/time_index.h) */
-    uint32_t changes;    /* the sum of what entries have changed of the digest, since the start */
-    uint32_t scrub_sum;  /* the digest of the rows before group_health.scrub_at */
-    bool due;            /* they have to be written, though nothing else is */
+    uint64_t timestamp_ms; /* wall clock of the newest timestamp since the start (log/time_index.h) */
+    uint32_t changes;      /* the sum of what entries have changed of the digest, since the start */
+    uint32_t scrub_sum;    /* the digest of the rows before group_health.scrub_at */
+    bool due;              /* they have to be written, though nothing else is */
 };
 
 /* A copy of this replica that is sent to somebody else, as far as the log's retention looks at it (the rest is in
@@ -88,7 +88,7 @@ struct group_limits {
     uint64_t sole_bytes_max;
     bool sole_until_backup;
     bool restoring; /* volume_restoring */
-    bool held;      /* volume_logs_hold */
+    bool pinned;    /* volume_logs_pin */
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;
@@ -360,7 +360,7 @@ void group_digest_reset(struct group *g);
 /* --- group_retain.c: the log's head --- */
 
 /* The transaction has appended entries from index `first` on. */
-MUST_CHECK enum err group_stamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms);
+MUST_CHECK enum err group_timestamp_appended(struct group *g, struct kv_txn *t, uint64_t first, uint64_t wall_ms);
 /* Whether group_check_age is due. */
 bool group_age_is_due(struct group *g, uint64_t wall_ms);
 /* Finds the entries that are too old. */

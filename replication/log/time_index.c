@@ -10,11 +10,11 @@ static struct repl_key key_time(uint32_t replica, uint64_t index)
     return k;
 }
 
-enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time stamp)
+enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time timestamp)
 {
-    struct repl_key k = key_time(replica, stamp.index);
+    struct repl_key k = key_time(replica, timestamp.index);
     uint8_t row[8];
-    put_le64(row, stamp.wall_ms);
+    put_le64(row, timestamp.wall_ms);
     return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
 }
 
@@ -35,18 +35,18 @@ enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struc
 
 enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t log_first)
 {
-    struct log_time stamp;
+    struct log_time timestamp;
     struct log_time next;
     bool found;
-    TRY(row_optional(log_time_from(t, replica, 0, &stamp), &found));
-    while (found && stamp.index < log_first) {
-        TRY(row_optional(log_time_from(t, replica, stamp.index + 1, &next), &found));
+    TRY(row_optional(log_time_from(t, replica, 0, &timestamp), &found));
+    while (found && timestamp.index < log_first) {
+        TRY(row_optional(log_time_from(t, replica, timestamp.index + 1, &next), &found));
         if (!found || next.index > log_first) {
             return OK;
         }
-        struct repl_key k = key_time(replica, stamp.index);
+        struct repl_key k = key_time(replica, timestamp.index);
         TRY(kv_del(t, key_slice(&k)));
-        stamp = next;
+        timestamp = next;
     }
     return OK;
 }

@@ -10,7 +10,7 @@ struct log_time {
     uint64_t wall_ms;
 };
 
-MUST_CHECK enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time stamp);
+MUST_CHECK enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time timestamp);
 /* The first timestamp at or after `index`. ERR_NOTFOUND. A damaged one has the time 0. */
 MUST_CHECK enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struct log_time *out);
 /* Deletes the timestamps whose entries all lie before log_first. */

@@ -266,7 +266,7 @@ enum err restore_rows_check(struct slice rows, uint64_t *out_n)
     return copy_rows_write(NULL, 0, rows, out_n);
 }
 
-enum err restore_base(struct restore *r, uint64_t index, uint64_t term)
+enum err restore_full(struct restore *r, uint64_t index, uint64_t term)
 {
     if (r->based || index == 0 || term == 0) {
         return ERR_CORRUPT;

@@ -40,7 +40,7 @@ MUST_CHECK enum err restore_rows(struct restore *r, struct slice rows, uint64_t 
 /* Whether they are rows of a copy at all: ERR_CORRUPT. *out_n: how many. */
 MUST_CHECK enum err restore_rows_check(struct slice rows, uint64_t *out_n);
 /* They are complete: the state is at this entry. */
-MUST_CHECK enum err restore_base(struct restore *r, uint64_t index, uint64_t term);
+MUST_CHECK enum err restore_full(struct restore *r, uint64_t index, uint64_t term);
 /* The entry after that, and so on. */
 MUST_CHECK enum err restore_entry(struct restore *r, const struct repl_entry *entry);
 /* Where it stands. */

@@ -3,7 +3,7 @@
 #include "proto/base/mem.h"
 #include "proto/cluster/level.h"
 #include "replication/volume.h"
-#include "storage/apply/audit_stamp.h"
+#include "storage/apply/audit_prefix.h"
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/context/event_log.h"
 #include "storage/apply/context/op_internal.h"
@@ -188,7 +188,7 @@ static enum err fsm_execute(struct storage_fsm *f, struct op_context *ox, const 
 
 /* What may stand in front of an operation. */
 struct fsm_front {
-    Pb__AuditStamp *stamp;
+    Pb__AuditPrefix *prefix;
     Pb__ScopeCheck *check;
 };
 
@@ -221,7 +221,7 @@ static enum err fsm_unpack(struct op_context *ox, const struct storage_op *op, s
 {
     ProtobufCMessage *check = NULL;
     struct slice packed;
-    TRY(audit_stamp_take(ox, &bytes, &out_front->stamp));
+    TRY(audit_prefix_take(ox, &bytes, &out_front->prefix));
     if (ox->head.level >= LEVEL_TENANTS && pb_front_split(&bytes, SCOPE_CHECK_FIELD, &packed)) {
         TRY(pb_unpack(&pb__scope_check__descriptor, packed, ox->arena, &check));
     }
@@ -254,8 +254,8 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     if (get_le32(buf_slice(&f->value).p) != OK) {
         return OK;
     }
-    if (front.stamp != NULL && !found) {
-        TRY(audit_stamp_store(ox, front.stamp));
+    if (front.prefix != NULL && !found) {
+        TRY(audit_prefix_store(ox, front.prefix));
     }
     if (op->finish == NULL) {
         return OK;

@@ -29,7 +29,7 @@ struct restoring_row {
     uint64_t until_ms;
     uint64_t floor;  /* saved bodies have indexes up to here, and the shard's own log lies above */
     uint64_t offset; /* bytes of the input that were taken */
-    uint64_t index;  /* the saved entry at which the state stands; 0: the base is not complete */
+    uint64_t index;  /* the saved entry at which the state stands; 0: the full backup is not complete */
     uint64_t ahead;  /* the last account that was moved ahead */
 };
 

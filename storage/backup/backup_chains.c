@@ -41,13 +41,13 @@ bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out
 {
     char again[NAME_BYTES];
     int64_t s;
-    const struct slice stamp = slice_sub(slice_str(name), 0, strlen("20300101T080000Z"));
-    if (!calendar_parse(stamp, NAME_FORMAT, &s) || s < 0 || strcmp(name + stamp.n, suffix) != 0) {
+    const struct slice timestamp = slice_sub(slice_str(name), 0, strlen("20300101T080000Z"));
+    if (!calendar_parse(timestamp, NAME_FORMAT, &s) || s < 0 || strcmp(name + timestamp.n, suffix) != 0) {
         return false;
     }
     *out_s = (uint64_t)s;
     name_make(*out_s, again);
-    return slice_eq_str(stamp, again);
+    return slice_eq_str(timestamp, again);
 }
 
 static const char *path_make(const char *folder, uint64_t began_s, const char *suffix, char out[BACKUP_PATH_BYTES_MAX])

@@ -1,4 +1,4 @@
-/* A backup's files (storage/backup/README.md): one shard's state (BACKUP_BASE) or a run of its log (BACKUP_LOG), as
+/* A backup's files (storage/backup/README.md): one shard's state (BACKUP_FULL) or a run of its log (BACKUP_LOG), as
  * blocks compressed with zstd, each with a crc32c, between a head and an end record. A file without its end record is
  * refused: it is incomplete. Bytes are written and read by a function of the caller, so files and streams are the same;
  * in a stream several files may follow each other.
@@ -21,7 +21,7 @@
 #define BACKUP_BLOCK_BYTES_MAX ((size_t)2 << 20) /* and never has more */
 
 /* BACKUP_MANIFEST ends a stream: its content is the manifest of the files before it. */
-enum backup_kind { BACKUP_BASE = 1, BACKUP_LOG = 2, BACKUP_MANIFEST = 3 };
+enum backup_kind { BACKUP_FULL = 1, BACKUP_LOG = 2, BACKUP_MANIFEST = 3 };
 
 struct backup_head {
     enum backup_kind kind;

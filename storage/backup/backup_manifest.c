@@ -8,7 +8,7 @@
 
 static const char *kind_name(enum backup_kind kind)
 {
-    return kind == BACKUP_BASE ? "base" : "log";
+    return kind == BACKUP_FULL ? "base" : "log";
 }
 
 static enum err print_file(const struct backup_entry *f, struct buf *out)
@@ -109,8 +109,8 @@ static bool parse_name(struct slice w, char out[BACKUP_NAME_BYTES_MAX + 1])
 
 static bool parse_kind(struct slice w, enum backup_kind *out)
 {
-    if (slice_eq_str(w, kind_name(BACKUP_BASE))) {
-        *out = BACKUP_BASE;
+    if (slice_eq_str(w, kind_name(BACKUP_FULL))) {
+        *out = BACKUP_FULL;
         return true;
     }
     *out = BACKUP_LOG;
@@ -130,7 +130,7 @@ static bool parse_fields(struct slice line, uint32_t shards, struct backup_entry
     }
     f->shard.v = (uint32_t)shard;
     f->crc = (uint32_t)crc;
-    if (f->kind == BACKUP_BASE) {
+    if (f->kind == BACKUP_FULL) {
         return f->first == 0;
     }
     return f->left_out == 0 && f->first >= 2 && f->index + 1 >= f->first;

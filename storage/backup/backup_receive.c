@@ -98,7 +98,7 @@ static enum err read_manifest(struct receiving *x, struct backup_reader *r, stru
 }
 
 /* The stream's manifest must name the files that were received. Only it says whether the run was unsure, and what a
- * base lacks. */
+ * full backup lacks. */
 static enum err take_manifest(struct receiving *x, struct backup_reader *r)
 {
     SCOPED_BUF(said, BACKUP_MANIFEST_BYTES_MAX);

@@ -1,5 +1,5 @@
-/* The rows in a base's block. Chunks and pieces of bodies have checksums of their own, which older programs did not
- * look at when they took a backup. */
+/* The rows in a full backup's block. Chunks and pieces of bodies have checksums of their own, which older programs did
+ * not look at when they took a backup. */
 #pragma once
 
 #include "proto/base/err.h"

@@ -83,7 +83,7 @@ static const struct backup_entry *file_before(const struct backup_set *s, const 
 void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
                      char out[BACKUP_NAME_BYTES_MAX + 1])
 {
-    snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, kind == BACKUP_BASE ? "base" : "log");
+    snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, kind == BACKUP_FULL ? "base" : "log");
 }
 
 bool backup_set_name_is_later(const struct backup_set *s, const char *name)
@@ -123,7 +123,7 @@ static enum err explain_time(struct buf *why, struct shard_id shard, const char 
     return EXPLAIN(why, ERR_INVAL, "shard %u: %s %s", shard.v, what, text);
 }
 
-/* The time lies behind `reached`, the end of a base's logs. A later base ends the gap. */
+/* The time lies behind `reached`, the end of a full backup's logs. A later full backup ends the gap. */
 static enum err explain_unreached(const struct backup_set *s, const struct backup_entry *reached, struct buf *why)
 {
     const struct backup_entry *later = NULL;
@@ -148,18 +148,18 @@ void backup_plan_fini(struct backup_plan *p)
     p->logs = NULL;
 }
 
-/* Finds the latest base that is not after until_ms, else the earliest, and counts its logs. *out_last: the last of
- * them. */
-static void find_base(const struct backup_set *s, const struct backup_entry *tip, uint64_t until_ms,
+/* Finds the latest full backup that is not after until_ms, else the earliest, and counts its logs. *out_last: the last
+ * of them. */
+static void find_full(const struct backup_set *s, const struct backup_entry *tip, uint64_t until_ms,
                       struct backup_plan *p, const struct backup_entry **out_last)
 {
     size_t logs = 0;
     for (const struct backup_entry *f = tip; f != NULL; f = file_before(s, f)) {
-        if (f->kind != BACKUP_BASE) {
+        if (f->kind != BACKUP_FULL) {
             logs++;
             continue;
         }
-        *p = (struct backup_plan){.base = f, .n_all = logs};
+        *p = (struct backup_plan){.full = f, .n_all = logs};
         *out_last = tip;
         if (f->wall_ms <= until_ms) {
             return;
@@ -172,22 +172,22 @@ static void find_base(const struct backup_set *s, const struct backup_entry *tip
 enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint64_t until_ms, struct backup_plan *out,
                          struct buf *why)
 {
-    struct backup_plan p = {.base = NULL};
+    struct backup_plan p = {.full = NULL};
     const struct backup_entry *f = NULL;
-    find_base(s, backup_set_tip(s, shard), until_ms, &p, &f);
-    if (p.base == NULL) {
+    find_full(s, backup_set_tip(s, shard), until_ms, &p, &f);
+    if (p.full == NULL) {
         return EXPLAIN(why, ERR_NOTFOUND, "shard %u: the backup has nothing of it", shard.v);
     }
-    if (p.base->wall_ms > until_ms) {
-        return explain_time(why, shard, "the earliest time that the backup reaches back to is", p.base->wall_ms);
+    if (p.full->wall_ms > until_ms) {
+        return explain_time(why, shard, "the earliest time that the backup reaches back to is", p.full->wall_ms);
     }
     p.logs = mem_calloc(p.n_all + 1, sizeof(const struct backup_entry *));
     TRY_ALLOC(p.logs);
     for (size_t i = p.n_all; i > 0; i--, f = file_before(s, f)) {
         p.logs[i - 1] = f;
     }
-    const struct backup_entry *tip = p.base;
-    while (p.n_logs < p.n_all && (tip == p.base || tip->wall_ms < until_ms)) {
+    const struct backup_entry *tip = p.full;
+    while (p.n_logs < p.n_all && (tip == p.full || tip->wall_ms < until_ms)) {
         tip = p.logs[p.n_logs++];
     }
     if (until_ms != BACKUP_NOW && tip->wall_ms < until_ms) {
@@ -198,17 +198,17 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     return OK;
 }
 
-/* --- what bases lack --- */
+/* --- what full backups lack --- */
 
 const struct backup_entry *backup_set_lacking(const struct backup_set *s, struct shard_id shard, uint64_t until_ms)
 {
-    struct backup_plan p = {.base = NULL};
+    struct backup_plan p = {.full = NULL};
     const struct backup_entry *last;
-    find_base(s, backup_set_tip(s, shard), until_ms, &p, &last);
-    if (p.base == NULL || p.base->left_out == 0) {
+    find_full(s, backup_set_tip(s, shard), until_ms, &p, &last);
+    if (p.full == NULL || p.full->left_out == 0) {
         return NULL;
     }
-    return p.base;
+    return p.full;
 }
 
 bool backup_set_lacks(const struct backup_set *s)

@@ -9,15 +9,15 @@
  *     file 00000-000002.log log 0 4712 4800 3 1764500100000 2048 987654321
  *     end 2 123456789
  *
- * A file line: name, kind, shard, first entry (0: a base), last index, its term, until when (wall clock ms of the
- * source), bytes, crc32c. The last line: how many file lines, crc32c of all before it. Lines of a shard are in the
+ * A file line: name, kind, shard, first entry (0: a full backup), last index, its term, until when (wall clock ms of
+ * the source), bytes, crc32c. The last line: how many file lines, crc32c of all before it. Lines of a shard are in the
  * order in which they were taken: each log continues the shard's line before it. A shard that was added later begins
- * with an empty base and an empty log, which reach from time 0 to when the cluster was last seen without it.
+ * with an empty full backup and an empty log, which reach from time 0 to when the cluster was last seen without it.
  *
- * The line of a base that lacks damaged rows ends with their number. Behind the file lines, lines of the form
+ * The line of a full backup that lacks damaged rows ends with their number. Behind the file lines, lines of the form
  * "lacks FILE TEXT" then say what these rows belong to.
  *
- * The version is 1 higher if the last run may lack or double a handoff, and 2 higher if a base lacks rows. So a
+ * The version is 1 higher if the last run may lack or double a handoff, and 2 higher if a full backup lacks rows. So a
  * program that could not warn of that refuses the backup.
  *
  * Only one process may use a directory at a time (backup_dir_lock). */
@@ -45,7 +45,7 @@ struct backup_entry {
     uint64_t wall_ms;
     uint64_t bytes;
     uint32_t crc;
-    uint64_t left_out; /* damaged rows that a base lacks */
+    uint64_t left_out; /* damaged rows that a full backup lacks */
 };
 
 struct backup_set {
@@ -82,18 +82,18 @@ uint32_t backup_set_first_shards(const struct backup_set *s);
 /* Above every index of the shard that the backup knows of. */
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard);
 
-/* The base from which a shard is restored to that time, if it lacks rows. Else NULL. */
+/* The full backup from which a shard is restored to that time, if it lacks rows. Else NULL. */
 const struct backup_entry *backup_set_lacking(const struct backup_set *s, struct shard_id shard, uint64_t until_ms);
 /* Whether a restore to BACKUP_NOW lacks rows. */
 bool backup_set_lacks(const struct backup_set *s);
-/* Records something that a base lacks. The text has no line end. ERR_NOMEM, ERR_LIMIT. */
+/* Records something that a full backup lacks. The text has no line end. ERR_NOMEM, ERR_LIMIT. */
 MUST_CHECK enum err backup_set_lack_add(struct backup_set *s, struct slice file, struct slice text);
 /* Takes a file's next text off *io_lacks, which is all of `lacks` at first. False: there is no more. */
 bool backup_set_lack_next(struct slice *io_lacks, const struct backup_entry *file, struct slice *out_text);
 
-/* The files that restore a shard: the latest base that is not after until_ms, and the logs that continue it. */
+/* The files that restore a shard: the latest full backup that is not after until_ms, and the logs that continue it. */
 struct backup_plan {
-    const struct backup_entry *base;
+    const struct backup_entry *full;
     size_t n_logs;
     size_t n_all; /* with those that continue them beyond the time */
     const struct backup_entry **logs;

@@ -1,6 +1,6 @@
-/* The API's tokens, links, sessions and grants (proto/schema/token.proto). Each has a row by its id, one by its expiry,
- * and one at each of its places: its scope, and its mailbox. token_state.h says whether one still counts. Apply refuses
- * by these bounds, so changing one takes a new level. */
+/* The API's tokens, sign-in links, sessions and grants (proto/schema/token.proto). Each has a row by its id, one by its
+ * expiry, and one at each of its places: its scope, and its mailbox. token_state.h says whether one still counts. Apply
+ * refuses by these bounds, so changing one takes a new level. */
 #pragma once
 
 #include "proto/schema/token.pb-c.h"

@@ -19,9 +19,9 @@
 #define SLOT_BYTES (SLOT_META_AT + CHECKPOINT_META_BYTES)
 #define SLOT_CRC_FROM 8
 
-#define STAMP_AT 2048 /* in the first meta page, behind what LMDB writes */
+#define STORE_ID_AT 2048 /* in the first meta page, behind what LMDB writes */
 
-_Static_assert(META_BYTES <= CHECKPOINT_META_BYTES && CHECKPOINT_META_BYTES <= STAMP_AT, "a slot holds a meta page");
+_Static_assert(META_BYTES <= CHECKPOINT_META_BYTES && CHECKPOINT_META_BYTES <= STORE_ID_AT, "a slot holds a meta page");
 
 enum err checkpoint_open(const char *path, bool create, struct checkpoint_file *out, struct buf *why)
 {
@@ -156,24 +156,24 @@ enum err checkpoint_meta_read(int fd, uint64_t txnid, uint32_t page_bytes, uint8
     return OK;
 }
 
-enum err checkpoint_stamp(int fd, uint64_t store)
+enum err checkpoint_store_id_write(int fd, uint64_t store)
 {
-    uint8_t stamp[8];
-    put_le64(stamp, store);
-    if (pwrite(fd, stamp, sizeof(stamp), STAMP_AT) != (ssize_t)sizeof(stamp) || fdatasync(fd) != 0) {
+    uint8_t store_id[8];
+    put_le64(store_id, store);
+    if (pwrite(fd, store_id, sizeof(store_id), STORE_ID_AT) != (ssize_t)sizeof(store_id) || fdatasync(fd) != 0) {
         return ERR_IO;
     }
     return OK;
 }
 
-enum err checkpoint_stamp_read(int fd, uint64_t *out_store)
+enum err checkpoint_store_id_read(int fd, uint64_t *out_store)
 {
-    uint8_t stamp[8];
-    ssize_t n = pread(fd, stamp, sizeof(stamp), STAMP_AT);
+    uint8_t store_id[8];
+    ssize_t n = pread(fd, store_id, sizeof(store_id), STORE_ID_AT);
     if (n < 0) {
         return ERR_IO;
     }
-    *out_store = n == (ssize_t)sizeof(stamp) ? get_le64(stamp) : 0;
+    *out_store = n == (ssize_t)sizeof(store_id) ? get_le64(store_id) : 0;
     return OK;
 }
 
@@ -202,9 +202,9 @@ static enum err meta_put(int fd, const struct checkpoint *c, uint64_t page, cons
 enum err checkpoint_restore(int fd, const struct checkpoint *c)
 {
     uint8_t now[2][CHECKPOINT_META_BYTES];
-    uint64_t stamp = 0;
-    TRY(checkpoint_stamp_read(fd, &stamp));
-    if (stamp != c->store) {
+    uint64_t store_id = 0;
+    TRY(checkpoint_store_id_read(fd, &store_id));
+    if (store_id != c->store) {
         return ERR_CORRUPT;
     }
     for (uint64_t i = 0; i < 2; i++) {

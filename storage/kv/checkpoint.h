@@ -46,11 +46,11 @@ MUST_CHECK enum err checkpoint_write(struct checkpoint_file *f, const struct che
 MUST_CHECK enum err checkpoint_affirm(const struct checkpoint_file *f, const struct checkpoint *c);
 
 /* Writes the store's number into the volume's file, and flushes it. This is the last step of making a store, so a file
- * with a stamp has a checkpoint and a log, and a file that was put beside another store's is recognised. LMDB never
+ * with a store id has a checkpoint and a log, and a file that was put beside another store's is recognised. LMDB never
  * writes there. ERR_IO. */
-MUST_CHECK enum err checkpoint_stamp(int fd, uint64_t store);
-/* 0: the file has no stamp. ERR_IO. */
-MUST_CHECK enum err checkpoint_stamp_read(int fd, uint64_t *out_store);
+MUST_CHECK enum err checkpoint_store_id_write(int fd, uint64_t store);
+/* 0: the file has no store id. ERR_IO. */
+MUST_CHECK enum err checkpoint_store_id_read(int fd, uint64_t *out_store);
 /* The meta page of a state out of the volume's file. ERR_IO; ERR_CORRUPT: it is not of that transaction. */
 MUST_CHECK enum err checkpoint_meta_read(int fd, uint64_t txnid, uint32_t page_bytes, uint8_t *out_meta);
 /* Puts the state back into the volume's file, which LMDB must not have open, and flushes it. Pages that are right

@@ -210,8 +210,8 @@ static bool file_beside(const char *path, const char *suffix)
     return n > 0 && (size_t)n < sizeof(name) && access(name, F_OK) == 0;
 }
 
-/* The last checkpoint, and the stamp of the volume's file. *out_found: there is a checkpoint. */
-static enum err checkpoint_load(struct lmdb_kv *kv, bool *out_found, uint64_t *out_stamp)
+/* The last checkpoint, and the store id of the volume's file. *out_found: there is a checkpoint. */
+static enum err checkpoint_load(struct lmdb_kv *kv, bool *out_found, uint64_t *out_store_id)
 {
     struct lmdb_checkpointer *c = &kv->checkpointer;
     enum err e = checkpoint_read(&c->file, &c->last);
@@ -219,24 +219,24 @@ static enum err checkpoint_load(struct lmdb_kv *kv, bool *out_found, uint64_t *o
         return e;
     }
     *out_found = e != ERR_NOTFOUND;
-    return checkpoint_stamp_read(kv->lock_fd, out_stamp);
+    return checkpoint_store_id_read(kv->lock_fd, out_store_id);
 }
 
-/* Puts the volume's file back to its checkpoint. A store without a stamp and without records was never finished: it is
- * made anew, and *out_known is false. */
+/* Puts the volume's file back to its checkpoint. A store without a store id and without records was never finished: it
+ * is made anew, and *out_known is false. */
 static enum err state_restore(struct lmdb_kv *kv, const char *path, bool *out_known, struct buf *why)
 {
     const struct checkpoint *last = &kv->checkpointer.last;
     bool found;
-    uint64_t stamp;
-    enum err e = checkpoint_load(kv, &found, &stamp);
+    uint64_t store_id;
+    enum err e = checkpoint_load(kv, &found, &store_id);
     if (e != OK) {
         return complain(why, e, path, "cannot read its checkpoint");
     }
-    if (!found && (stamp != 0 || file_beside(path, "-wal0"))) {
+    if (!found && (store_id != 0 || file_beside(path, "-wal0"))) {
         return complain(why, ERR_CORRUPT, path, "has a write-ahead log, but its checkpoint is gone: put it back");
     }
-    *out_known = found && (stamp != 0 || last->seq != 0);
+    *out_known = found && (store_id != 0 || last->seq != 0);
     if (!*out_known) {
         return OK;
     }
@@ -399,7 +399,8 @@ static enum err pin_last(struct lmdb_kv *kv, const char *path, struct buf *why)
                    path, (long)pid);
 }
 
-/* A new store gets its stamp after all its files. So when a store with a stamp lacks a file, no crash was the cause. */
+/* A new store gets its store id after all its files. So when a store with a store id lacks a file, no crash was the
+ * cause. */
 static enum err wal_begin_use(struct lmdb_kv *kv, const char *path, bool known, struct buf *why)
 {
     struct wal_config cfg = {.path = path, .store = kv->checkpointer.last.store};
@@ -409,7 +410,7 @@ static enum err wal_begin_use(struct lmdb_kv *kv, const char *path, bool known, 
     TRY(wal_open(&cfg, &kv->wal, why));
     TRY(lmdb_sync_parent(path));
     if (!known) {
-        TRY(checkpoint_stamp(kv->lock_fd, cfg.store));
+        TRY(checkpoint_store_id_write(kv->lock_fd, cfg.store));
     }
     return log_replay(kv, path, why);
 }

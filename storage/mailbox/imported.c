@@ -21,13 +21,13 @@ enum err imported_get(const struct store *s, struct account_id a, struct importe
     }
     TRY(e);
     const struct slice v = buf_slice(row);
-    if (v.n <= IMPORTED_HEAD_BYTES || v.p[4] > IMPORT_STAMP_BYTES_MAX || v.n - IMPORTED_HEAD_BYTES <= v.p[4]) {
+    if (v.n <= IMPORTED_HEAD_BYTES || v.p[4] > IMPORT_CHANGE_TOKEN_BYTES_MAX || v.n - IMPORTED_HEAD_BYTES <= v.p[4]) {
         return ERR_CORRUPT;
     }
     const size_t name_at = IMPORTED_HEAD_BYTES + (size_t)v.p[4];
     *out = (struct imported_folder){.id = id,
                                     .mark = get_le32(v.p),
-                                    .stamp = slice_sub(v, IMPORTED_HEAD_BYTES, name_at),
+                                    .change_token = slice_sub(v, IMPORTED_HEAD_BYTES, name_at),
                                     .name = slice_sub(v, name_at, v.n)};
     return OK;
 }
@@ -55,9 +55,9 @@ enum err imported_put(const struct store *s, struct account_id a, const struct i
     uint8_t head[IMPORTED_HEAD_BYTES];
     SCOPED_BUF(row, SIZE_MAX / 2);
     put_le32(head, f->mark);
-    head[4] = (uint8_t)f->stamp.n;
+    head[4] = (uint8_t)f->change_token.n;
     TRY(buf_append(&row, head, sizeof(head)));
-    TRY(buf_append_slice(&row, f->stamp));
+    TRY(buf_append_slice(&row, f->change_token));
     TRY(buf_append_slice(&row, f->name));
     imported_key(&k, s, a, f->id);
     TRY(store_del_long(s, &k));

@@ -1,6 +1,6 @@
 /* The source's folders as the import has left them. A row lies under the folder's UIDVALIDITY and the mailbox that was
- * made for it, and has le32 mark, u8 bytes of the stamp, the stamp, and the name. It outlives a mailbox that the user
- * deletes, so that late mail is taken only once. */
+ * made for it, and has le32 mark, u8 bytes of the change token, that token, and the name. It outlives a mailbox that
+ * the user deletes, so that late mail is taken only once. */
 #pragma once
 
 #include "proto/mail/migration.h"
@@ -9,7 +9,7 @@
 
 #define IMPORTED_KEY_BYTES 10
 #define IMPORTED_HEAD_BYTES 5
-#define IMPORTED_ROW_BYTES_MAX (IMPORTED_HEAD_BYTES + IMPORT_STAMP_BYTES_MAX + NAME_BYTES_MAX)
+#define IMPORTED_ROW_BYTES_MAX (IMPORTED_HEAD_BYTES + IMPORT_CHANGE_TOKEN_BYTES_MAX + NAME_BYTES_MAX)
 
 /* An account's counter of UIDVALIDITY does not rise to an imported value from this one on, since it would have too few
  * left. It steps over such values when it meets them. */
@@ -23,7 +23,7 @@ struct imported_id {
 struct imported_folder {
     struct imported_id id;
     uint32_t mark; /* the import has taken the source's UIDs below it */
-    struct slice stamp;
+    struct slice change_token;
     struct slice name;
 };
 

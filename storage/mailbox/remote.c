@@ -17,7 +17,7 @@ enum err remote_get(const struct store *s, struct account_id a, uint64_t now_ms,
     TRY(e);
     TRY(pb_unpack_stored(&pb__remote__descriptor, v, arena, &message));
     *out = (Pb__Remote *)message;
-    (*out)->held = now_ms < (*out)->hold_end_ms;
+    (*out)->frozen = now_ms < (*out)->freeze_end_ms;
     return OK;
 }
 
@@ -26,7 +26,7 @@ enum err remote_put(const struct store *s, struct account_id a, const Pb__Remote
     struct key k;
     uint8_t *p;
     Pb__Remote row = *r;
-    row.held = false;
+    row.frozen = false;
     key_account(&k, s, a, ACCOUNT_REMOTE);
     TRY(kv_reserve(s->t, key_slice(&k), pb__remote__get_packed_size(&row), &p));
     (void)pb__remote__pack(&row, p);

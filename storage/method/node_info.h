@@ -75,8 +75,8 @@ struct node_info {
     /* The node's full-text index; both may be NULL. Account 0: all accounts. */
     void (*index)(void *ctx, struct node_index_info *out);
     enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);
-    /* As log_holds_set (storage/node/requests/log_holds.h). May be NULL. */
-    enum err (*logs_hold)(void *ctx, uint64_t run, uint32_t hold_ms);
+    /* As log_pins_set (storage/node/requests/log_pins.h). May be NULL. */
+    enum err (*logs_pin)(void *ctx, uint64_t run, uint32_t pin_ms);
     /* Carries out the request's action, and fills `out` from the arena. May be NULL. */
     enum err (*scrub)(void *ctx, const Pb__ReadScrub *req, struct arena *arena, Pb__ReadScrubResult *out);
     /* As volume_is_repairing and volume_damage_get (replication/volume_health.h). Both may be NULL. */

@@ -8,8 +8,9 @@
 #include "proto/base/minmax.h"
 #include "proto/mail/proxy.h"
 
-/* The id of the entry that stands for a hold. A reader may have taken its snapshot before the hold, and reach the table
- * after the hold was found without leases. When the entry expires, so has the lease that this reader could grant. */
+/* The id of the entry that stands for a freeze. A reader may have taken its snapshot before the freeze, and reach the
+ * table after the freeze was found without leases. When the entry expires, so has the lease that this reader could
+ * grant. */
 #define FENCE 0
 
 struct proxy_entry {

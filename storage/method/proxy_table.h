@@ -22,12 +22,12 @@ void proxy_table_arrival(struct proxy_table *t, struct shard_id shard, uint64_t 
 /* An account as one snapshot shows it. */
 struct proxy_account {
     struct account_id id;
-    uint64_t version; /* of its credentials, which a hold raises */
+    uint64_t version; /* of its credentials, which a freeze raises */
 };
 
-/* Grants or renews a lease; `lease` is not 0. ERR_STALE: the snapshot is older than a hold that proxy_table_busy has
+/* Grants or renews a lease; `lease` is not 0. ERR_STALE: the snapshot is older than a freeze that proxy_table_busy has
  * seen. ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err proxy_table_grant(struct proxy_table *t, struct proxy_account a, uint64_t lease, uint64_t now_ms);
 void proxy_table_release(struct proxy_table *t, struct account_id a, uint64_t lease);
-/* Whether a held account may have a lease. From now on no older snapshot gets one. */
+/* Whether a frozen account may have a lease. From now on no older snapshot gets one. */
 bool proxy_table_busy(struct proxy_table *t, struct shard_id shard, struct proxy_account a, uint64_t now_ms);

@@ -79,7 +79,7 @@ static inline bool parcel_is_leased(const struct parcel_row *row, const Pb__Queu
     return row->state == PARCEL_LEASED && row->attempt == ref->attempt;
 }
 
-/* Mail for a remote or held account (apply/delivery/source_mail.h). */
+/* Mail for a remote or frozen account (apply/delivery/source_mail.h). */
 static inline bool parcel_is_source_mail(const struct parcel_row *row)
 {
     return queue_site_is_remote_accounts(row->site);

@@ -1,4 +1,4 @@
-/* The state of the mail that waits for a remote or held account (apply/delivery/source_mail.h): one row, as this
+/* The state of the mail that waits for a remote or frozen account (apply/delivery/source_mail.h): one row, as this
  * struct. The account has it from its first such message on. */
 #pragma once
 

@@ -20,7 +20,7 @@ struct scheduler;
 
 struct scheduler_time {
     uint64_t mono_ms;
-    uint64_t wall_ms; /* of the clock that stamps the node's entries */
+    uint64_t wall_ms; /* of the clock that dates the node's entries */
 };
 
 /* An entry about no account, with a fresh request id. */

@@ -119,7 +119,7 @@ class Test:
         self.wait_acked(ACKED_FIRST)
         before = self.load.acknowledged()
         self.backup()
-        self.after_base = time.time()
+        self.after_full = time.time()
         assert self.load.acknowledged() > before, "nobody was served during the backup"
         self.wait_acked(ACKED_FIRST)
         self.acked = self.deliveries()

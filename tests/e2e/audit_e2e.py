@@ -382,9 +382,9 @@ class Lines(Audited, case.ServerCase):
         self.assertEqual((len(lines), proxy.happened()), (1, [(DISABLE, rpc_proxy.LOSE_REPLY)]))
         self.assertEqual(eventually(lambda: [line["request"] for line in self.stored()].count(lines[0]["request"]), "the stored line"), 1)
 
-    def test_only_a_node_passes_a_stamp_on(self):
-        stamp, enable = b"\xea\x7f\x04\x0a\x02\x22\x00", b"\x08\x01"
-        for front in stamp, b"\xfa\x7f\x00" + stamp:
+    def test_only_a_node_passes_an_audit_prefix_on(self):
+        prefix, enable = b"\xea\x7f\x04\x0a\x02\x22\x00", b"\x08\x01"
+        for front in prefix, b"\xfa\x7f\x00" + prefix:
             self.assertEqual(self.written(lambda: self.assertNotEqual(self.request(front + enable), 0)), [])
 
     def test_a_ctl_that_is_killed_behind_its_write_has_its_line(self):

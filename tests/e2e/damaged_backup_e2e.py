@@ -15,8 +15,8 @@ import lmdb_pages
 import pillarbox
 from queue_case import eventually
 
-IN_BASE, SOUND, LARGE, IN_LOG, NEVER_SAVED, LAST = range(1, 7)
-DAMAGED = [IN_BASE, LARGE, IN_LOG, NEVER_SAVED]
+IN_FULL, SOUND, LARGE, IN_LOG, NEVER_SAVED, LAST = range(1, 7)
+DAMAGED = [IN_FULL, LARGE, IN_LOG, NEVER_SAVED]
 
 
 def message(uid):
@@ -71,8 +71,8 @@ class Rows(Case):
             self.assertRaises(smtplib.SMTPException, lmtp.sendmail, "", [self.address("alice")], message(LAST))
             self.assertEqual(lmtp.sendmail("", [self.address("bob")], message(LAST)), {})
 
-    def test_rows_that_have_changed_since_the_base_come_back_and_others_are_served_meanwhile(self):
-        self.append(IN_BASE)
+    def test_rows_that_have_changed_since_the_full_backup_come_back_and_others_are_served_meanwhile(self):
+        self.append(IN_FULL)
         self.ctl("backup", self.path("monday"))
         self.append(IN_LOG)
         eventually(lambda: "checksums=yes" in self.ctl("scrub", "status"), "checksums")
@@ -146,8 +146,8 @@ class Alone(Case):
         self.assertEqual(named(self.ctl("restore", "--from", self.path("chains"), server=other), "lacking"), DAMAGED)
         self.assertIn("no backup of this cluster", self.ctl("restore", "--damaged", "--from", self.path("chains"), status=1, server=other))
 
-    def test_damaged_messages_come_back_from_a_base_and_from_a_log(self):
-        self.append(IN_BASE, SOUND, LARGE)
+    def test_damaged_messages_come_back_from_a_full_backup_and_from_a_log(self):
+        self.append(IN_FULL, SOUND, LARGE)
         self.rotate()
         self.append(IN_LOG)
         self.rotate()
@@ -159,9 +159,9 @@ class Alone(Case):
         self.the_rest_is_restored()
 
         said = self.ctl("restore", "--damaged", "--from", self.path("chains"), status=1)
-        self.assertEqual((named(said, "restored"), named(said, "still damaged")), ([IN_BASE, LARGE, IN_LOG], [NEVER_SAVED]), said)
+        self.assertEqual((named(said, "restored"), named(said, "still damaged")), ([IN_FULL, LARGE, IN_LOG], [NEVER_SAVED]), said)
         with self.imap("alice", "INBOX") as c:
-            for uid in IN_BASE, LARGE, IN_LOG:
+            for uid in IN_FULL, LARGE, IN_LOG:
                 self.assertEqual(self.body_of(c, uid), message(uid))
             self.assertEqual(self.uids(c, "FLAGGED"), list(range(1, LAST + 1)))
             self.ok(c.uid("STORE", str(NEVER_SAVED), "+FLAGS", r"(\Deleted)"))

@@ -189,7 +189,7 @@ class Sessions(ProxyCase):
             eventually(lambda: not self.at_source(user[0]), "the end at the source")
 
 
-class Holds(ProxyCase):
+class Freezes(ProxyCase):
     def waiting_login(self, user):
         client = self.connect(Imap, "imap")
         client.send(f'a LOGIN "{user[0]}" "{user[1]}"\r\nb NAMESPACE\r\nc SELECT INBOX\r\n')
@@ -198,7 +198,7 @@ class Holds(ProxyCase):
         client.sock.settimeout(60)
         return client
 
-    def test_a_hold_ends_sessions_and_a_login_waits_for_its_end(self):
+    def test_a_freeze_ends_sessions_and_a_login_waits_for_its_end(self):
         user = self.remote_user("held")
         self.old.deliver("held", MESSAGE)
         imap, (pop3, _) = self.imap(*user), self.pop3_login(*user)
@@ -232,7 +232,7 @@ class Holds(ProxyCase):
         self.assertTrue(done)
 
 
-class LongHold(ProxyCase):
+class LongFreeze(ProxyCase):
     def test_a_login_fails_for_now_after_half_a_minute(self):
         user = self.remote_user("held")
         self.server.ctl("account", "switch", user[0], "--hold")

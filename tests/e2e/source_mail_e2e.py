@@ -208,7 +208,7 @@ class Passing(SourceCase):
         self.assertEqual(self.subjects_here(user), subjects[0::2])
         self.assertEqual(self.subjects_here(user, "Filed"), subjects[1::2])
 
-    def test_the_mail_of_a_held_account_follows_it_back_to_the_source(self) -> None:
+    def test_the_mail_of_a_frozen_account_follows_it_back_to_the_source(self) -> None:
         user = self.remote_user("finn")
         self.server.ctl("account", "switch", user)
         self.server.ctl("account", "switch", user, "--hold")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`account switch` with a real Dovecot as the source: holds, failures, the way back, late mail, shared folders, and many accounts."""
+"""`account switch` with a real Dovecot as the source: freezes, failures, the way back, late mail, shared folders, and many accounts."""
 # Covers: deploy/admin/migration/** frontend/proxy
 
 import base64
@@ -28,7 +28,7 @@ from source_mail_e2e import SourceCase
 from wall_clock import WallClock
 
 REMOTE_SET, IMPORT_MESSAGE, PROXY_BUSY = 40, 42, 189  # proto/rpc/method.h
-HOLD_S = 300
+FREEZE_S = 300
 UNKNOWN_HERE = 'require "vnd.dovecot.debug";\ndebug_log "hello";\n'
 
 
@@ -79,7 +79,7 @@ class SwitchCase(SourceCase):
         output = self.ctl.communicate(timeout=3 * pillarbox.CTL_S)
         return subprocess.CompletedProcess(argv, self.ctl.returncode, *output)
 
-    def kill_switch_under_its_hold(self, user: str) -> None:
+    def kill_switch_under_its_freeze(self, user: str) -> None:
         killed = self.watched_switch(lambda method: self.ctl.kill() if method == PROXY_BUSY else None, user)
         self.assertEqual((killed.returncode, self.state(user)), (-9, "held"))
 
@@ -117,13 +117,13 @@ class Switching(SwitchCase):
 
     def test_a_killed_switch_is_finished_by_the_next(self) -> None:
         user = self.user_with_mail("killed")
-        self.kill_switch_under_its_hold(user)
+        self.kill_switch_under_its_freeze(user)
         self.write(user, "meanwhile")
         self.assertIn("it is held", self.mail_import(user, status=1)["problems"])
         self.assertEqual(self.switch(user)["switched"], 1)
         self.assertEqual((self.subjects_here(user), self.subjects_at_source(user)), (["old", "meanwhile"], ["old"]))
 
-    def test_an_operators_hold_has_no_gap_and_outlasts_a_failed_switch(self) -> None:
+    def test_an_operators_freeze_has_no_gap_and_outlasts_a_failed_switch(self) -> None:
         user = self.user_with_mail("held")
         self.switch(user, "--hold")
         self.write(user, "meanwhile")
@@ -164,7 +164,7 @@ class Switching(SwitchCase):
         self.assertIn("INBOX: UIDNEXT", self.status(user)["error"])
         self.write(user, "later")
         self.assertEqual(self.subjects_at_source(user)[-1], "later")
-        budget[0] = 2  # in the run before the hold, and in the first one under it
+        budget[0] = 2  # in the run before the freeze, and in the first one under it
         self.result(self.watched_switch(deliver_past_the_frontend, user), 0)
         self.assertEqual((budget, self.view(user)), ([0], self.old.view(user)))
 
@@ -214,7 +214,7 @@ class Back(SwitchCase):
             for command in "SELECT INBOX", rf"UID STORE {uid} +FLAGS (\Deleted)", "EXPUNGE":
                 client.must(command)
 
-    def test_a_held_local_account_gets_its_mail_when_it_stays(self) -> None:
+    def test_a_frozen_local_account_gets_its_mail_when_it_stays(self) -> None:
         user = self.switched_with_new_mail("stays")
         self.switch(user, "--hold")
         self.write(user, "meanwhile")
@@ -305,20 +305,20 @@ class Expiring(SwitchCase):
         # For ctl, which must not see a move later than the server: its requests would be refused as too old.
         cls.enterClassContext(mock.patch.dict(os.environ, cls.clock.environment, FAKETIME_NO_CACHE="1"))
 
-    def let_the_hold_end(self, user: str) -> None:
-        type(self).ahead_s += HOLD_S + 1
+    def let_the_freeze_end(self, user: str) -> None:
+        type(self).ahead_s += FREEZE_S + 1
         self.clock.move(self.ahead_s)
         eventually(lambda: self.state(user) == "remote", "the end of the hold")
 
-    def test_the_hold_of_a_killed_switch_ends_by_itself_and_an_operators_does_not(self) -> None:
+    def test_the_freeze_of_a_killed_switch_ends_by_itself_and_an_operators_does_not(self) -> None:
         user, kept = self.user_with_mail("killed"), self.user_with_mail("kept")
         self.switch(kept, "--hold")
-        self.kill_switch_under_its_hold(user)
+        self.kill_switch_under_its_freeze(user)
         self.write(user, "meanwhile")
-        self.let_the_hold_end(user)
+        self.let_the_freeze_end(user)
         self.assertEqual((self.subjects_at_source(user), self.state(kept)), (["old", "meanwhile"], "held"))
 
-    def test_a_switch_that_has_outlived_its_hold_leaves_the_account_remote(self) -> None:
+    def test_a_switch_that_has_outlived_its_freeze_leaves_the_account_remote(self) -> None:
         user = self.user_with_mail("slow")
         self.mail_import(user)
         writes = []
@@ -326,7 +326,7 @@ class Expiring(SwitchCase):
         def stall(method: int) -> None:
             writes.extend([method] * (method == REMOTE_SET))
             if method == REMOTE_SET and len(writes) == 2:  # the last run is being noted
-                self.let_the_hold_end(user)
+                self.let_the_freeze_end(user)
                 self.write(user, "meanwhile")
         self.assertIn("the hold has ended", self.result(self.watched_switch(stall, user, "--force"), 1)["problems"])
         self.assertEqual((self.state(user), self.subjects_at_source(user)), ("remote", ["old", "meanwhile"]))

@@ -86,13 +86,13 @@ class Restoring
     {
         uint64_t n = 0;
         uint64_t checked = 0;
-        if (head->kind == BACKUP_BASE) {
+        if (head->kind == BACKUP_FULL) {
             enum err looked = restore_rows_check(block, &checked);
             enum err e = restore_rows(r, block, &n);
             must((looked == OK) == (e == OK));
         } else if (head->kind == BACKUP_LOG) {
             if (!based) {
-                based = restore_base(r, head->first - 1, head->term_before) == OK;
+                based = restore_full(r, head->first - 1, head->term_before) == OK;
             }
             enum err e = backup_entries_each(block, entry, this);
             (void)e;
@@ -200,7 +200,7 @@ void manifest(const std::string &text)
         struct backup_plan plan;
         for (uint64_t until : {BACKUP_NOW, UINT64_C(1764500000000)}) {
             if (backup_set_plan(&set, {shard}, until, &plan, &why.b) == OK) {
-                must(plan.base->kind == BACKUP_BASE && plan.n_logs < set.n);
+                must(plan.full->kind == BACKUP_FULL && plan.n_logs < set.n);
                 mem_free(plan.logs);
             }
         }
@@ -246,7 +246,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         read_file(repaired(rest), &content);
         break;
     case 2:
-        contents(BACKUP_BASE, rest);
+        contents(BACKUP_FULL, rest);
         break;
     case 3:
         contents(BACKUP_LOG, rest);

@@ -21,7 +21,7 @@ using namespace shard_build;
 constexpr unsigned kStepsMax = 16;
 constexpr unsigned kSteps = PB__OP_RESTORE__STEP__OPEN + 2; /* one of them is unknown */
 constexpr uint64_t kFloor = 5000;
-constexpr uint64_t kBaseIndex = 1000; /* above the bodies that the shard has */
+constexpr uint64_t kFullIndex = 1000; /* above the bodies that the shard has */
 
 store store_of(const Shard *s)
 {
@@ -80,7 +80,7 @@ std::string some_items(Input *in)
 std::string some_data(Shard *s, Input *in, const Pb__OpRestore &op, const restoring_row &row, bool raw)
 {
     const bool loads = op.step == PB__OP_RESTORE__STEP__ROWS || op.step == PB__OP_RESTORE__STEP__ENTRIES;
-    s->sound = s->sound && op.step != PB__OP_RESTORE__STEP__ROWS && op.step != PB__OP_RESTORE__STEP__BASE_END &&
+    s->sound = s->sound && op.step != PB__OP_RESTORE__STEP__ROWS && op.step != PB__OP_RESTORE__STEP__FULL_END &&
                op.step != PB__OP_RESTORE__STEP__WIPE && !(raw && loads);
     if (raw) {
         return in->bytes(in->u16());
@@ -130,7 +130,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     row.phase = which / 8 % (RESTORING_OPEN + 1);
     row.attempt = 1;
     row.floor = kFloor;
-    row.index = which >= 128 ? kBaseIndex : 0;
+    row.index = which >= 128 ? kFullIndex : 0;
     const store st = store_of(s);
     must(restoring_put(&st, &row) == OK);
     for (unsigned i = 0; i < kStepsMax && !in.done() && !s->stopped; i++) {

@@ -231,7 +231,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     set_message(&input, text);
 
     if (script.compare(0, 2, "Sv") == 0) {
-        /* The stamp of this release, so that the corpus outlives it. */
+        /* The magic bytes of this release, so that the corpus outlives it. */
         ASSERT(compile("", &input.program));
         input.program = input.program.substr(0, 4) + script.substr(std::min<size_t>(4, script.size()));
         run(input, SIEVE_PIECE_BYTES);

@@ -141,7 +141,7 @@ static enum err sign_in_audit(struct verb *v, const char *subject, const char *l
     return OK;
 }
 
-/* One write removes the link and adds the session, so the link works once. */
+/* One write removes the sign-in link and adds the session, so the sign-in link works once. */
 static enum err login_by_link(struct verb *v)
 {
     const Pb__TokenState *link;
@@ -276,7 +276,7 @@ static const struct verb_cell totp_cells[] = {
     {NULL},
 };
 
-/* A read-only administrator may protect the own mailbox; a read-only token or link may not change a user's. */
+/* A read-only administrator may protect the own mailbox; a read-only token or sign-in link may not change a user's. */
 static enum err own_mailbox_require(struct verb *v, const char **out)
 {
     const Pb__Token *t = verb_bearer_token(v);

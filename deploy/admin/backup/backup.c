@@ -46,7 +46,7 @@ static bool shard_renews(void *ctx, struct shard_id shard)
     return true;
 }
 
-static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
+static void new_full_tell(void *ctx, struct shard_id shard, const char *reason)
 {
     const struct choice *c = ctx;
     verb_advise(c->asked->verb, "shard %u: %s: a new base is taken", shard.v, reason);
@@ -88,8 +88,8 @@ void backup_report(const struct backup *b)
     double mib = (double)b->taken.raw_bytes / 1048576.0;
     (b->stream ? verb_advise : verb_say)(b->verb,
                                          "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)",
-                                         (unsigned long long)b->taken.bases, (unsigned long long)b->taken.logs, mib,
-                                         (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
+                                         (unsigned long long)b->taken.full_backups, (unsigned long long)b->taken.logs,
+                                         mib, (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
 }
 
 /* A backup holds all mail, hashes and keys. */
@@ -124,10 +124,10 @@ static enum err set_open(struct backup *b, const Pb__ReadMapResult *map, struct 
 
 static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
-    SCOPED(backup_client_close) struct backup_client link = {.shared = NULL};
+    SCOPED(backup_client_close) struct backup_client connection = {.shared = NULL};
     SCOPED(log_pin_close) struct log_pin *pin = NULL;
-    TRY(backup_client_open(&link, b->verb, b->bytes_per_s));
-    TRY(log_pin_open(&link.verb, &pin));
+    TRY(backup_client_open(&connection, b->verb, b->bytes_per_s));
+    TRY(log_pin_open(&connection.verb, &pin));
     const size_t n_before = b->set->n;
     struct choice choice = {.asked = b, .map = map, .pin = pin, .shards = b->set->shards};
     TRY(lacks_renewals(b->verb, b->set, &choice.renews));
@@ -135,15 +135,15 @@ static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struc
                                            .dir = b->stream ? NULL : b->dir,
                                            .stream_fd = STDOUT_FILENO,
                                            .incremental = b->incremental,
-                                           .logs_held = log_pin_is_known(pin),
+                                           .logs_pinned = log_pin_is_known(pin),
                                            .wall_ms = clock_wall_ms(clock_system()),
                                            .level = map->cluster != NULL ? map->cluster->level : 0,
                                            .ctx = &choice,
                                            .wanted = shard_is_wanted,
                                            .renews = shard_renews,
-                                           .new_base = new_base_tell,
+                                           .new_full = new_full_tell,
                                            .unsure = unsure_tell};
-    TRY(backup_take(&link.link, &cfg, &b->taken, why));
+    TRY(backup_take(&connection.connection, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
     }

@@ -31,9 +31,9 @@ static void pause_us(uint64_t us)
     nanosleep(&ts, NULL);
 }
 
-static void link_pause(const struct backup_link *link)
+static void connection_pause(const struct backup_connection *connection)
 {
-    (void)link;
+    (void)connection;
     pause_us(PAUSE_MS * 1000);
 }
 
@@ -99,10 +99,10 @@ static void rate_keep(struct backup_client_shared *s, size_t bytes)
     }
 }
 
-static enum err link_call(const struct backup_link *link, struct shard_id shard, enum method method,
-                          const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+static enum err connection_call(const struct backup_connection *connection, struct shard_id shard, enum method method,
+                                const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
 {
-    struct backup_client *l = link->ctx;
+    struct backup_client *l = connection->ctx;
     uint64_t began_ms = clock_mono_ms(clock_system());
     struct space_wait space = {.began_ms = began_ms, .asked_ms = began_ms};
     const struct verb_exchange x = {.shard = shard,
@@ -142,10 +142,10 @@ enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **ou
     return e;
 }
 
-static enum err link_shards(const struct backup_link *link, uint32_t *out)
+static enum err connection_shards(const struct backup_connection *connection, uint32_t *out)
 {
     const Pb__ReadMapResult *map;
-    TRY(backup_client_map(link->ctx, &map));
+    TRY(backup_client_map(connection->ctx, &map));
     if (map->shards > SHARDS_MAX) {
         return ERR_PROTOCOL;
     }
@@ -208,12 +208,12 @@ static uint32_t turns_order(const Pb__ReadMapResult *map, uint32_t first, struct
 static enum err turn_run(struct verb *v, size_t i, void *user)
 {
     struct round *r = user;
-    struct backup_client l = {.link = r->parent->link, .verb = *v, .shared = r->parent->shared};
+    struct backup_client l = {.connection = r->parent->connection, .verb = *v, .shared = r->parent->shared};
     enum err none = OK;
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    l.link.ctx = &l;
+    l.connection.ctx = &l;
     arena_init(&l.verb.arena, v->arena.limit_bytes);
-    enum err e = r->step(&l.link, (struct shard_id){r->turns[i].shard}, r->user, &why);
+    enum err e = r->step(&l.connection, (struct shard_id){r->turns[i].shard}, r->user, &why);
     arena_fini(&l.verb.arena);
     if (e != OK &&
         __atomic_compare_exchange_n(&l.shared->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
@@ -222,10 +222,10 @@ static enum err turn_run(struct verb *v, size_t i, void *user)
     return e;
 }
 
-static enum err link_each(const struct backup_link *link, uint32_t first, uint32_t last, backup_step step, void *user,
-                          struct buf *why)
+static enum err connection_each(const struct backup_connection *connection, uint32_t first, uint32_t last,
+                                backup_step step, void *user, struct buf *why)
 {
-    struct backup_client *l = link->ctx;
+    struct backup_client *l = connection->ctx;
     struct backup_client_shared *s = l->shared;
     const Pb__ReadMapResult *map = &(Pb__ReadMapResult){.n_leaders = 0};
     const size_t n = (size_t)last + 1 - first;
@@ -279,11 +279,14 @@ enum err backup_client_open(struct backup_client *l, struct verb *v, uint64_t by
 {
     uint32_t shards;
     TRY(verb_shards(v, &shards)); /* the copies of v then need not ask for them */
-    *l = (struct backup_client){
-        .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
-        .verb = *v,
-        .shared = &l->own,
-        .own = {.bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
+    *l = (struct backup_client){.connection = {.ctx = l,
+                                               .call = connection_call,
+                                               .each = connection_each,
+                                               .shards = connection_shards,
+                                               .pause = connection_pause},
+                                .verb = *v,
+                                .shared = &l->own,
+                                .own = {.bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
     arena_init(&l->verb.arena, v->arena.limit_bytes);
     l->verb.backend = NULL;
     return leaders_connect(l);

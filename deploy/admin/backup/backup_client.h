@@ -1,9 +1,9 @@
-/* ctl's link to the cluster for backups and restores (storage/backup/backup_link.h). It works on shards of different
- * leaders at the same time. */
+/* ctl's connection to the cluster for backups and restores (storage/backup/backup_connection.h). It works on shards of
+ * different leaders at the same time. */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_connection.h"
 
 /* What all threads of a command share. */
 struct backup_client_shared {
@@ -15,7 +15,7 @@ struct backup_client_shared {
 };
 
 struct backup_client {
-    struct backup_link link;
+    struct backup_connection connection;
     struct verb verb; /* a copy, with an arena and a client of its own */
     struct backup_client_shared *shared;
     struct backup_client_shared own;
@@ -24,5 +24,5 @@ struct backup_client {
 /* It must stay where it is. All zero, it may be closed. */
 MUST_CHECK enum err backup_client_open(struct backup_client *l, struct verb *v, uint64_t bytes_per_s);
 void backup_client_close(struct backup_client *l);
-/* As verb_map, from any node that is up; valid until the link's next call. */
+/* As verb_map, from any node that is up; valid until the connection's next call. */
 MUST_CHECK enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **out);

@@ -2,15 +2,15 @@
 
 #include "deploy/admin/backup/known_damage.h"
 
-#define NAMES_MAX 1000 /* of one base, in the manifest */
+#define NAMES_MAX 1000 /* of one full backup, in the manifest */
 
-static enum err base_record(struct verb *v, struct backup_set *set, const struct backup_entry *base,
+static enum err full_record(struct verb *v, struct backup_set *set, const struct backup_entry *full,
                             const struct known_damage *all)
 {
-    const struct slice file = slice_str(base->name);
+    const struct slice file = slice_str(full->name);
     struct known_damage_lines lines;
     struct known_damage damage;
-    TRY(known_damage_of_shard(v, all, base->shard, &damage));
+    TRY(known_damage_of_shard(v, all, full->shard, &damage));
     TRY(known_damage_lines(v, &damage, &lines));
     for (size_t i = 0; i < lines.n; i++) {
         if (i == NAMES_MAX) {
@@ -31,19 +31,19 @@ enum err lacks_record(struct verb *v, struct backup_set *set, size_t first)
         if (all.list == NULL && known_damage_find(v, &all) != OK) {
             return OK; /* the backup is worth more than its names */
         }
-        TRY(base_record(v, set, &set->files[i], &all));
+        TRY(full_record(v, set, &set->files[i], &all));
     }
     return OK;
 }
 
 /* Anybody may have written the manifest. */
-static void base_tell(struct verb *v, const struct backup_set *set, const struct backup_entry *base)
+static void full_tell(struct verb *v, const struct backup_set *set, const struct backup_entry *full)
 {
     struct slice rest = buf_slice(&set->lacks);
     struct slice text;
-    verb_warn(v, "shard %u: damaged rows that the backup lacks: %llu", base->shard.v,
-              (unsigned long long)base->left_out);
-    while (backup_set_lack_next(&rest, base, &text)) {
+    verb_warn(v, "shard %u: damaged rows that the backup lacks: %llu", full->shard.v,
+              (unsigned long long)full->left_out);
+    while (backup_set_lack_next(&rest, full, &text)) {
         const char *line = arena_slice_str(&v->arena, text);
         if (line != NULL) {
             verb_warn(v, "lacking: %s", verb_safe(&v->arena, line));
@@ -54,25 +54,25 @@ static void base_tell(struct verb *v, const struct backup_set *set, const struct
 void lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms)
 {
     for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
-        const struct backup_entry *base = backup_set_lacking(set, shard, until_ms);
-        if (base != NULL) {
-            base_tell(v, set, base);
+        const struct backup_entry *full = backup_set_lacking(set, shard, until_ms);
+        if (full != NULL) {
+            full_tell(v, set, full);
         }
     }
 }
 
-/* Later entries may need what has been repaired, so the base would not do for them. */
-static enum err base_is_outdated(struct verb *v, const struct backup_set *set, const struct backup_entry *base,
+/* Later entries may need what has been repaired, so the full backup would not do for them. */
+static enum err full_is_outdated(struct verb *v, const struct backup_set *set, const struct backup_entry *full,
                                  const struct known_damage *all, bool *out)
 {
     struct slice rest = buf_slice(&set->lacks);
     struct slice text;
     struct known_damage_lines lines;
     struct known_damage damage;
-    TRY(known_damage_of_shard(v, all, base->shard, &damage));
+    TRY(known_damage_of_shard(v, all, full->shard, &damage));
     TRY(known_damage_lines(v, &damage, &lines));
     *out = damage.n == 0;
-    while (!*out && backup_set_lack_next(&rest, base, &text)) {
+    while (!*out && backup_set_lack_next(&rest, full, &text)) {
         const char *line = arena_slice_str(&v->arena, text);
         *out = line == NULL || !known_damage_lines_have(&lines, line);
     }
@@ -88,9 +88,9 @@ enum err lacks_renewals(struct verb *v, const struct backup_set *set, bool **out
         TRY(known_damage_find(v, &all));
     }
     for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
-        const struct backup_entry *base = backup_set_lacking(set, shard, BACKUP_NOW);
-        if (base != NULL) {
-            TRY(base_is_outdated(v, set, base, &all, &renews[shard.v]));
+        const struct backup_entry *full = backup_set_lacking(set, shard, BACKUP_NOW);
+        if (full != NULL) {
+            TRY(full_is_outdated(v, set, full, &all, &renews[shard.v]));
         }
     }
     *out = renews;

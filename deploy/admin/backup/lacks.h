@@ -8,5 +8,5 @@
 MUST_CHECK enum err lacks_record(struct verb *v, struct backup_set *set, size_t first);
 /* Warns of what a restore to that time lacks. */
 void lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms);
-/* By shard, in the arena: whether its last base lacks something that is not damaged any more. */
+/* By shard, in the arena: whether its last full backup lacks something that is not damaged any more. */
 MUST_CHECK enum err lacks_renewals(struct verb *v, const struct backup_set *set, bool **out);

@@ -10,7 +10,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/nodes.h"
 
-#define HOLD_MS 60000
+#define PIN_MS 60000
 #define RENEW_MS 5000
 #define CALL_MS 2000
 #define RETRY_MS 100
@@ -23,7 +23,7 @@ struct log_pin {
     struct verb verb; /* a copy for the thread */
     struct job job;
     uint64_t run;
-    uint32_t hold_ms;
+    uint32_t pin_ms;
     size_t n_nodes;
     uint64_t nodes[DIR_NODES_LIVE_MAX]; /* those that are up */
     uint64_t lapsed[LAPSES];            /* atomic: a node that did not keep its logs for this reason; 0: none */
@@ -66,7 +66,7 @@ static enum err node_call(struct verb *v, struct log_pin *h, uint64_t node)
     SCOPED_REPLY(reply);
     message.node = node;
     message.run = h->run;
-    message.hold_ms = h->hold_ms;
+    message.pin_ms = h->pin_ms;
     TRY(backend_call(v->backend, &req, &v->arena, &reply));
     if (((const Pb__ReadBackupHoldResult *)(const void *)reply.message)->short_of_space) {
         lapse_record(h, LAPSE_SPACE, node);
@@ -80,7 +80,7 @@ static enum err node_ask(struct verb *v, size_t i, void *user)
     struct log_pin *h = user;
     const uint64_t until_ms = clock_mono_ms(clock_system()) + CALL_MS;
     enum err e = node_call(v, h, h->nodes[i]);
-    while (e != OK && e != ERR_UNSUPPORTED && h->hold_ms > 0 && clock_mono_ms(clock_system()) < until_ms) {
+    while (e != OK && e != ERR_UNSUPPORTED && h->pin_ms > 0 && clock_mono_ms(clock_system()) < until_ms) {
         backend_pause(RETRY_MS);
         e = node_call(v, h, h->nodes[i]);
     }
@@ -123,7 +123,7 @@ enum err log_pin_open(const struct verb *v, struct log_pin **out)
     h->verb.audit = NULL;
     arena_init(&h->verb.arena, v->arena.limit_bytes);
     h->run = rng_u64(rng_system());
-    h->hold_ms = HOLD_MS;
+    h->pin_ms = PIN_MS;
     enum err e = pin_begin(h);
     if (e != OK) {
         log_pin_close(&h);
@@ -140,7 +140,7 @@ void log_pin_close(struct log_pin **io)
         return;
     }
     job_stop(&h->job);
-    h->hold_ms = 0;
+    h->pin_ms = 0;
     (void)!nodes_ask(h); /* else it ends by itself */
     verb_audit_free(h->verb.audit);
     arena_fini(&h->verb.arena);

@@ -101,7 +101,7 @@ static enum err shard_replay(struct repair_run *m, const struct backup_set *set,
     return backup_damaged_replay(&cfg, m->shard, &wanted, why);
 }
 
-/* A row that has changed since the base is in no file. */
+/* A row that has changed since the full backup is in no file. */
 static enum err shard_search(struct repair_run *m, const struct backup_set *set, struct shard_id shard)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);

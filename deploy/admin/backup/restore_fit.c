@@ -33,7 +33,7 @@ struct fit_shard {
 };
 
 struct fit {
-    struct backup_client *link;
+    struct backup_client *connection;
     struct arena arena;
     uint32_t replicas;
     struct fit_node *nodes;
@@ -71,7 +71,7 @@ static struct fit_node *fit_node_find(const struct fit *f, uint64_t id)
 static enum err fit_nodes_read(struct fit *f)
 {
     const Pb__ReadMapResult *map;
-    TRY(backup_client_map(f->link, &map));
+    TRY(backup_client_map(f->connection, &map));
     f->replicas = verb_replicas(map);
     f->n_nodes = 0;
     f->nodes = arena_calloc(&f->arena, map->n_nodes + 1, sizeof(*f->nodes));
@@ -98,7 +98,7 @@ static enum err fit_nodes_read(struct fit *f)
 
 static enum err balance_read(const struct fit *f, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out)
 {
-    const struct backup_link *l = &f->link->link;
+    const struct backup_connection *l = &f->connection->connection;
     ProtobufCMessage *reply = NULL;
     TRY(l->call(l, (struct shard_id){0}, METHOD_BALANCE, &req->base, &reply, NULL));
     *out = (const Pb__ReadBalanceResult *)(const void *)reply;
@@ -185,7 +185,7 @@ static enum err cluster_read(struct fit *f, const struct restore_sizes *sizes)
         if ((at_rest && !f->unplanned) || pauses >= REST_PAUSES_MAX / (any_is_down(f) ? 4 : 1)) {
             return OK;
         }
-        f->link->link.pause(&f->link->link);
+        f->connection->connection.pause(&f->connection->connection);
     }
 }
 
@@ -326,7 +326,7 @@ static enum err fit_check(struct fit *f, const struct restore_sizes *sizes, stru
 
 enum err restore_fit_check(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why)
 {
-    SCOPED(fit_fini) struct fit f = {.link = l};
+    SCOPED(fit_fini) struct fit f = {.connection = l};
     arena_init(&f.arena, ARENA_BYTES);
     return fit_check(&f, sizes, why);
 }
@@ -358,7 +358,7 @@ enum err restore_fit_place(struct backup_client *l, const struct restore_sizes *
 {
     Pb__ShardPlan *plans[PLANS_AN_ENTRY];
     Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
-    SCOPED(fit_fini) struct fit f = {.link = l};
+    SCOPED(fit_fini) struct fit f = {.connection = l};
     arena_init(&f.arena, ARENA_BYTES);
     TRY(fit_check(&f, sizes, why));
     op.plans = plans;
@@ -367,7 +367,7 @@ enum err restore_fit_place(struct backup_client *l, const struct restore_sizes *
             TRY(plan_make(&f, shard, &plans[op.n_plans++]));
         }
         if (op.n_plans == PLANS_AN_ENTRY || (op.n_plans > 0 && shard == f.n_shards)) {
-            TRY(l->link.call(&l->link, (struct shard_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL, NULL));
+            TRY(l->connection.call(&l->connection, (struct shard_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL, NULL));
             op.n_plans = 0;
         }
     }

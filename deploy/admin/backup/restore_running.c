@@ -26,7 +26,7 @@ struct running {
     struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
-    struct backup_client link;
+    struct backup_client connection;
     struct verb_progress progress;
     uint64_t bytes; /* atomic */
 };
@@ -40,7 +40,7 @@ static enum err on_admit(void *ctx, const uint64_t *bytes, struct buf *why)
 {
     struct running *r = ctx;
     const struct restore_sizes sizes = sizes_of(r, bytes);
-    return restore_fit_check(&r->link, &sizes, why);
+    return restore_fit_check(&r->connection, &sizes, why);
 }
 
 static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
@@ -49,7 +49,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
     const struct restore_sizes sizes = sizes_of(r, bytes);
     uint64_t all = 0;
     uint32_t shards;
-    TRY(r->link.link.shards(&r->link.link, &shards));
+    TRY(r->connection.connection.shards(&r->connection.connection, &shards));
     enum err e = OK;
     if (shards < sizes.shards) {
         e = verb_shards_grow(r->verb, sizes.shards);
@@ -63,7 +63,7 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
     }
     r->bytes = 0;
     r->progress = verb_progress_begin(r->verb, "MiB restored", (size_t)(all >> MIB_SHIFT));
-    return restore_fit_place(&r->link, &sizes, why);
+    return restore_fit_place(&r->connection, &sizes, why);
 }
 
 static void on_progress(void *ctx, uint64_t bytes)
@@ -114,7 +114,7 @@ static enum err members_await(struct running *r, struct buf *why)
 /* node 0: the one that the command calls. A node that does not answer is not waited for. */
 static bool node_is_restoring(struct running *r, uint64_t node)
 {
-    struct verb *v = &r->link.verb;
+    struct verb *v = &r->connection.verb;
     const Pb__ReadMapResult *map;
     Pb__MapSince nothing = PB__MAP_SINCE__INIT;
     Pb__ReadMap head = PB__READ_MAP__INIT;
@@ -135,7 +135,7 @@ static void end_await(struct running *r)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + END_MS;
     uint64_t nodes[NODES_MAX + 1] = {0};
-    const size_t n = 1 + backend_node_ids(r->link.verb.backend, nodes + 1);
+    const size_t n = 1 + backend_node_ids(r->connection.verb.backend, nodes + 1);
     for (size_t i = 0; i < n && clock_mono_ms(clock_system()) < until_ms;) {
         if (node_is_restoring(r, nodes[i])) {
             backend_pause(END_POLL_MS);
@@ -160,8 +160,8 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     TRY(members_await(r, why));
     TRY(verb_require(r->verb, FEATURE_RESTORE));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
-    TRY(backup_client_open(&r->link, r->verb, 0));
-    TRY(backup_load(&r->link.link, &cfg, out, why));
+    TRY(backup_client_open(&r->connection, r->verb, 0));
+    TRY(backup_load(&r->connection.connection, &cfg, out, why));
     end_await(r);
     return OK;
 }
@@ -174,7 +174,7 @@ enum err restore_running(struct verb *v, const struct backup_set *set, const str
     SCOPED_BUF(why, 8192);
     enum err e = running_restore(&r, &loaded, &why);
     verb_progress_end(&r.progress);
-    backup_client_close(&r.link);
+    backup_client_close(&r.connection);
     TRY(verb_fail_why(v, e, &why));
     if (loaded.before) {
         verb_say(v, "the restore before this one was complete");

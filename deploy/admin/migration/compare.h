@@ -1,4 +1,4 @@
-/* Compares an account with its source, whatever the stamps say. */
+/* Compares an account with its source, whatever the change tokens say. */
 #pragma once
 
 #include "deploy/admin/migration/job/job.h"

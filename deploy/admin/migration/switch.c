@@ -1,7 +1,7 @@
 #include "deploy/admin/migration/switch.h"
 
 #include "deploy/admin/migration/compare.h"
-#include "deploy/admin/migration/hold.h"
+#include "deploy/admin/migration/freeze.h"
 #include "deploy/admin/migration/import/customer_notes.h"
 #include "deploy/admin/migration/import/import.h"
 #include "deploy/admin/migration/import/seen_files.h"
@@ -12,14 +12,14 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define RECENT_RUN_MS (10 * 60 * 1000) /* after such a run the one under the hold is short anyway */
+#define RECENT_RUN_MS (10 * 60 * 1000) /* after such a run the one under the freeze is short anyway */
 #define ADDRESS_CACHE_MS 5000          /* for so long frontends may not know that a user has scripts */
 #define BATCH_ACCOUNTS_MAX 16          /* that share one wait for their sessions; a larger group stays whole */
 
 struct switching {
     struct run *run;
     struct partners partners;
-    bool *refused;          /* of each account, before any hold */
+    bool *refused;          /* of each account, before any freeze */
     uint64_t *announced_ms; /* of each account: the time of day when this run has stored its first script, or 0 */
     const struct partner_place *order;
     size_t *starts; /* of the batches in `order`, and the end of the last */
@@ -37,7 +37,7 @@ static void scripts_announcement_note(struct switching *s, const struct account_
     }
 }
 
-/* --- before the holds --- */
+/* --- before the freezes --- */
 
 static bool has_recent_run(const struct account_job *j)
 {
@@ -45,14 +45,15 @@ static bool has_recent_run(const struct account_job *j)
     return state->run_error[0] == '\0' && state->run_ms + RECENT_RUN_MS > backend_wall_ms(j->verb->backend);
 }
 
-/* Copies most of the mail while the account is still served. The run under the hold tells what is wrong. */
+/* Copies most of the mail while the account is still served. The run under the freeze tells what is wrong. */
 static void account_prepare(struct run_worker *w, size_t i, void *user)
 {
     struct switching *s = user;
     SCOPED(job_fini) struct account_job j;
     job_init(&j, w, &s->run->selection.accounts[i]);
     j.silent = true;
-    if (j.account->state.remote && !j.account->state.held && !has_recent_run(&j) && job_source_open(&j, false) == OK) {
+    if (j.account->state.remote && !j.account->state.frozen && !has_recent_run(&j) &&
+        job_source_open(&j, false) == OK) {
         import_account(&j, false);
         scripts_announcement_note(s, &j);
     }
@@ -74,8 +75,8 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
         partners_find(&s->partners, &j);
     } else if (j.ref.id.v == 0) {
         job_problem(&j, VERB_NO_USER);
-    } else if (j.account->state.held) {
-        hold_release(&j);
+    } else if (j.account->state.frozen) {
+        freeze_release(&j);
     } else if (!selection_has_source(&j.account->state)) {
         job_problem(&j, "it has no source (see `pillarbox ctl account import --source`)");
     }
@@ -87,7 +88,7 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
 
 struct member {
     struct account_job job;
-    struct hold hold;
+    struct freeze freeze;
     bool wanted; /* it is remote, and has not been dealt with */
     bool failed;
     bool quiet;
@@ -99,24 +100,24 @@ static bool member_goes_on(const struct member *m)
     return m->wanted && !m->failed;
 }
 
-/* The switch continues an operator's hold without a gap, in which mail could reach the source, and leaves it if it
+/* The switch continues an operator's freeze without a gap, in which mail could reach the source, and leaves it if it
  * fails. */
-static bool is_held_by_operator(const struct member *m)
+static bool is_frozen_by_operator(const struct member *m)
 {
-    return m->job.account->state.hold_end_ms == REMOTE_HOLD_LASTS;
+    return m->job.account->state.freeze_end_ms == REMOTE_FREEZE_LASTS;
 }
 
-static void member_hold(struct member *m)
+static void member_freeze(struct member *m)
 {
-    m->failed = hold_begin(&m->job, is_held_by_operator(m), &m->hold) != OK;
-    if (!m->failed && !m->hold.remote) { /* another command has switched it */
-        hold_release(&m->job);
+    m->failed = freeze_begin(&m->job, is_frozen_by_operator(m), &m->freeze) != OK;
+    if (!m->failed && !m->freeze.remote) { /* another command has switched it */
+        freeze_release(&m->job);
         m->wanted = false;
         m->failed = m->job.problems > 0;
     }
 }
 
-/* A difference after a run that went by stamps calls for one that does not. False: a run was cut short. */
+/* A difference after a run that went by change tokens calls for one that does not. False: a run was cut short. */
 static bool last_run(struct account_job *j)
 {
     if (!import_account(j, false)) {
@@ -186,8 +187,8 @@ static void member_finish(struct switching *s, struct member *m)
         m->failed = member_make_local(s, m) != OK;
         run_count(&s->run->counts.switched, !m->failed);
     }
-    if (m->failed && m->job.hold_id != 0 && !is_held_by_operator(m)) {
-        hold_release(&m->job);
+    if (m->failed && m->job.freeze_id != 0 && !is_frozen_by_operator(m)) {
+        freeze_release(&m->job);
     }
     m->wanted = false;
     job_count(&m->job, m->failed);
@@ -225,12 +226,12 @@ static void group_fail_together(const struct switch_batch *b, const struct switc
     }
 }
 
-static void group_hold(const struct switch_batch *b, const struct switch_group *g)
+static void group_freeze(const struct switch_batch *b, const struct switch_group *g)
 {
     group_fail_together(b, g);
     for (struct member *m = g->first; m < g->end; m++) {
         if (member_goes_on(m)) {
-            member_hold(m);
+            member_freeze(m);
         }
     }
 }
@@ -240,7 +241,7 @@ static bool group_is_quiet(const struct switch_group *g)
     bool waits = false;
     for (struct member *m = g->first; m < g->end; m++) {
         if (member_goes_on(m) && !m->quiet) {
-            m->failed = hold_poll(&m->hold, &m->quiet) != OK;
+            m->failed = freeze_poll(&m->freeze, &m->quiet) != OK;
             waits |= !m->failed && !m->quiet;
         }
     }
@@ -251,7 +252,7 @@ static void batch_renew(const struct switch_batch *b)
 {
     for (struct member *m = b->members; m < b->members + b->n; m++) {
         if (member_goes_on(m)) {
-            m->failed = hold_renew(&m->hold) != OK;
+            m->failed = freeze_renew(&m->freeze) != OK;
         }
     }
 }
@@ -276,9 +277,9 @@ static void group_switch(const struct switch_batch *b, struct switch_group *g)
 static void batch_run(const struct switch_batch *b)
 {
     for (size_t i = 0; i < b->n_groups; i++) {
-        group_hold(b, &b->groups[i]);
+        group_freeze(b, &b->groups[i]);
     }
-    for (;; backend_pause(HOLD_POLL_MS)) { /* hold_poll fails in the end */
+    for (;; backend_pause(FREEZE_POLL_MS)) { /* freeze_poll fails in the end */
         bool waits = false;
         for (struct switch_group *g = b->groups; g < b->groups + b->n_groups; g++) {
             if (!g->finished && group_is_quiet(g)) {

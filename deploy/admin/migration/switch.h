@@ -3,6 +3,6 @@
 
 #include "deploy/admin/migration/job/run.h"
 
-/* An account that fails is counted and named, and stays remote, with its lasting hold if it had one. One that is local
- * already loses only its hold. */
+/* An account that fails is counted and named, and stays remote, with its lasting freeze if it had one. One that is
+ * local already loses only its freeze. */
 MUST_CHECK enum err switch_accounts(struct run *r);

@@ -25,7 +25,7 @@ struct reader_folder {
     uint32_t messages;    /* about how many it has, for the progress; 0: not known */
     /* It differs after every change of the folder's UIDVALIDITY, UIDNEXT, messages and flags. Empty: the reader cannot
      * tell. It is taken before the messages are listed. */
-    struct slice stamp;
+    struct slice change_token;
     void *own; /* the reader's */
 };
 

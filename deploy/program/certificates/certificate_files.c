@@ -125,16 +125,16 @@ enum err certificate_files_load(const struct config *c, struct tls_context *tls,
     return tls_context_load(tls, &cfg, why);
 }
 
-void certificate_files_stamp(const struct config *c, struct file_stamp *s)
+void certificate_files_change_token(const struct config *c, struct file_change_token *s)
 {
     SCOPED(files_fini) struct files f = {0};
     SCOPED_BUF(why, 0); /* reading the files gives the reason again */
     if (files_find(&f, c, &why) != OK) {
-        file_stamp_add(s, c->tls_directory);
+        file_change_token_add(s, c->tls_directory);
     }
     for (size_t i = 0; i < files_count(&f); i++) {
-        file_stamp_add(s, files_all(&f)[i].chain_pem);
-        file_stamp_add(s, files_all(&f)[i].key_pem);
+        file_change_token_add(s, files_all(&f)[i].chain_pem);
+        file_change_token_add(s, files_all(&f)[i].key_pem);
     }
 }
 

@@ -7,6 +7,6 @@
 /* Finds the files and loads them, as tls_context_load does. ERR_INVAL: tls.more is not a list of pairs. ERR_IO also
  * means that tls.directory cannot be read. */
 MUST_CHECK enum err certificate_files_load(const struct config *c, struct tls_context *tls, struct buf *why);
-void certificate_files_stamp(const struct config *c, struct file_stamp *s);
+void certificate_files_change_token(const struct config *c, struct file_change_token *s);
 /* Whether tls.certificate or tls.key names a file that is missing or empty. */
 bool certificate_files_absent(const struct config *c);

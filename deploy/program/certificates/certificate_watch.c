@@ -23,16 +23,16 @@ struct certificate_watch {
 
     pthread_mutex_t files_lock; /* for the calls of the source, and for this group */
     struct config config;
-    struct file_stamp in_use; /* taken just before the files were read */
-    struct file_stamp seen;   /* at the last look */
-    bool refusal_logged;      /* of the files as they were seen */
+    struct file_change_token in_use; /* taken just before the files were read */
+    struct file_change_token seen;   /* at the last look */
+    bool refusal_logged;             /* of the files as they were seen */
     struct expiry_warnings warnings;
     uint64_t reviewed_ms;
 
     bool review_asked; /* atomic */
 };
 
-void file_stamp_add(struct file_stamp *s, const char *path)
+void file_change_token_add(struct file_change_token *s, const char *path)
 {
     struct stat st;
     if (stat(path, &st) != 0) {
@@ -51,10 +51,10 @@ void file_stamp_add(struct file_stamp *s, const char *path)
 
 /* --- under files_lock --- */
 
-static struct file_stamp stamp_take(const struct certificate_watch *w, const struct config *c)
+static struct file_change_token change_token_take(const struct certificate_watch *w, const struct config *c)
 {
-    struct file_stamp s = {0, 0};
-    w->source->stamp(c, &s);
+    struct file_change_token s = {0, 0};
+    w->source->change_token(c, &s);
     return s;
 }
 
@@ -64,11 +64,11 @@ static void watch_review(struct certificate_watch *w)
     w->reviewed_ms = clock_mono_ms(clock_system());
 }
 
-static enum err watch_read(struct certificate_watch *w, const struct config *c, struct file_stamp stamp,
+static enum err watch_read(struct certificate_watch *w, const struct config *c, struct file_change_token change_token,
                            struct buf *why)
 {
     TRY(w->source->read(w->user, c, why));
-    w->in_use = w->seen = stamp;
+    w->in_use = w->seen = change_token;
     watch_review(w);
     return OK;
 }
@@ -77,7 +77,7 @@ static enum err watch_switch(struct certificate_watch *w, const struct config *c
 {
     SCOPED(config_fini) struct config copy = {0};
     TRY(config_copy(&copy, c));
-    TRY(watch_read(w, c, stamp_take(w, c), why));
+    TRY(watch_read(w, c, change_token_take(w, c), why));
     struct config old = w->config;
     w->config = copy;
     copy = old;
@@ -101,7 +101,7 @@ static void changed_files_read(struct certificate_watch *w)
 /* Returns the time until the next look. */
 static uint64_t watch_look(struct certificate_watch *w)
 {
-    struct file_stamp now = stamp_take(w, &w->config);
+    struct file_change_token now = change_token_take(w, &w->config);
     if (now.hash != w->seen.hash) {
         w->seen = now;
         w->refusal_logged = false;

@@ -9,19 +9,19 @@
 struct certificate_watch;
 
 /* Stands for the state of several files. */
-struct file_stamp {
+struct file_change_token {
     uint64_t hash;
     size_t n_files;
 };
 
 /* The file need not exist. */
-void file_stamp_add(struct file_stamp *s, const char *path);
+void file_change_token_add(struct file_change_token *s, const char *path);
 
 /* The watch calls one of these at a time. */
 struct certificate_source {
     const char *keys; /* for the log: "tls.*" */
     /* Adds each file that the configuration names. */
-    void (*stamp)(const struct config *c, struct file_stamp *s);
+    void (*change_token)(const struct config *c, struct file_change_token *s);
     /* Uses these files from now on. After an error the old certificates stay, and why has the reason. */
     enum err (*read)(void *user, const struct config *c, struct buf *why);
     void (*review_expiry)(void *user, struct expiry_warnings *warnings);

@@ -93,7 +93,8 @@ static void expiry_review(void *user, struct expiry_warnings *warnings)
 
 static enum err certificates_init(struct certificates *all, const struct config *c, struct buf *why)
 {
-    static const struct certificate_source source = {"tls.*", certificate_files_stamp, files_read, expiry_review};
+    static const struct certificate_source source = {"tls.*", certificate_files_change_token, files_read,
+                                                     expiry_review};
     if (!files_configured(c) && !acme_configured(c)) {
         return OK;
     }

@@ -2,12 +2,12 @@
 
 #include "deploy/program/certificates/certificate_watch.h"
 
-static void files_stamp(const struct config *c, struct file_stamp *s)
+static void files_change_token(const struct config *c, struct file_change_token *s)
 {
     const char *const paths[] = {c->cluster_certificate, c->cluster_key,         c->cluster_node_ca,
                                  c->cluster_frontend_ca, c->cluster_operator_ca, c->cluster_api_ca};
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        file_stamp_add(s, paths[i]);
+        file_change_token_add(s, paths[i]);
     }
 }
 
@@ -38,7 +38,7 @@ static void expiry_review(void *user, struct expiry_warnings *warnings)
 
 enum err cluster_certificates_open(struct cluster_certificates *all, const struct config *c, bool node, struct buf *why)
 {
-    static const struct certificate_source source = {"cluster.*", files_stamp, files_read, expiry_review};
+    static const struct certificate_source source = {"cluster.*", files_change_token, files_read, expiry_review};
     all->node = node;
     if (c->cluster_certificate[0] == '\0') {
         return files_read(all, c, why); /* refuses the other keys without it */

@@ -23,7 +23,7 @@ struct source_delivery {
     struct account_ref account;
     struct relay_session session; /* its dial serves the search too */
     struct buf why;               /* of an error */
-    bool held, local;
+    bool frozen, local;
 };
 
 /* --- the account --- */
@@ -37,7 +37,7 @@ static enum err read_remote(struct source_delivery *d, const char **out_source)
     read.account = d->account.id.v;
     TRY(backend_account_call(d->backend, &d->account, METHOD_ACCOUNT, &read.base, slice_str(""), d->arena, &reply));
     const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
-    d->held = a->remote != NULL && a->remote->held;
+    d->frozen = a->remote != NULL && a->remote->frozen;
     d->local = a->remote == NULL || !a->remote->remote;
     *out_source = "";
     if (!d->local) {
@@ -154,7 +154,7 @@ static enum err try_source_delivery(struct source_delivery *d)
 {
     const char *source_name;
     TRY(read_remote(d, &source_name));
-    if (d->held) {
+    if (d->frozen) {
         return ERR_LOCKED;
     }
     TRY(find_detail(d));
@@ -215,7 +215,7 @@ void relay_source_deliver(struct list *job)
     p->source_session = &d.session;
     enum err e = try_source_delivery(&d);
     p->source_session = NULL;
-    if (d.held) {
+    if (d.frozen) {
         relay_scheduler_release(p, RELAY_TROUBLE_RETRY_MS);
     } else if (e == OK && d.local && !p->statuses.delivered) {
         relay_pool_add(&p->relay->storing, &p->node);

@@ -19,7 +19,7 @@ struct relay_parcel {
     /* Mail for one of our users */
     struct relay_local_usage *recipient_usage, *sender_usage;
 
-    /* Mail that has waited for a remote or held account */
+    /* Mail that has waited for a remote or frozen account */
     struct relay_session *source_session; /* while relay_source.c works on it */
     bool in_doubt;                        /* noted in the relay's lock file */
     const char *account_name;
@@ -68,7 +68,7 @@ static inline bool relay_is_local(const Pb__QueueWork *work)
     return !relay_is_notice(work) && ((work->message->flags & QUEUE_FLAG_LOCAL) != 0 || released_copy);
 }
 
-/* Whether it has waited for a remote or held account. That is mail for one of our users too. */
+/* Whether it has waited for a remote or frozen account. That is mail for one of our users too. */
 static inline bool relay_is_source_mail(const Pb__QueueWork *work)
 {
     return queue_site_is_remote_accounts(work->parcel->site);

@@ -7,16 +7,16 @@
 enum argument_form { FORM_ABSENT, FORM_BARE, FORM_NUMBER, FORM_STRINGS };
 
 /* What `ihave` has made of a script depends on the extensions that the compiler knew. */
-static const uint8_t program_stamp[] = {'S', 'v', SIEVE_PROGRAM_VERSION, SIEVE_EXT_COUNT};
+static const uint8_t program_magic[] = {'S', 'v', SIEVE_PROGRAM_VERSION, SIEVE_EXT_COUNT};
 
 bool sieve_program_is_current(struct slice program)
 {
-    return program.n >= SIEVE_PROGRAM_HEAD_BYTES && memcmp(program.p, program_stamp, sizeof(program_stamp)) == 0;
+    return program.n >= SIEVE_PROGRAM_HEAD_BYTES && memcmp(program.p, program_magic, sizeof(program_magic)) == 0;
 }
 
 uint64_t sieve_program_required(struct slice program)
 {
-    return get_le64(program.p + sizeof(program_stamp));
+    return get_le64(program.p + sizeof(program_magic));
 }
 
 /* --- writing --- */
@@ -24,8 +24,8 @@ uint64_t sieve_program_required(struct slice program)
 enum err sieve_program_write_head(struct buf *out, uint64_t required)
 {
     uint8_t head[SIEVE_PROGRAM_HEAD_BYTES];
-    memcpy(head, program_stamp, sizeof(program_stamp));
-    put_le64(head + sizeof(program_stamp), required);
+    memcpy(head, program_magic, sizeof(program_magic));
+    put_le64(head + sizeof(program_magic), required);
     return buf_append(out, head, sizeof(head));
 }
 

@@ -38,7 +38,7 @@ void smtp_quota_remember(const struct smtp_envelope *e)
 static bool is_full(const struct smtp_session *s, const Pb__ReadAccountResult *a)
 {
     uint64_t size = !backend_has(s->cfg->backend, FEATURE_QUOTA) ? s->envelope.options.size : 0;
-    if (a->remote != NULL && (a->remote->remote || a->remote->held)) { /* its mail is queued */
+    if (a->remote != NULL && (a->remote->remote || a->remote->frozen)) { /* its mail is queued */
         return false;
     }
     return (a->quota_bytes > 0 && a->used_bytes + size >= a->quota_bytes) ||

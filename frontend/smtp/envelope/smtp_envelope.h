@@ -56,7 +56,7 @@ struct smtp_target {
     bool has_vacation;     /* it may have a vacation reply */
     bool junk;             /* its copy goes to Junk */
     bool waits;            /* after delivery: storage keeps the copy */
-    bool queued;           /* after delivery: the account is remote or held, and the queue has the copy */
+    bool queued;           /* after delivery: the account is remote or frozen, and the queue has the copy */
     bool handed_off;       /* after delivery: a handoff has the copy, and may find the mailbox full */
     bool full;             /* after delivery: the mailbox takes no more */
     bool given_up;         /* after delivery: it was refused, and a notice says so */

@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-enum err import_op_account(struct op_context *ox, uint64_t account, uint64_t hold_id, struct import_target *out)
+enum err import_op_account(struct op_context *ox, uint64_t account, uint64_t freeze_id, struct import_target *out)
 {
     if (ox->head.level < LEVEL_MIGRATION) {
         return ERR_UNSUPPORTED;
@@ -13,10 +13,10 @@ enum err import_op_account(struct op_context *ox, uint64_t account, uint64_t hol
     if (!out->remote->remote) {
         return ERR_PERM;
     }
-    if (hold_id != 0 && !remote_op_holds(ox, out->remote, hold_id)) {
+    if (freeze_id != 0 && !remote_op_freeze_is_valid(ox, out->remote, freeze_id)) {
         return ERR_STALE;
     }
-    if (hold_id == 0 && out->remote->held) {
+    if (freeze_id == 0 && out->remote->frozen) {
         return ERR_LOCKED;
     }
     return OK;
@@ -91,16 +91,16 @@ struct mailbox_work import_op_work(struct op_context *ox, struct op_mailbox *m)
                                  .entry_ms = ox->head.entry_ms};
 }
 
-enum err import_op_stamp(struct op_context *ox, const struct op_mailbox *m, struct slice stamp)
+enum err import_op_change_token_set(struct op_context *ox, const struct op_mailbox *m, struct slice change_token)
 {
     struct imported_folder f;
     SCOPED_BUF(row, IMPORTED_ROW_BYTES_MAX);
     const struct imported_id id = {m->row.uidvalidity, m->id};
     TRY(store_required(imported_get(&ox->store, m->account->id, id, &row, &f)));
-    if (slice_eq(f.stamp, stamp)) {
+    if (slice_eq(f.change_token, change_token)) {
         return OK;
     }
-    f.stamp = stamp;
+    f.change_token = change_token;
     ox->changed = true;
     return imported_put(&ox->store, m->account->id, &f);
 }

@@ -12,8 +12,8 @@ struct import_target {
     struct op_mailbox *mailbox;
 };
 
-/* Finds the account, if a run under this hold may change it. ERR_NOTFOUND, ERR_PERM, ERR_STALE, ERR_LOCKED. */
-MUST_CHECK enum err import_op_account(struct op_context *ox, uint64_t account, uint64_t hold_id,
+/* Finds the account, if a run under this freeze may change it. ERR_NOTFOUND, ERR_PERM, ERR_STALE, ERR_LOCKED. */
+MUST_CHECK enum err import_op_account(struct op_context *ox, uint64_t account, uint64_t freeze_id,
                                       struct import_target *out);
 /* Then the mailbox. ERR_NOTFOUND unless an import has made it since the account became remote. */
 MUST_CHECK enum err import_op_mailbox(struct op_context *ox, uint64_t mailbox, struct import_target *io);
@@ -28,5 +28,6 @@ MUST_CHECK enum err import_op_flags(struct op_context *ox, struct op_mailbox *m,
                                     size_t n_keywords, struct flagset *out, uint32_t *io_left_out);
 /* For commit, in the place of op_work. */
 struct mailbox_work import_op_work(struct op_context *ox, struct op_mailbox *m);
-/* For commit. An empty stamp clears it. */
-MUST_CHECK enum err import_op_stamp(struct op_context *ox, const struct op_mailbox *m, struct slice stamp);
+/* For commit. An empty change token clears it. */
+MUST_CHECK enum err import_op_change_token_set(struct op_context *ox, const struct op_mailbox *m,
+                                               struct slice change_token);

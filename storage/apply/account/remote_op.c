@@ -15,9 +15,9 @@ enum err remote_op_get(struct op_context *ox, const struct op_account *a, Pb__Re
     return OK;
 }
 
-bool remote_op_holds(const struct op_context *ox, const Pb__Remote *r, uint64_t hold_id)
+bool remote_op_freeze_is_valid(const struct op_context *ox, const Pb__Remote *r, uint64_t freeze_id)
 {
-    return r->held && r->hold_id == hold_id && r->hold_end_ms - ox->head.entry_ms > REMOTE_HOLD_MARGIN_MS;
+    return r->frozen && r->freeze_id == freeze_id && r->freeze_end_ms - ox->head.entry_ms > REMOTE_FREEZE_MARGIN_MS;
 }
 
 enum err remote_op_check_source(const char *source)
@@ -45,7 +45,7 @@ enum err remote_op_guard_folders(struct op_context *ox, const struct op_account 
 {
     Pb__Remote *r;
     TRY(remote_get(&ox->store, a->id, ox->head.entry_ms, ox->arena, &r));
-    if (r != NULL && r->held && !r->remote) {
+    if (r != NULL && r->frozen && !r->remote) {
         return ERR_LOCKED;
     }
     return OK;

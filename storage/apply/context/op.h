@@ -35,7 +35,7 @@ struct op_account {
     bool dirty;
     bool announced;          /* an event of one of its mailboxes tells of this entry */
     bool addressed;          /* this entry has a delivery for it, taken or not */
-    bool quota_waived;       /* that delivery was accepted while the account was remote or held */
+    bool quota_waived;       /* that delivery was accepted while the account was remote or frozen */
     uint32_t percent_before; /* of its quota, when the entry began */
     struct op_account *next;
 };

@@ -1,5 +1,5 @@
 /* For each other shard, the last of its entries from which a step of a cross copy or a release of receipts in this
- * shard has followed. A backup's base has no entries, so it names its causes by these rows (deploy/docs/adr/0018). They
+ * shard has followed. A full backup has no entries, so it names its causes by these rows (deploy/docs/adr/0018). They
  * lie in SHARD_CROSS_COPIES under account 0, followed by be32 the shard; the value is le64 the index.
  *
  * An account that moves takes the effects of its steps along, so its arrival follows from its fence. The row under the

@@ -229,8 +229,8 @@ static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_
     return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
 }
 
-/* Scripts that ran before the account was held may have sent their copies as pending deliveries, which the first shard
- * of a handoff has activated. The message must not be queued beside those. */
+/* Scripts that ran before the account was frozen may have sent their copies as pending deliveries, which the first
+ * shard of a handoff has activated. The message must not be queued beside those. */
 static bool is_left_to_pending(const struct delivery *d, size_t recipient)
 {
     const bool scripted = d->outcomes != NULL && d->outcomes[recipient] != NULL;

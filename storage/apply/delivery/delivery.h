@@ -2,7 +2,7 @@
  * (ERR_NOTFOUND, ERR_QUOTA, ERR_LIMIT). If a recipient's mailbox does not exist, INBOX gets the message. A recipient
  * whose account has moved to another shard gets it by a handoff. One with an outcome gets that in place of the copy
  * (outcome.h). A post to a share that is refused goes to the script's owner. Commit calls the steps in the order of
- * this file. The copy for a remote or held account is queued instead (source_mail.h). */
+ * this file. The copy for a remote or frozen account is queued instead (source_mail.h). */
 #pragma once
 
 #include "storage/apply/delivery/outcome.h"

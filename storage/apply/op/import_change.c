@@ -31,7 +31,7 @@ static enum err import_change_prepare(struct op_context *ox, const void *request
 {
     const Pb__OpImportChange *req = request;
     struct plan *p = plan;
-    TRY(import_op_account(ox, req->account, req->hold_id, &p->target));
+    TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
     TRY(import_op_mailbox(ox, req->mailbox, &p->target));
     return changes_check(req);
 }
@@ -102,7 +102,7 @@ static enum err import_change_commit(struct op_context *ox, const void *request,
     for (size_t i = 0; i < req->n_changes; i++) {
         TRY(change_message(&x, req->changes[i]));
     }
-    TRY(import_op_stamp(ox, m, slice_str("")));
+    TRY(import_op_change_token_set(ox, m, slice_str("")));
     return pb_pack(&x.answer.base, result);
 }
 

@@ -15,10 +15,10 @@ static enum err import_files_prepare(struct op_context *ox, const void *request,
     if ((req->remove.len + req->add.len) / IMPORT_FILE_BYTES > IMPORT_FILES_MAX) {
         return ERR_LIMIT;
     }
-    if (req->hold_id == 0) {
+    if (req->freeze_id == 0) {
         return import_op_switched(ox, req->account, plan);
     }
-    return import_op_account(ox, req->account, req->hold_id, plan);
+    return import_op_account(ox, req->account, req->freeze_id, plan);
 }
 
 static enum err import_files_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

@@ -1,6 +1,6 @@
-/* OpImportFolder: makes, replaces, stamps or deletes a folder of a remote account, or subscribes to a name. A name
- * counts by its octets, since a source may have two spellings of one name. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND, and the
- * errors of import_op_account. */
+/* OpImportFolder: makes, replaces or deletes a folder of a remote account, stores its change token, or subscribes to a
+ * name. A name counts by its octets, since a source may have two spellings of one name. ERR_INVAL, ERR_LIMIT,
+ * ERR_NOTFOUND, and the errors of import_op_account. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/account/folder_op.h"
@@ -53,9 +53,9 @@ static enum err plan_put(struct op_context *ox, const Pb__OpImportFolder *req, s
     return folder_room(ox, p->target.account, p->place.path.n - p->place.depth);
 }
 
-static enum err plan_stamp(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err plan_change_token(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
 {
-    if (req->stamp.len > IMPORT_STAMP_BYTES_MAX) {
+    if (req->change_token.len > IMPORT_CHANGE_TOKEN_BYTES_MAX) {
         return ERR_LIMIT;
     }
     TRY(find_named(ox, req, p));
@@ -101,12 +101,12 @@ static enum err import_folder_prepare(struct op_context *ox, const void *request
 {
     const Pb__OpImportFolder *req = request;
     struct plan *p = plan;
-    TRY(import_op_account(ox, req->account, req->hold_id, &p->target));
+    TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
     switch ((int)req->action) {
     case PB__OP_IMPORT_FOLDER__ACTION__PUT:
         return plan_put(ox, req, p);
-    case PB__OP_IMPORT_FOLDER__ACTION__STAMP:
-        return plan_stamp(ox, req, p);
+    case PB__OP_IMPORT_FOLDER__ACTION__CHANGE_TOKEN:
+        return plan_change_token(ox, req, p);
     case PB__OP_IMPORT_FOLDER__ACTION__REMOVE:
         return plan_remove(ox, req, p);
     case PB__OP_IMPORT_FOLDER__ACTION__SUBSCRIBE:
@@ -194,8 +194,8 @@ static enum err import_folder_commit(struct op_context *ox, const void *request,
     if (p->other != NULL) {
         return p->other->commit(ox, &p->other_request, p->other_plan, result);
     }
-    if (req->action == PB__OP_IMPORT_FOLDER__ACTION__STAMP) {
-        return import_op_stamp(ox, p->target.mailbox, pb_slice(req->stamp));
+    if (req->action == PB__OP_IMPORT_FOLDER__ACTION__CHANGE_TOKEN) {
+        return import_op_change_token_set(ox, p->target.mailbox, pb_slice(req->change_token));
     }
     return commit_put(ox, req, p, result);
 }

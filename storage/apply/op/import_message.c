@@ -21,7 +21,7 @@ struct plan {
 static enum err plan_imported(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
 {
     struct message_row row;
-    TRY(import_op_account(ox, req->account, req->hold_id, &p->target));
+    TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
     TRY(import_op_mailbox(ox, req->mailbox, &p->target));
     TRY(import_op_pop3(req->pop3, &p->pop3));
     if (req->uid >= p->target.mailbox->row.uidnext) {
@@ -147,7 +147,7 @@ static enum err add_imported(struct op_context *ox, uint32_t uid, const struct p
     if (!pop3_entry_is_empty(p->pop3)) {
         TRY(pop3_entry_put(&ox->store, m->account->id, m->id, uid, p->pop3));
     }
-    return import_op_stamp(ox, m, slice_str(""));
+    return import_op_change_token_set(ox, m, slice_str(""));
 }
 
 static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p,

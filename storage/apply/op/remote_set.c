@@ -1,4 +1,4 @@
-/* OpRemoteSet: makes an account remote or local, holds it, or notes a run of the import. ERR_NOTFOUND, ERR_INVAL,
+/* OpRemoteSet: makes an account remote or local, freezes it, or notes a run of the import. ERR_NOTFOUND, ERR_INVAL,
  * ERR_LIMIT, and what proto/schema/migration.proto says of each action. */
 #include "proto/base/minmax.h"
 #include "proto/mail/flags.h"
@@ -20,12 +20,12 @@ struct plan {
     uint32_t deliveries;
 };
 
-static void plan_hold_end(struct plan *p)
+static void plan_freeze_end(struct plan *p)
 {
-    p->changes = p->changes || p->remote->hold_end_ms != 0;
-    p->ends_sessions = p->ends_sessions || p->remote->held;
-    p->remote->held = false;
-    p->remote->hold_end_ms = 0;
+    p->changes = p->changes || p->remote->freeze_end_ms != 0;
+    p->ends_sessions = p->ends_sessions || p->remote->frozen;
+    p->remote->frozen = false;
+    p->remote->freeze_end_ms = 0;
 }
 
 static bool is_remote_with(const Pb__Remote *r, const char *source)
@@ -73,33 +73,33 @@ static enum err plan_set_source(const struct op_context *ox, const Pb__OpRemoteS
 
 static enum err plan_renew(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
 {
-    if (!remote_op_holds(ox, p->remote, req->hold_id)) {
+    if (!remote_op_freeze_is_valid(ox, p->remote, req->freeze_id)) {
         return ERR_STALE;
     }
-    p->remote->hold_end_ms = u64_max(p->remote->hold_end_ms, ox->head.entry_ms + REMOTE_HOLD_MS);
+    p->remote->freeze_end_ms = u64_max(p->remote->freeze_end_ms, ox->head.entry_ms + REMOTE_FREEZE_MS);
     p->changes = true;
     return OK;
 }
 
-static enum err plan_hold(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_freeze(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
 {
     Pb__Remote *r = p->remote;
-    if (req->hold_id == 0) {
+    if (req->freeze_id == 0) {
         return ERR_INVAL;
     }
-    if (req->hold_id != r->hold_id) {
-        if (r->hold_end_ms == REMOTE_HOLD_LASTS && !req->lasting) {
+    if (req->freeze_id != r->freeze_id) {
+        if (r->freeze_end_ms == REMOTE_FREEZE_LASTS && !req->lasting) {
             return ERR_LOCKED;
         }
-        r->hold_id = req->hold_id;
-        r->held = true;
-        r->held_ms = ox->head.entry_ms;
-        r->hold_end_ms = ox->head.entry_ms + REMOTE_HOLD_MS;
+        r->freeze_id = req->freeze_id;
+        r->frozen = true;
+        r->frozen_ms = ox->head.entry_ms;
+        r->freeze_end_ms = ox->head.entry_ms + REMOTE_FREEZE_MS;
         p->ends_sessions = true;
     }
     TRY(plan_renew(ox, req, p));
     if (req->lasting) {
-        r->hold_end_ms = REMOTE_HOLD_LASTS;
+        r->freeze_end_ms = REMOTE_FREEZE_LASTS;
     }
     return OK;
 }
@@ -107,8 +107,8 @@ static enum err plan_hold(const struct op_context *ox, const Pb__OpRemoteSet *re
 static enum err plan_release(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
 {
     (void)ox;
-    if (req->hold_id == 0 || req->hold_id == p->remote->hold_id) {
-        plan_hold_end(p);
+    if (req->freeze_id == 0 || req->freeze_id == p->remote->freeze_id) {
+        plan_freeze_end(p);
     }
     return OK;
 }
@@ -118,7 +118,7 @@ static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteS
     if (!p->remote->remote) {
         return ERR_PERM;
     }
-    if (!remote_op_holds(ox, p->remote, req->hold_id)) {
+    if (!remote_op_freeze_is_valid(ox, p->remote, req->freeze_id)) {
         return ERR_STALE;
     }
     if (p->deliveries > 0) {
@@ -126,7 +126,7 @@ static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteS
     }
     p->remote->remote = false;
     p->remote->switched_ms = ox->head.entry_ms;
-    plan_hold_end(p);
+    plan_freeze_end(p);
     return OK;
 }
 
@@ -137,7 +137,7 @@ static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *re
     if (!p->remote->remote) {
         p->modseq_step = IMPORT_MODSEQ_HEAD_START;
     }
-    plan_hold_end(p);
+    plan_freeze_end(p);
     if (req->source[0] == '\0') {
         return plan_source(p, p->remote->source);
     }
@@ -146,7 +146,7 @@ static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *re
 
 static enum err (*const actions[])(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p) = {
     [PB__OP_REMOTE_SET__ACTION__NOTE_RUN] = plan_note_run, [PB__OP_REMOTE_SET__ACTION__SET_SOURCE] = plan_set_source,
-    [PB__OP_REMOTE_SET__ACTION__HOLD] = plan_hold,         [PB__OP_REMOTE_SET__ACTION__RENEW] = plan_renew,
+    [PB__OP_REMOTE_SET__ACTION__FREEZE] = plan_freeze,     [PB__OP_REMOTE_SET__ACTION__RENEW] = plan_renew,
     [PB__OP_REMOTE_SET__ACTION__RELEASE] = plan_release,   [PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL] = plan_make_local,
     [PB__OP_REMOTE_SET__ACTION__BACK] = plan_back,
 };
@@ -222,7 +222,7 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
 }
 
 STORAGE_OP(remote_set) = {
-    .method = METHOD_REMOTE_SET, /* not `grows`: a hold must be able to end on a full disk */
+    .method = METHOD_REMOTE_SET, /* not `grows`: a freeze must be able to end on a full disk */
     .level = LEVEL_MIGRATION,
     .plan_bytes = sizeof(struct plan),
     .prepare = remote_set_prepare,

@@ -83,7 +83,7 @@ static enum err begin_check(struct op_context *ox, const Pb__OpRestore *req, str
 
 static uint64_t input_bytes(const Pb__OpRestore *req)
 {
-    return req->step == PB__OP_RESTORE__STEP__BASE_END ? 1 : req->data.len;
+    return req->step == PB__OP_RESTORE__STEP__FULL_END ? 1 : req->data.len;
 }
 
 static enum err valid_if(bool valid)
@@ -108,7 +108,7 @@ static enum err input_check(struct op_context *ox, const Pb__OpRestore *req, str
     if (req->step == PB__OP_RESTORE__STEP__ROWS) {
         return restoring_rows_check(&p->row, pb_slice(req->data));
     }
-    if (req->step == PB__OP_RESTORE__STEP__BASE_END) {
+    if (req->step == PB__OP_RESTORE__STEP__FULL_END) {
         return valid_if(req->index != 0 && req->index <= p->row.floor);
     }
     if (ox->head.shard.v == 0) {
@@ -272,7 +272,7 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
     case PB__OP_RESTORE__STEP__ROWS:
         row->offset += input_bytes(req);
         return restoring_rows_write(ox, pb_slice(req->data));
-    case PB__OP_RESTORE__STEP__BASE_END:
+    case PB__OP_RESTORE__STEP__FULL_END:
         row->offset += input_bytes(req);
         row->index = req->index;
         return load_drop_bodies(ox->store.t, ox->store.prefix, row->index + 1, row->floor); /* they come again */

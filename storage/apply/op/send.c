@@ -148,7 +148,7 @@ static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
     return OK;
 }
 
-/* A warning arrives although the mailbox is full, and so does mail that has waited for a remote or held account. */
+/* A warning arrives although the mailbox is full, and so does mail that has waited for a remote or frozen account. */
 static enum err exempt_settled(struct op_context *ox, struct sending *s)
 {
     const Pb__OpSend *req = s->req;

@@ -6,14 +6,14 @@
 #define DATED_PARCELS_MAX 256               /* that one result looks at */
 #define LIFETIME_MS_MAX (UINT64_C(1) << 56) /* sums with it cannot wrap */
 
-/* When the account's last hold ends or has ended by itself. 0: it has had none, or it was released. */
-static enum err hold_end_get(const struct queue_work *q, struct account_id a, uint64_t *out_ms)
+/* When the account's last freeze ends or has ended by itself. 0: it has had none, or it was released. */
+static enum err freeze_end_get(const struct queue_work *q, struct account_id a, uint64_t *out_ms)
 {
     Pb__Remote *remote;
     TRY(remote_get(q->store, a, q->now_ms, q->ox->arena, &remote));
     *out_ms = 0;
     if (remote != NULL) {
-        *out_ms = remote->hold_end_ms;
+        *out_ms = remote->freeze_end_ms;
     }
     return OK;
 }
@@ -40,13 +40,13 @@ static enum err turn_give(struct queue_work *q, struct account_id a, uint64_t af
                           struct source_queue *queue)
 {
     struct parcel p;
-    uint64_t hold_end_ms;
+    uint64_t freeze_end_ms;
     queue->turn = 0;
     TRY(store_optional(source_queue_next(q->store, a, after, &queue->turn)));
     if (queue->turn != 0) {
-        TRY(hold_end_get(q, a, &hold_end_ms));
+        TRY(freeze_end_get(q, a, &freeze_end_ms));
         TRY(store_required(parcel_get(q->store, source_queue_parcel(a, queue->turn), &p)));
-        TRY(due_set(q, &p, u64_max(due_ms, hold_end_ms)));
+        TRY(due_set(q, &p, u64_max(due_ms, freeze_end_ms)));
     }
     return source_queue_put(q->store, a, queue);
 }
@@ -73,13 +73,13 @@ enum err source_turn_changed(struct queue_work *q, struct parcel_id id)
 
 enum err source_turn_keep_back(struct queue_work *q, const struct parcel *p, bool *out_kept)
 {
-    uint64_t hold_end_ms;
-    TRY(hold_end_get(q, p->id.account, &hold_end_ms));
-    if (hold_end_ms <= q->now_ms) {
+    uint64_t freeze_end_ms;
+    TRY(freeze_end_get(q, p->id.account, &freeze_end_ms));
+    if (freeze_end_ms <= q->now_ms) {
         return OK;
     }
     *out_kept = true;
-    return due_set(q, p, hold_end_ms);
+    return due_set(q, p, freeze_end_ms);
 }
 
 enum err source_turn_resume(struct queue_work *q, struct account_id a, struct source_queue *queue)
@@ -112,7 +112,7 @@ enum err source_turn_check_late(const struct queue_parcel *p)
     const struct queue_work *q = p->mail.q;
     Pb__Remote *remote;
     TRY(remote_get(q->store, p->id.account, q->now_ms, q->ox->arena, &remote));
-    if (remote == NULL || !remote->remote || remote->held || remote->switched_ms >= p->mail.row.accepted_ms) {
+    if (remote == NULL || !remote->remote || remote->frozen || remote->switched_ms >= p->mail.row.accepted_ms) {
         return ERR_STALE;
     }
     return OK;
@@ -173,14 +173,14 @@ enum err source_turn_extend(struct queue_parcel *p)
 {
     struct queue_work *q = p->mail.q;
     struct source_queue queue;
-    uint64_t hold_end_ms;
+    uint64_t freeze_end_ms;
     TRY(source_queue_get(q->store, p->id.account, &queue));
-    TRY(hold_end_get(q, p->id.account, &hold_end_ms));
+    TRY(freeze_end_get(q, p->id.account, &freeze_end_ms));
     if (queue.lifetime_ms == 0) {
         p->row.expires_ms = q->now_ms + SOURCE_MAIL_UNDATED_MS;
         return OK;
     }
-    uint64_t start_ms = u64_max(u64_max(p->mail.row.accepted_ms, queue.resumed_ms), u64_min(hold_end_ms, q->now_ms));
+    uint64_t start_ms = u64_max(u64_max(p->mail.row.accepted_ms, queue.resumed_ms), u64_min(freeze_end_ms, q->now_ms));
     p->row.expires_ms = start_ms + queue.lifetime_ms;
     return OK;
 }

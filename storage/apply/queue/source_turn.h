@@ -12,11 +12,11 @@
 /* Call it after each change of such a parcel. It passes the turn on if the parcel is gone or held by the operator, and
  * puts the parcel in line if it does not have the turn. */
 MUST_CHECK enum err source_turn_changed(struct queue_work *q, struct parcel_id id);
-/* Makes a due parcel wait for the end of its account's hold, if there is one. */
+/* Makes a due parcel wait for the end of its account's freeze, if there is one. */
 MUST_CHECK enum err source_turn_keep_back(struct queue_work *q, const struct parcel *p, bool *out_kept);
 /* Call it after a relay's result TRIED was stored. It dates the account's mail, and lets the next message pass. */
 MUST_CHECK enum err source_turn_tried(struct queue_work *q, const Pb__QueueResult *result);
-/* For a parcel whose expiry has come: moves that if the account is held, or was so within a lifetime. */
+/* For a parcel whose expiry has come: moves that if the account is frozen, or was so within a lifetime. */
 MUST_CHECK enum err source_turn_extend(struct queue_parcel *p);
 /* Gives the turn to the oldest message, unless one is leased. queue: the account's, which has a turn. */
 MUST_CHECK enum err source_turn_resume(struct queue_work *q, struct account_id a, struct source_queue *queue);

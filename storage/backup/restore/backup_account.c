@@ -31,7 +31,7 @@ struct filter {
     struct repl_fsm fsm;
     uint64_t last; /* entry about the account */
     bool shared;   /* one of them is about others too */
-    uint64_t base_index;
+    uint64_t full_index;
     struct backup_numbers bodies;
 };
 
@@ -139,11 +139,11 @@ static enum err rows_filter(void *ctx, struct slice rows)
     return OK;
 }
 
-static enum err base_record(void *ctx, uint64_t index, uint64_t term)
+static enum err full_record(void *ctx, uint64_t index, uint64_t term)
 {
     struct filter *f = ctx;
     (void)term;
-    f->base_index = index;
+    f->full_index = index;
     return OK;
 }
 
@@ -209,7 +209,7 @@ static enum err chunks_pick(void *ctx, struct slice rows)
     while (rows.n > 0) {
         struct load_row row;
         TRY(load_row_take(&rows, &row));
-        if (row.letter == 'B' && row.index <= f->base_index && backup_numbers_has(&f->bodies, row.index)) {
+        if (row.letter == 'B' && row.index <= f->full_index && backup_numbers_has(&f->bodies, row.index)) {
             TRY(load_row_write(f->store.t, f->store.prefix, &row));
             TRY(commit_some(f, row.bytes.n));
         }
@@ -233,7 +233,7 @@ static enum err rows_fill(struct filter *f, uint64_t dedupe_ms, struct buf *why)
 {
     const struct storage_fsm_config cfg = {.shard = f->shard, .dedupe_ms = dedupe_ms, .replays = true};
     const struct backup_visitor visitor = {.ctx = f, .entry = entry_check};
-    const struct backup_visitor rows = {.ctx = f, .rows = rows_filter, .base_end = base_record, .entry = entry_filter};
+    const struct backup_visitor rows = {.ctx = f, .rows = rows_filter, .full_end = full_record, .entry = entry_filter};
     TRY(storage_fsm_new(&cfg, &f->machine));
     storage_fsm_set_prefix(f->machine, f->store.prefix);
     storage_fsm_bind(f->machine, &f->fsm);

@@ -3,7 +3,7 @@
  * The rows come first: the account's own, and the log's entries about it. Then the bodies that its emails name are
  * picked from the files. What an entry does to several accounts at once depends on all of them. So if the log has such
  * an entry about this account, the rows of the whole shard come along and every entry is applied, but still without
- * the other accounts' bodies, and without the records of their mail in the base. It blocks. */
+ * the other accounts' bodies, and without the records of their mail in the full backup. It blocks. */
 #pragma once
 
 #include "proto/base/kv.h"

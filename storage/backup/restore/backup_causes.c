@@ -16,15 +16,15 @@ struct step_seen {
     struct backup_move_step step;
     uint32_t shard;
     uint64_t index;
-    bool before_base; /* last_base may have been taken after it */
+    bool before_full; /* last_full may have been taken after it */
 };
 
 /* Files are compared by their addresses, which are in the manifest's order. That order does not depend on clocks: a
- * complete log has all that happened before the bases that precede it. */
+ * complete log has all that happened before the full backups that precede it. */
 struct search {
     const struct backup_input *in;
     struct backup_causes *out;
-    const struct backup_entry *last_base; /* of those that end shortly before the time; NULL: none does */
+    const struct backup_entry *last_full; /* of those that end shortly before the time; NULL: none does */
     const struct backup_entry *counted;   /* the directory's next file. The shards were counted before it */
     uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
@@ -59,24 +59,24 @@ static enum err effect_add(struct search *x, uint32_t shard, uint64_t index, str
     return buf_append(&x->out->effects, &effect, sizeof(effect));
 }
 
-static enum err base_effect_add(struct search *x, struct backup_cause cause)
+static enum err full_effect_add(struct search *x, struct backup_cause cause)
 {
-    return effect_add(x, x->last_base->shard.v, x->last_base->index, cause);
+    return effect_add(x, x->last_full->shard.v, x->last_full->index, cause);
 }
 
-/* Whether last_base may have effects of what follows the complete file. The empty files with which an added shard
+/* Whether last_full may have effects of what follows the complete file. The empty files with which an added shard
  * begins say only that it was not there when the shards were last counted. */
-static bool is_before_base(const struct search *x)
+static bool is_before_full(const struct search *x)
 {
-    return x->last_base != NULL &&
-           (x->complete <= x->last_base || (x->complete->index == 1 && x->complete < x->counted));
+    return x->last_full != NULL &&
+           (x->complete <= x->last_full || (x->complete->index == 1 && x->complete < x->counted));
 }
 
 /* --- logs --- */
 
 static enum err step_record(struct search *x, const struct repl_entry *entry)
 {
-    struct step_seen seen = {.shard = x->shard, .index = entry->head.index, .before_base = is_before_base(x)};
+    struct step_seen seen = {.shard = x->shard, .index = entry->head.index, .before_full = is_before_full(x)};
     TRY(backup_entry_move_step(entry, &seen.step));
     if (seen.step.kind == BACKUP_MOVE_NONE ||
         (seen.step.kind == BACKUP_MOVE_ARRIVES && is_long_after(x, seen.step.entry_ms))) {
@@ -133,18 +133,18 @@ static enum err gap_record(struct search *x)
     }
     x->gap_shard = x->shard;
     x->out->spans[x->shard].ends_in_gap = true;
-    if (is_before_base(x) && x->complete != x->last_base) {
-        return base_effect_add(x, (struct backup_cause){x->shard, BACKUP_INDEX_UNKNOWN});
+    if (is_before_full(x) && x->complete != x->last_full) {
+        return full_effect_add(x, (struct backup_cause){x->shard, BACKUP_INDEX_UNKNOWN});
     }
     return OK;
 }
 
 static enum err logs_read(struct search *x, const struct backup_plan *plan, struct buf *why)
 {
-    const struct backup_entry *last = plan->n_all == 0 ? plan->base : plan->logs[plan->n_all - 1];
+    const struct backup_entry *last = plan->n_all == 0 ? plan->full : plan->logs[plan->n_all - 1];
     bool damaged = false;
     size_t first = 0;
-    x->complete = plan->base;
+    x->complete = plan->full;
     for (size_t i = 0; i < plan->n_all && is_long_before(x, plan->logs[i]->wall_ms); i++) {
         if (is_complete(x, plan->logs[i])) {
             x->complete = plan->logs[i];
@@ -164,7 +164,7 @@ static enum err logs_read(struct search *x, const struct backup_plan *plan, stru
     return OK;
 }
 
-/* --- bases --- */
+/* --- full backups --- */
 
 /* The shard's receipts and its own dedupe records have the handoffs that it has taken lately. */
 static enum err arrival_record(struct search *x, struct slice key)
@@ -254,8 +254,8 @@ static enum err end_record(struct search *x, const struct step_seen *end, const 
 }
 
 /* steps: all of one move or handoff. If the logs lack its arrival, that may lie in a gap. If they lack its end, that
- * may lie in a base. An account arrives with the first try, but a handoff is tried until it is taken. No attempt of a
- * handoff that passes another one on may arrive without the entry that took that one, or it would come twice. */
+ * may lie in a full backup. An account arrives with the first try, but a handoff is tried until it is taken. No attempt
+ * of a handoff that passes another one on may arrive without the entry that took that one, or it would come twice. */
 static enum err move_record(struct search *x, const struct step_seen *steps, size_t n)
 {
     const struct step_seen *end = steps;
@@ -274,8 +274,8 @@ static enum err move_record(struct search *x, const struct step_seen *steps, siz
         TRY(buf_append(&x->unended, steps, sizeof(*steps)));
         x->out->spans[steps->shard].has_unended = true;
     }
-    if (arrival->before_base) {
-        return base_effect_add(x, (struct backup_cause){arrival->shard, arrival->index});
+    if (arrival->before_full) {
+        return full_effect_add(x, (struct backup_cause){arrival->shard, arrival->index});
     }
     return OK;
 }
@@ -328,20 +328,21 @@ static enum err moves_record(struct search *x)
 
 /* --- the whole --- */
 
-/* The directory's entries are the effects of none, and a shard that did not exist yet has a base without a time. */
-static bool is_recent(const struct search *x, const struct backup_entry *base)
+/* The directory's entries are the effects of none, and a shard that did not exist yet has a full backup without a time.
+ */
+static bool is_recent(const struct search *x, const struct backup_entry *full)
 {
-    return base->shard.v != 0 && base->wall_ms != 0 && !is_long_before(x, base->wall_ms);
+    return full->shard.v != 0 && full->wall_ms != 0 && !is_long_before(x, full->wall_ms);
 }
 
 static enum err shard_plan(struct search *x, struct buf *why)
 {
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, x->in->until_ms, &plan, why));
-    const uint64_t end = plan.n_logs == 0 ? plan.base->index : plan.logs[plan.n_logs - 1]->index;
-    x->out->spans[x->shard] = (struct backup_span){.least = plan.base->index, .by_time = end, .most = end};
-    if (is_recent(x, plan.base) && (x->last_base == NULL || plan.base > x->last_base)) {
-        x->last_base = plan.base;
+    const uint64_t end = plan.n_logs == 0 ? plan.full->index : plan.logs[plan.n_logs - 1]->index;
+    x->out->spans[x->shard] = (struct backup_span){.least = plan.full->index, .by_time = end, .most = end};
+    if (is_recent(x, plan.full) && (x->last_full == NULL || plan.full > x->last_full)) {
+        x->last_full = plan.full;
     }
     return OK;
 }
@@ -351,8 +352,8 @@ static enum err shard_read(struct search *x, struct buf *why)
     const struct backup_visitor v = {.ctx = x, .rows = rows_record};
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, x->in->until_ms, &plan, why));
-    if (is_recent(x, plan.base)) {
-        TRY(backup_input_read_file(x->in, plan.base, &v, why));
+    if (is_recent(x, plan.full)) {
+        TRY(backup_input_read_file(x->in, plan.full, &v, why));
     }
     return logs_read(x, &plan, why);
 }
@@ -369,7 +370,7 @@ enum err backup_causes_read(const struct backup_input *in, struct backup_causes 
     for (x.shard = 0; x.shard <= shards; x.shard++) {
         TRY(shard_plan(&x, why));
     }
-    x.counted = x.last_base;
+    x.counted = x.last_full;
     while (x.counted != NULL && x.counted < in->set->files + in->set->n && x.counted->shard.v != 0) {
         x.counted++;
     }

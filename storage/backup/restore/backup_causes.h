@@ -17,7 +17,7 @@ struct backup_effect {
 
 /* The indexes at which a shard can end. */
 struct backup_span {
-    uint64_t least;   /* its base's */
+    uint64_t least;   /* its full backup's */
     uint64_t by_time; /* the last one that is not after the time by the shard's own clock */
     uint64_t most;    /* the last one that was read */
     bool ends_in_gap; /* a gap or damage follows that, shortly after the time */
@@ -29,7 +29,8 @@ struct backup_causes {
     struct buf effects;        /* struct backup_effect */
 };
 
-/* Reads the logs around in->until_ms, and the bases that end shortly before it. Without a time it reads nothing, since
- * a backup ends only when it has all causes. Errors as backup_input_read. The caller ends *out after those too. */
+/* Reads the logs around in->until_ms, and the full backups that end shortly before it. Without a time it reads nothing,
+ * since a backup ends only when it has all causes. Errors as backup_input_read. The caller ends *out after those too.
+ */
 MUST_CHECK enum err backup_causes_read(const struct backup_input *in, struct backup_causes *out, struct buf *why);
 void backup_causes_fini(struct backup_causes *c);

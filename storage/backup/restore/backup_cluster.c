@@ -21,8 +21,8 @@ struct cluster {
     struct backup_restored *totals;
 };
 
-/* A link that takes the steps of settling in the store itself. */
-static enum err store_call(const struct backup_link *l, struct shard_id shard, enum method method,
+/* A connection that takes the steps of settling in the store itself. */
+static enum err store_call(const struct backup_connection *l, struct shard_id shard, enum method method,
                            const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
 {
     struct cluster *c = l->ctx;
@@ -127,8 +127,8 @@ enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct 
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(fill_shard(&c, i));
     }
-    const struct backup_link link = {.ctx = &c, .call = store_call, .each = backup_each_in_order};
-    TRY(backup_settle(&link, 0, account_shards, &c.shards[0], out_totals, why));
+    const struct backup_connection connection = {.ctx = &c, .call = store_call, .each = backup_each_in_order};
+    TRY(backup_settle(&connection, 0, account_shards, &c.shards[0], out_totals, why));
     for (uint32_t i = 0; i < c.n; i++) {
         TRY(backup_shard_ahead(&c.shards[i]));
     }

@@ -70,25 +70,26 @@ static enum err cuts_fill(const struct backup_input *in, uint64_t *cuts, struct 
 
 /* --- a time that is refused --- */
 
-/* The end of the second in which the next base ends, since that is what a time in words means. BACKUP_NOW: none. */
-static uint64_t next_base_ms(const struct backup_set *set, uint64_t after_ms)
+/* The end of the second in which the next full backup ends, since that is what a time in words means. BACKUP_NOW: none.
+ */
+static uint64_t next_full_ms(const struct backup_set *set, uint64_t after_ms)
 {
     uint64_t next_ms = BACKUP_NOW;
     for (const struct backup_entry *f = set->files; f < set->files + set->n; f++) {
-        if (f->kind == BACKUP_BASE && f->wall_ms > after_ms && f->wall_ms < next_ms) {
+        if (f->kind == BACKUP_FULL && f->wall_ms > after_ms && f->wall_ms < next_ms) {
             next_ms = f->wall_ms;
         }
     }
     return u64_max(next_ms, next_ms / 1000 * 1000 + 999);
 }
 
-/* A gap ends with a base. BACKUP_NOW: no such time was found to work. cuts: scratch. */
+/* A gap ends with a full backup. BACKUP_NOW: no such time was found to work. cuts: scratch. */
 static uint64_t later_time_ms(struct backup_input in, uint64_t *cuts)
 {
     for (int tries = 0; tries < OTHER_TIMES_MAX;) {
         struct backup_effect unmet;
         SCOPED_BUF(quiet, 8192);
-        in.until_ms = next_base_ms(in.set, in.until_ms);
+        in.until_ms = next_full_ms(in.set, in.until_ms);
         enum err e = cuts_fill(&in, cuts, &unmet, &quiet);
         if (e == OK || in.until_ms == BACKUP_NOW) {
             return in.until_ms;

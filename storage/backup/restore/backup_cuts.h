@@ -1,6 +1,7 @@
 /* Where each shard's log ends in a restore to a time. The clocks of leaders differ, so by its time alone one shard
  * could have an effect whose cause another lacks: an account could have left it before it has arrived in the other. The
- * log then ends before the effect. A base cannot be cut, so for an effect in a base the other log goes on to the cause.
+ * log then ends before the effect. A full backup cannot be cut, so for an effect in a full backup the other log goes on
+ * to the cause.
  */
 #pragma once
 

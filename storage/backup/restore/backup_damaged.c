@@ -38,7 +38,7 @@ static bool is_of_shard(const struct finding *f, const Pb__Damage *d)
     return d->has_shard && d->shard == f->file->shard.v;
 }
 
-/* A base may have bodies of entries above its index, but those were not committed yet. */
+/* A full backup may have bodies of entries above its index, but those were not committed yet. */
 static enum err wants_collect(struct finding *f)
 {
     for (size_t i = 0; i < f->wanted->n; i++) {
@@ -46,7 +46,7 @@ static enum err wants_collect(struct finding *f)
         if (is_of_shard(f, d) && d->is_body && d->index >= f->file->first && d->index <= f->file->index) {
             TRY(backup_numbers_add(&f->bodies, d->index));
         }
-        f->wants_rows = f->wants_rows || (is_of_shard(f, d) && !d->is_body && f->file->kind == BACKUP_BASE);
+        f->wants_rows = f->wants_rows || (is_of_shard(f, d) && !d->is_body && f->file->kind == BACKUP_FULL);
     }
     backup_numbers_sort(&f->bodies);
     return OK;
@@ -126,7 +126,7 @@ enum err backup_damaged_find(const struct backup_input *in, const struct backup_
     return rows_flush(&f);
 }
 
-/* --- rows that have changed since the base --- */
+/* --- rows that have changed since the full backup --- */
 
 static bool is_of_state(const Pb__Damage *d, struct shard_id shard)
 {
@@ -175,7 +175,7 @@ enum err backup_damaged_replay(const struct backup_restore_config *cfg, struct s
     return OK;
 }
 
-/* --- rows that a base lacks --- */
+/* --- rows that a full backup lacks --- */
 
 static enum err damaged_search(void *ctx, struct slice rows)
 {
@@ -193,9 +193,9 @@ enum err backup_lacks_state(const struct backup_input *in, bool *out, struct buf
     const struct backup_visitor visitor = {.ctx = out, .rows = damaged_search};
     *out = false;
     for (struct shard_id shard = {0}; shard.v <= in->set->shards && !*out; shard.v++) {
-        const struct backup_entry *base = backup_set_lacking(in->set, shard, in->until_ms);
-        if (base != NULL) {
-            TRY(backup_input_read_file(in, base, &visitor, why));
+        const struct backup_entry *full = backup_set_lacking(in->set, shard, in->until_ms);
+        if (full != NULL) {
+            TRY(backup_input_read_file(in, full, &visitor, why));
         }
     }
     return OK;

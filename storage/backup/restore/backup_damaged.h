@@ -13,8 +13,8 @@ struct backup_damaged {
     enum err (*found)(void *ctx, struct slice rows);
 };
 
-/* Reads one file, unless the manifest shows that it has nothing of this damage. A base has bodies and rows, and a log
- * only bodies. Errors of `found` and of backup_input_read_file. */
+/* Reads one file, unless the manifest shows that it has nothing of this damage. A full backup has bodies and rows, and
+ * a log only bodies. Errors of `found` and of backup_input_read_file. */
 MUST_CHECK enum err backup_damaged_find(const struct backup_input *in, const struct backup_entry *file,
                                         const struct backup_damaged *wanted, struct buf *why);
 /* Whether a row of that shard's state is among the damage. */
@@ -24,5 +24,5 @@ bool backup_damaged_has_state(Pb__Damage *const *damage, size_t n, struct shard_
 MUST_CHECK enum err backup_damaged_replay(const struct backup_restore_config *cfg, struct shard_id shard,
                                           const struct backup_damaged *wanted, struct buf *why);
 
-/* Whether the bases of a restore lack rows of a state, and not only parts of bodies. Errors of reading them. */
+/* Whether the full backups of a restore lack rows of a state, and not only parts of bodies. Errors of reading them. */
 MUST_CHECK enum err backup_lacks_state(const struct backup_input *in, bool *out, struct buf *why);

@@ -53,7 +53,7 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
 
 static enum err block_visit(struct reading *x, struct slice block)
 {
-    if (x->source.entry->kind == BACKUP_BASE) {
+    if (x->source.entry->kind == BACKUP_FULL) {
         uint64_t uncounted = 0;
         uint64_t *broken = x->v->broken != NULL ? x->v->broken : &uncounted;
         return damaged(x, backup_rows_sound(block, x->v->rows, x->v->ctx, broken), "rows that cannot be restored");
@@ -80,10 +80,10 @@ static enum err blocks_visit(struct reading *x)
         TRY(e);
         TRY(block_visit(x, block));
     }
-    if (f->kind != BACKUP_BASE || x->v->base_end == NULL) {
+    if (f->kind != BACKUP_FULL || x->v->full_end == NULL) {
         return OK;
     }
-    return damaged(x, x->v->base_end(x->v->ctx, f->index, f->term), "its end cannot be");
+    return damaged(x, x->v->full_end(x->v->ctx, f->index, f->term), "its end cannot be");
 }
 
 static enum err file_visit(struct reading *x, const struct backup_entry *f)
@@ -98,7 +98,7 @@ static enum err file_visit(struct reading *x, const struct backup_entry *f)
 static size_t logs_needed(const struct backup_input *in, const struct backup_plan *plan)
 {
     size_t n = plan->n_logs;
-    while (in->cuts != NULL && n < plan->n_all && plan->logs[n]->first <= in->cuts[plan->base->shard.v]) {
+    while (in->cuts != NULL && n < plan->n_all && plan->logs[n]->first <= in->cuts[plan->full->shard.v]) {
         n++;
     }
     return n;
@@ -115,9 +115,9 @@ enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
         x.until_ms = BACKUP_NOW;
     }
     if (v->rows != NULL) {
-        TRY(file_visit(&x, plan.base));
+        TRY(file_visit(&x, plan.full));
     }
-    x.index = plan.base->index;
+    x.index = plan.full->index;
     for (size_t i = 0, n = logs_needed(in, &plan); i < n && !x.over; i++) {
         TRY(file_visit(&x, plan.logs[i]));
     }
@@ -142,7 +142,7 @@ enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     uint64_t sum;
     TRY(backup_set_plan(in->set, shard, in->until_ms, &plan, why));
-    TRY(backup_source_raw_bytes(in->dir, plan.base, &sum, why));
+    TRY(backup_source_raw_bytes(in->dir, plan.full, &sum, why));
     for (size_t i = 0, n = logs_needed(in, &plan); i < n; i++) {
         uint64_t bytes = 0;
         if (plan.logs[i]->index >= plan.logs[i]->first) {

@@ -1,5 +1,5 @@
-/* What a shard is restored from: the rows of a base, then the entries up to the time that is wanted. It blocks. Threads
- * may share an input. `why` names the file, the offset and the reason. */
+/* What a shard is restored from: the rows of a full backup, then the entries up to the time that is wanted. It blocks.
+ * Threads may share an input. `why` names the file, the offset and the reason. */
 #pragma once
 
 #include "replication/log/saved.h"
@@ -16,10 +16,10 @@ struct backup_input {
 /* An error of these ends the reading. If they have not said why, their place in the file is named. */
 struct backup_visitor {
     void *ctx;
-    /* Whole rows of a copy, without those that are broken (backup_rows.h). NULL: the base is not read. */
+    /* Whole rows of a copy, without those that are broken (backup_rows.h). NULL: the full backup is not read. */
     enum err (*rows)(void *ctx, struct slice rows);
     /* They are the state at this entry. May be NULL. */
-    enum err (*base_end)(void *ctx, uint64_t index, uint64_t term);
+    enum err (*full_end)(void *ctx, uint64_t index, uint64_t term);
     /* Each has the index after the one before. */
     enum err (*entry)(void *ctx, const struct repl_entry *entry);
     uint64_t *broken; /* counts these rows; may be NULL */

@@ -12,7 +12,7 @@
 #include "storage/kv/kv_mem.h"
 
 #define RUNS_MAX 3
-/* In pauses of the link. */
+/* In pauses of the connection. */
 #define SETTLE_PAUSES_MAX 120
 #define PROGRESS_PAUSES 120
 #define CATCH_UP_PAUSES_MAX (4 * 3600 * 24)
@@ -60,7 +60,7 @@ static enum err shard_measure(struct loading *x, struct shard_id shard, struct b
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in.set, shard, x->in.until_ms, &plan, why));
     if (x->cuts[shard.v] > 1) { /* else the shard did not exist yet */
-        const uint64_t what[] = {x->name, shard.v, plan.base->crc, plan.base->index, x->cuts[shard.v]};
+        const uint64_t what[] = {x->name, shard.v, plan.full->crc, plan.full->index, x->cuts[shard.v]};
         x->name = hash_stable(what, sizeof(what));
     }
     return backup_input_bytes(&x->in, shard, &x->bytes[shard.v], why);
@@ -95,8 +95,8 @@ static enum err backup_open(struct loading *x, struct buf *why)
 
 /* --- steps of a shard --- */
 
-static enum err step_send(const struct backup_link *l, struct loading *x, struct shard_id shard, Pb__OpRestore *op,
-                          const Pb__OpRestoreResult **out, struct buf *why)
+static enum err step_send(const struct backup_connection *l, struct loading *x, struct shard_id shard,
+                          Pb__OpRestore *op, const Pb__OpRestoreResult **out, struct buf *why)
 {
     TRY(backup_step_send(l, shard, op, out, why));
     x->shards[shard.v] = (struct load_position){
@@ -105,7 +105,7 @@ static enum err step_send(const struct backup_link *l, struct loading *x, struct
 }
 
 /* Repeats a step until the shard is beyond the phase. */
-static enum err phase_end(const struct backup_link *l, struct loading *x, struct shard_id shard,
+static enum err phase_end(const struct backup_connection *l, struct loading *x, struct shard_id shard,
                           Pb__OpRestore__Step step, enum restoring_phase phase, struct buf *why)
 {
     Pb__OpRestore op = PB__OP_RESTORE__INIT;
@@ -132,24 +132,24 @@ static Pb__OpRestore begin_of(const struct loading *x, struct shard_id shard)
     return op;
 }
 
-static enum err shard_close(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_close(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     const Pb__OpRestoreResult *answer;
     Pb__OpRestore op = begin_of(user, shard);
     return step_send(l, user, shard, &op, &answer, why);
 }
 
-static enum err shard_wipe(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_wipe(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     return phase_end(l, user, shard, PB__OP_RESTORE__STEP__WIPE, RESTORING_WIPING, why);
 }
 
-static enum err shard_ahead(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_ahead(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     return phase_end(l, user, shard, PB__OP_RESTORE__STEP__AHEAD, RESTORING_LOADED, why);
 }
 
-static enum err shard_reopen(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_reopen(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     return phase_end(l, user, shard, PB__OP_RESTORE__STEP__OPEN, RESTORING_READY, why);
 }
@@ -172,7 +172,7 @@ static uint64_t node_behind(const Pb__ReadShardResult *group, uint64_t index, bo
 }
 
 /* Waits until the replicas have the shard's last step, and for a while until they have their votes back. */
-static enum err shard_await(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_await(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     const struct loading *x = user;
     Pb__ReadShard req = PB__READ_SHARD__INIT;
@@ -199,13 +199,13 @@ static enum err shard_await(const struct backup_link *l, struct shard_id shard, 
 
 /* --- rows --- */
 
-static enum err shard_fill(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_fill(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct loading *x = user;
     struct load_position *at = &x->shards[shard.v];
     struct backup_restored *totals = &x->out->totals;
     struct backup_upload u = {
-        .cfg = x->cfg, .link = l, .shard = shard, .attempt = x->attempt, .taken = at->offset, .why = why};
+        .cfg = x->cfg, .connection = l, .shard = shard, .attempt = x->attempt, .taken = at->offset, .why = why};
     if (at->phase > RESTORING_LOADING) {
         if (x->cfg->progress != NULL && shard.v <= x->in.set->shards) {
             x->cfg->progress(x->cfg->ctx, x->bytes[shard.v]);
@@ -240,7 +240,7 @@ static enum err other_explain(const Pb__OpRestoreResult *running, struct buf *wh
 }
 
 /* Apply decides the same once more, since another run may come between. */
-static enum err cluster_admit(const struct backup_link *l, struct loading *x, bool afresh, struct buf *why)
+static enum err cluster_admit(const struct backup_connection *l, struct loading *x, bool afresh, struct buf *why)
 {
     const Pb__OpRestore status = PB__OP_RESTORE__INIT;
     const Pb__OpRestoreResult *now;
@@ -261,7 +261,7 @@ static enum err cluster_admit(const struct backup_link *l, struct loading *x, bo
     return x->cfg->admit(x->cfg->ctx, x->bytes, why);
 }
 
-static enum err directory_close(const struct backup_link *l, struct loading *x, bool afresh, struct buf *why)
+static enum err directory_close(const struct backup_connection *l, struct loading *x, bool afresh, struct buf *why)
 {
     const Pb__OpRestoreResult *answer;
     Pb__OpRestore op = begin_of(x, directory);
@@ -273,7 +273,7 @@ static enum err directory_close(const struct backup_link *l, struct loading *x, 
 
 /* The directory is asked again after the number of shards: a run that is late must not close a shard which the
  * restored cluster has added since. */
-static enum err shards_count(const struct backup_link *l, struct loading *x, struct buf *why)
+static enum err shards_count(const struct backup_connection *l, struct loading *x, struct buf *why)
 {
     bool sends = x->shards[0].phase <= RESTORING_LOADING;
     if (sends && x->cfg->prepare != NULL) {
@@ -289,7 +289,7 @@ static enum err shards_count(const struct backup_link *l, struct loading *x, str
 
 /* The directory is closed first and opened last, and gets its rows when the other shards are settled. All shards are
  * closed before one gets a row, and none is opened before all replicas are whole. */
-static enum err cluster_restore(const struct backup_link *l, struct loading *x, struct buf *why)
+static enum err cluster_restore(const struct backup_connection *l, struct loading *x, struct buf *why)
 {
     const uint32_t n = x->out->shards;
     TRY(l->each(l, 1, n, shard_close, x, why));
@@ -309,7 +309,7 @@ static enum err cluster_restore(const struct backup_link *l, struct loading *x, 
     return shard_reopen(l, directory, x, why);
 }
 
-static enum err run_once(const struct backup_link *l, struct loading *x, bool afresh, struct buf *why)
+static enum err run_once(const struct backup_connection *l, struct loading *x, bool afresh, struct buf *why)
 {
     TRY(cluster_admit(l, x, afresh, why));
     TRY(directory_close(l, x, afresh, why));
@@ -323,7 +323,7 @@ static enum err run_once(const struct backup_link *l, struct loading *x, bool af
     return cluster_restore(l, x, why);
 }
 
-enum err backup_load(const struct backup_link *l, const struct backup_load_config *cfg, struct backup_loaded *out,
+enum err backup_load(const struct backup_connection *l, const struct backup_load_config *cfg, struct backup_loaded *out,
                      struct buf *why)
 {
     SCOPED(loading_fini) struct loading x = {.cfg = cfg, .out = out};

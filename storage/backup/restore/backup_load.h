@@ -3,7 +3,7 @@
  * off and repeated, also beside another one. It blocks. */
 #pragma once
 
-#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_connection.h"
 #include "storage/backup/restore/backup_input.h"
 #include "storage/backup/restore/backup_restore.h"
 
@@ -31,7 +31,8 @@ struct backup_loaded {
     bool before; /* an earlier run had completed this very restore */
 };
 
-/* ERR_NONEMPTY; ERR_EXISTS: another backup or time is being restored; errors of the input, the link and the callbacks.
+/* ERR_NONEMPTY; ERR_EXISTS: another backup or time is being restored; errors of the input, the connection and the
+ * callbacks.
  */
-MUST_CHECK enum err backup_load(const struct backup_link *l, const struct backup_load_config *cfg,
+MUST_CHECK enum err backup_load(const struct backup_connection *l, const struct backup_load_config *cfg,
                                 struct backup_loaded *out, struct buf *why);

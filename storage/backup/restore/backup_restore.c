@@ -25,10 +25,10 @@ static enum err take_rows(void *ctx, struct slice rows)
     return OK;
 }
 
-static enum err take_base_end(void *ctx, uint64_t index, uint64_t term)
+static enum err take_full_end(void *ctx, uint64_t index, uint64_t term)
 {
     struct backup_shard *x = ctx;
-    return restore_base(x->r, index, term);
+    return restore_full(x->r, index, term);
 }
 
 static enum err take_entry(void *ctx, const struct repl_entry *entry)
@@ -203,7 +203,7 @@ static enum err fill_from_backup(struct backup_shard *x)
     const struct restore_config cfg = {.kv = x->cfg->kv, .shard = x->shard, .node = x->cfg->node};
     const struct backup_input in = {x->cfg->set, x->cfg->dir, x->cfg->until_ms, x->cfg->cuts};
     const struct backup_visitor v = {
-        .ctx = x, .rows = take_rows, .base_end = take_base_end, .entry = take_entry, .broken = &x->out->broken};
+        .ctx = x, .rows = take_rows, .full_end = take_full_end, .entry = take_entry, .broken = &x->out->broken};
     struct repl_fsm fsm = {.ctx = NULL};
     TRY(machine_new(x, &fsm));
     TRY(restore_begin(&cfg, &fsm, &x->r));

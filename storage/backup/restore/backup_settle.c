@@ -33,7 +33,7 @@ struct settling {
     size_t item_bytes;
 };
 
-enum err backup_step_send(const struct backup_link *l, struct shard_id shard, const Pb__OpRestore *step,
+enum err backup_step_send(const struct backup_connection *l, struct shard_id shard, const Pb__OpRestore *step,
                           const Pb__OpRestoreResult **out, struct buf *why)
 {
     ProtobufCMessage *reply = NULL;
@@ -79,7 +79,7 @@ static enum err answer_keep(struct settling *x, struct slice data)
 }
 
 /* Reads all pages of the shard's accounts or handoffs. */
-static enum err shard_list(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_list(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct settling *x = user;
     struct restoring_handoff last;
@@ -105,7 +105,7 @@ static enum err shard_list(const struct backup_link *l, struct shard_id shard, v
 }
 
 /* Sends what was collected for the shard, page by page. */
-static enum err shard_send(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err shard_send(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct settling *x = user;
     struct buf *asked = &x->asked[shard.v];
@@ -123,7 +123,7 @@ static enum err shard_send(const struct backup_link *l, struct shard_id shard, v
 }
 
 /* The handoffs that a round answers are what the next one asks. */
-static enum err settle_round(const struct backup_link *l, struct settling *x, Pb__OpRestore__Step step,
+static enum err settle_round(const struct backup_connection *l, struct settling *x, Pb__OpRestore__Step step,
                              size_t item_bytes, struct buf *why)
 {
     bool lists = step == PB__OP_RESTORE__STEP__ACCOUNTS || step == PB__OP_RESTORE__STEP__HANDOFFS;
@@ -338,8 +338,8 @@ static enum err settling_init(struct settling *x)
     return OK;
 }
 
-enum err backup_settle(const struct backup_link *l, uint64_t attempt, uint32_t shards, struct backup_shard *directory,
-                       struct backup_restored *totals, struct buf *why)
+enum err backup_settle(const struct backup_connection *l, uint64_t attempt, uint32_t shards,
+                       struct backup_shard *directory, struct backup_restored *totals, struct buf *why)
 {
     SCOPED(settling_fini)
     struct settling x = {.attempt = attempt, .shards = shards, .directory = directory, .totals = totals};

@@ -9,14 +9,14 @@
 #pragma once
 
 #include "proto/schema/restore.pb-c.h"
-#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_connection.h"
 #include "storage/backup/restore/backup_shard.h"
 
 /* directory: restored, in a store of this process; its names are corrected there. Adds to totals->settled and
  * totals->lost. */
-MUST_CHECK enum err backup_settle(const struct backup_link *l, uint64_t attempt, uint32_t shards,
+MUST_CHECK enum err backup_settle(const struct backup_connection *l, uint64_t attempt, uint32_t shards,
                                   struct backup_shard *directory, struct backup_restored *totals, struct buf *why);
 
-/* Sends one step. *out is valid until the link's next call. */
-MUST_CHECK enum err backup_step_send(const struct backup_link *l, struct shard_id shard, const Pb__OpRestore *step,
-                                     const Pb__OpRestoreResult **out, struct buf *why);
+/* Sends one step. *out is valid until the connection's next call. */
+MUST_CHECK enum err backup_step_send(const struct backup_connection *l, struct shard_id shard,
+                                     const Pb__OpRestore *step, const Pb__OpRestoreResult **out, struct buf *why);

@@ -15,14 +15,14 @@ struct paging {
     struct buf page;
     size_t page_entries;
     uint64_t offset; /* of the page */
-    uint64_t base_index;
+    uint64_t full_index;
     struct buf dead;  /* the tombstones of bodies */
     struct buf bytes; /* of one row or entry */
 };
 
-static void paging_init(struct paging *p, struct backup_upload *u, uint64_t base_index)
+static void paging_init(struct paging *p, struct backup_upload *u, uint64_t full_index)
 {
-    *p = (struct paging){.u = u, .step = PB__OP_RESTORE__STEP__ROWS, .base_index = base_index};
+    *p = (struct paging){.u = u, .step = PB__OP_RESTORE__STEP__ROWS, .full_index = full_index};
     buf_init(&p->page, BACKUP_PAGE_BYTES);
     buf_init(&p->dead, SIZE_MAX / 2);
     buf_init(&p->bytes, SAVED_ENTRY_BYTES_MAX);
@@ -44,12 +44,12 @@ static enum err upload_step(struct paging *p, Pb__OpRestore__Step step, size_t b
     op.step = step;
     op.attempt = u->attempt;
     op.offset = p->offset;
-    op.index = p->base_index;
+    op.index = p->full_index;
     op.data = pb_bytes(buf_slice(&p->page));
     op.dedupe_ms = u->cfg->dedupe_ms;
     p->offset += bytes;
     if (bytes == 0 || p->offset > u->taken) {
-        TRY(backup_step_send(u->link, u->shard, &op, &answer, u->why));
+        TRY(backup_step_send(u->connection, u->shard, &op, &answer, u->why));
         u->taken = answer->offset;
     }
     return OK;
@@ -92,14 +92,14 @@ static enum err rows_upload(void *ctx, struct slice rows)
         p->u->rows++;
         if (row.letter == 'Q') {
             TRY(buf_append_slice(&p->dead, row.bytes));
-        } else if (row.letter == 'S' ? !restoring_keeps(p->u->shard, row.key) : row.index <= p->base_index) {
+        } else if (row.letter == 'S' ? !restoring_keeps(p->u->shard, row.key) : row.index <= p->full_index) {
             TRY(page_add(p, row.bytes));
         }
     }
     return OK;
 }
 
-static enum err base_end(void *ctx, uint64_t index, uint64_t term)
+static enum err full_end(void *ctx, uint64_t index, uint64_t term)
 {
     struct paging *p = ctx;
     (void)index;
@@ -111,7 +111,7 @@ static enum err base_end(void *ctx, uint64_t index, uint64_t term)
     }
     TRY(page_upload(p));
     p->step = PB__OP_RESTORE__STEP__ENTRIES;
-    return upload_step(p, PB__OP_RESTORE__STEP__BASE_END, 1);
+    return upload_step(p, PB__OP_RESTORE__STEP__FULL_END, 1);
 }
 
 /* --- entries --- */
@@ -146,11 +146,11 @@ enum err backup_upload_files(struct backup_upload *u, const struct backup_input 
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     SCOPED(paging_fini) struct paging p = {.u = NULL};
     const struct backup_visitor v = {
-        .ctx = &p, .rows = rows_upload, .base_end = base_end, .entry = entry_upload, .broken = &u->broken};
+        .ctx = &p, .rows = rows_upload, .full_end = full_end, .entry = entry_upload, .broken = &u->broken};
     paging_init(&p, u, 0);
     if (u->shard.v <= in->set->shards) {
         TRY(backup_set_plan(in->set, u->shard, in->until_ms, &plan, u->why));
-        p.base_index = plan.base->index;
+        p.full_index = plan.full->index;
         TRY(backup_input_read(in, u->shard, &v, u->why));
     }
     return input_end(&p);
@@ -180,6 +180,6 @@ enum err backup_upload_shard(struct backup_upload *u, struct backup_shard *from)
     paging_init(&p, u, restore_index(from->r));
     TRY(backup_shard_store(from, &s));
     TRY(store_walk(&p, &s));
-    TRY(base_end(&p, 0, 0));
+    TRY(full_end(&p, 0, 0));
     return input_end(&p);
 }

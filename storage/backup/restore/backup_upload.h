@@ -10,7 +10,7 @@
 
 struct backup_upload {
     const struct backup_load_config *cfg;
-    const struct backup_link *link;
+    const struct backup_connection *connection;
     struct shard_id shard;
     uint64_t attempt;
     uint64_t taken; /* bytes that the shard has */

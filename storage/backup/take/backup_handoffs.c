@@ -17,12 +17,12 @@ struct shard_state {
     uint64_t due;   /* its log is wanted up to it */
     uint64_t owed;  /* it may have taken an old handoff by then, which its source does not have any more */
     /* Only the shard's own thread uses the rest. */
-    uint64_t first_index;             /* of its first base or complete log in this run; 0: it has none */
-    struct backup_numbers waiting;    /* the handoffs that all of its bases in this run have */
+    uint64_t first_index;             /* of its first full backup or complete log in this run; 0: it has none */
+    struct backup_numbers waiting;    /* the handoffs that all of its full backups in this run have */
     struct backup_numbers deliveries; /* saved entries after first_index that may have passed a handoff on */
-    bool has_base;                    /* in this run */
+    bool has_full;                    /* in this run */
     bool has_gap;                     /* after first_index */
-    bool has_handoffs;                /* in its last base */
+    bool has_handoffs;                /* in its last full backup */
     bool passes_on;
 };
 
@@ -107,26 +107,26 @@ enum err backup_handoffs_step(struct backup_handoffs *h, struct shard_id shard, 
     return backup_numbers_add(&s->deliveries, index);
 }
 
-/* Only a base shows whether the shard passes mail on. */
+/* Only a full backup shows whether the shard passes mail on. */
 void backup_handoffs_gap(struct backup_handoffs *h, struct shard_id shard)
 {
     struct shard_state *s = &h->shards[shard.v];
     s->has_gap = s->has_gap || s->first_index != 0;
     pthread_mutex_lock(&h->lock);
-    s->due = s->owed > s->saved || !s->has_base ? ++h->moment : 0;
+    s->due = s->owed > s->saved || !s->has_full ? ++h->moment : 0;
     pthread_mutex_unlock(&h->lock);
 }
 
-/* --- bases --- */
+/* --- full backups --- */
 
-void backup_base_handoffs_fini(struct backup_base_handoffs *b)
+void backup_full_handoffs_fini(struct backup_full_handoffs *b)
 {
     backup_numbers_fini(&b->written);
     backup_numbers_fini(&b->deleted);
 }
 
 /* A handoff's number has its target in the low bits. */
-enum err backup_base_handoffs_add(struct backup_base_handoffs *b, struct shard_id shard, const struct load_row *row)
+enum err backup_full_handoffs_add(struct backup_full_handoffs *b, struct shard_id shard, const struct load_row *row)
 {
     if (row->key.n != HANDOFF_KEY_BYTES || row->key.p[0] != SHARD_HANDOFFS || get_be16(row->key.p + 13) != 0) {
         return OK;
@@ -140,17 +140,17 @@ enum err backup_base_handoffs_add(struct backup_base_handoffs *b, struct shard_i
     return backup_numbers_add(row->gone ? &b->deleted : &b->written, number);
 }
 
-static bool base_has(const struct backup_base_handoffs *b, uint64_t number)
+static bool full_has(const struct backup_full_handoffs *b, uint64_t number)
 {
     return backup_numbers_has(&b->written, number) && !backup_numbers_has(&b->deleted, number);
 }
 
 static void ended_record(struct backup_handoffs *h, struct backup_numbers *waiting,
-                         const struct backup_base_handoffs *b)
+                         const struct backup_full_handoffs *b)
 {
     size_t kept = 0;
     for (size_t i = 0; i < waiting->n; i++) {
-        if (base_has(b, waiting->at[i])) {
+        if (full_has(b, waiting->at[i])) {
             waiting->at[kept++] = waiting->at[i];
         } else {
             owed_record(h, (uint32_t)(waiting->at[i] & HANDOFF_SHARD_MAX));
@@ -159,8 +159,8 @@ static void ended_record(struct backup_handoffs *h, struct backup_numbers *waiti
     waiting->n = kept;
 }
 
-/* Any handoff may have ended before a shard's first base. Any base may have deliveries whose other steps are in the
- * logs of others. */
+/* Any handoff may have ended before a shard's first full backup. Any full backup may have deliveries whose other steps
+ * are in the logs of others. */
 static void others_record(struct backup_handoffs *h, struct shard_id shard, bool is_first)
 {
     pthread_mutex_lock(&h->lock);
@@ -174,8 +174,8 @@ static void others_record(struct backup_handoffs *h, struct shard_id shard, bool
     pthread_mutex_unlock(&h->lock);
 }
 
-enum err backup_handoffs_base_saved(struct backup_handoffs *h, struct shard_id shard, uint64_t began, uint64_t index,
-                                    struct backup_base_handoffs *b)
+enum err backup_handoffs_full_saved(struct backup_handoffs *h, struct shard_id shard, uint64_t began, uint64_t index,
+                                    struct backup_full_handoffs *b)
 {
     struct shard_state *s = &h->shards[shard.v];
     if (shard.v == 0) {
@@ -186,14 +186,14 @@ enum err backup_handoffs_base_saved(struct backup_handoffs *h, struct shard_id s
     ended_record(h, &s->waiting, b);
     s->has_handoffs = false;
     for (size_t i = 0; i < b->written.n; i++) {
-        const bool waits = base_has(b, b->written.at[i]);
+        const bool waits = full_has(b, b->written.at[i]);
         s->has_handoffs = s->has_handoffs || waits;
-        if (waits && !s->has_base) {
+        if (waits && !s->has_full) {
             TRY(backup_numbers_add(&s->waiting, b->written.at[i]));
         }
     }
-    others_record(h, shard, !s->has_base);
-    s->has_base = true;
+    others_record(h, shard, !s->has_full);
+    s->has_full = true;
     s->has_gap = s->first_index != 0;
     s->passes_on = s->passes_on || b->passes_on;
     backup_handoffs_log_saved(h, shard, began, index);

@@ -38,7 +38,7 @@ static void file_remove(const struct backup_output *o)
 enum err backup_output_open(const struct backup_pull *p, const struct backup_entry *after, struct backup_output *out)
 {
     const struct backup_take_config *cfg = p->run->cfg;
-    struct backup_head head = file_head_of(cfg->set, after == NULL ? BACKUP_BASE : BACKUP_LOG, p->shard);
+    struct backup_head head = file_head_of(cfg->set, after == NULL ? BACKUP_FULL : BACKUP_LOG, p->shard);
     if (after != NULL) {
         head.first = after->index + 1;
         head.term_before = after->term;
@@ -100,7 +100,7 @@ enum err backup_output_end(struct backup_output *o, uint64_t index, uint64_t ter
     const struct backup_end end = {.index = index, .term = term, .wall_ms = wall_ms, .records = o->records};
     TRY(backup_pull_explain(o->pull, o->entry.name, output_close(o, &end)));
     pthread_mutex_lock(&r->lock);
-    r->taken.bases += o->entry.kind == BACKUP_BASE;
+    r->taken.full_backups += o->entry.kind == BACKUP_FULL;
     r->taken.logs += o->entry.kind == BACKUP_LOG;
     r->taken.raw_bytes += o->raw_bytes;
     r->taken.stored_bytes += o->entry.bytes;

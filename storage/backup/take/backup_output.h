@@ -12,7 +12,7 @@ struct backup_output {
     uint64_t raw_bytes;
 };
 
-/* after: the file that a log continues; NULL for a base. */
+/* after: the file that a log continues; NULL for a full backup. */
 MUST_CHECK enum err backup_output_open(const struct backup_pull *p, const struct backup_entry *after,
                                        struct backup_output *out);
 MUST_CHECK enum err backup_output_add(struct backup_output *o, struct slice records, uint64_t n);

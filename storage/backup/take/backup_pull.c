@@ -47,23 +47,23 @@ static void cause_record(struct backup_run *r, struct backup_cause cause)
     }
 }
 
-/* --- a base --- */
+/* --- a full backup --- */
 
-/* A base shows a departure by the row that an account leaves behind. That has the time at which the account's purge
- * ended; until then the account is in the queue of purges. */
-struct base_pull {
+/* A full backup shows a departure by the row that an account leaves behind. That has the time at which the account's
+ * purge ended; until then the account is in the queue of purges. */
+struct full_pull {
     struct backup_output out;
     struct backup_numbers moved;
     struct backup_numbers purging; /* accounts, each followed by the time */
-    struct backup_base_handoffs handoffs;
+    struct backup_full_handoffs handoffs;
 };
 
-static void base_pull_fini(struct base_pull *b)
+static void full_pull_fini(struct full_pull *b)
 {
     backup_output_drop(&b->out);
     backup_numbers_fini(&b->moved);
     backup_numbers_fini(&b->purging);
-    backup_base_handoffs_fini(&b->handoffs);
+    backup_full_handoffs_fini(&b->handoffs);
 }
 
 /* A shard that is copied again shows the same departure again, which must not count twice. */
@@ -79,7 +79,7 @@ static enum err departure_record(const struct backup_pull *p, uint64_t account, 
     return record_locked(r, &r->left, account);
 }
 
-static enum err row_check(struct base_pull *b, const struct load_row *row)
+static enum err row_check(struct full_pull *b, const struct load_row *row)
 {
     struct account_row account;
     struct backup_cause cause;
@@ -87,7 +87,7 @@ static enum err row_check(struct base_pull *b, const struct load_row *row)
     if (row->letter != 'S') {
         return OK;
     }
-    TRY(backup_base_handoffs_add(&b->handoffs, b->out.pull->shard, row));
+    TRY(backup_full_handoffs_add(&b->handoffs, b->out.pull->shard, row));
     if (cross_cause_decode(row->key, row->value, &cause.shard, &cause.index)) {
         cause_record(b->out.pull->run, cause);
     }
@@ -110,7 +110,7 @@ static enum err row_check(struct base_pull *b, const struct load_row *row)
     return backup_numbers_add(&b->moved, get_be64(key + 1));
 }
 
-static enum err purges_check(struct base_pull *b)
+static enum err purges_check(struct full_pull *b)
 {
     backup_numbers_sort(&b->moved);
     for (size_t i = 0; i < b->purging.n; i += 2) {
@@ -123,7 +123,7 @@ static enum err purges_check(struct base_pull *b)
 
 static enum err rows_take(void *ctx, struct slice rows)
 {
-    struct base_pull *b = ctx;
+    struct full_pull *b = ctx;
     uint64_t n = 0;
     for (struct slice rest = rows; rest.n > 0; n++) {
         struct load_row row;
@@ -134,7 +134,7 @@ static enum err rows_take(void *ctx, struct slice rows)
 }
 
 /* A node with an older program sends broken rows instead of leaving them out. */
-static enum err batch_take(struct base_pull *b, const Pb__ReadBackupRowsResult *batch, struct slice rows)
+static enum err batch_take(struct full_pull *b, const Pb__ReadBackupRowsResult *batch, struct slice rows)
 {
     b->out.entry.left_out += batch->left_out;
     enum err e = backup_rows_sound(rows, rows_take, b, &b->out.entry.left_out);
@@ -144,17 +144,17 @@ static enum err batch_take(struct base_pull *b, const Pb__ReadBackupRowsResult *
     return e;
 }
 
-static enum err base_once(const struct backup_pull *p)
+static enum err full_once(const struct backup_pull *p)
 {
     Pb__ReadBackupRows pull = PB__READ_BACKUP_ROWS__INIT;
-    SCOPED(base_pull_fini) struct base_pull b = {.out = {.writer = NULL}};
+    SCOPED(full_pull_fini) struct full_pull b = {.out = {.writer = NULL}};
     SCOPED_BUF(rows, REPLY_BYTES_MAX);
     const uint64_t began = backup_handoffs_moment(p->run->unlogged);
     TRY(backup_output_open(p, NULL, &b.out));
     pull.copy = rng_u64(rng_system()) | 1;
     for (;;) {
         ProtobufCMessage *reply = NULL;
-        enum err e = p->link->call(p->link, p->shard, METHOD_BACKUP_ROWS, &pull.base, &reply, &rows);
+        enum err e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_ROWS, &pull.base, &reply, &rows);
         if (e == ERR_STALE) {
             return e;
         }
@@ -167,19 +167,19 @@ static enum err base_once(const struct backup_pull *p)
         if (batch->last) {
             TRY(purges_check(&b));
             TRY(backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms));
-            return backup_handoffs_base_saved(p->run->unlogged, p->shard, began, batch->index, &b.handoffs);
+            return backup_handoffs_full_saved(p->run->unlogged, p->shard, began, batch->index, &b.handoffs);
         }
     }
 }
 
-enum err backup_pull_base(const struct backup_pull *p)
+enum err backup_pull_full(const struct backup_pull *p)
 {
-    enum err e = base_once(p);
+    enum err e = full_once(p);
     if (p->run->cfg->dir == NULL) {
         return backup_pull_explain(p, "its copy ended before its time", e);
     }
     for (int i = 1; e == ERR_STALE && i < ATTEMPTS; i++) {
-        e = base_once(p);
+        e = full_once(p);
     }
     return backup_pull_explain(p, "its copy ended before its time, again and again", e);
 }
@@ -276,10 +276,10 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
 static enum err log_call(const struct backup_pull *p, const Pb__ReadBackupLog *pull, ProtobufCMessage **out_reply,
                          struct buf *attach)
 {
-    enum err e = p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+    enum err e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
     for (int i = 0; e == ERR_CORRUPT && i < REPAIR_PAUSES; i++) {
-        p->link->pause(p->link);
-        e = p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+        p->connection->pause(p->connection);
+        e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
     }
     return e;
 }
@@ -432,7 +432,7 @@ enum err backup_pull_absence(const struct backup_pull *p, uint64_t until_ms)
     SCOPED(backup_output_drop) struct backup_output out = {.writer = NULL};
     TRY(backup_output_open(p, NULL, &out));
     TRY(backup_output_end(&out, 1, 1, 0));
-    const struct backup_entry base = out.entry;
-    TRY(backup_output_open(p, &base, &out));
+    const struct backup_entry full = out.entry;
+    TRY(backup_output_open(p, &full, &out));
     return backup_output_end(&out, 1, 1, until_ms);
 }

@@ -16,7 +16,7 @@ struct backup_run {
     pthread_mutex_t lock;        /* for the set, and for what follows */
     struct backup_taken taken;
     struct backup_numbers left;     /* accounts that have left a shard, as the new files show */
-    struct backup_numbers shown;    /* the departures that bases have shown, each by a number of its own */
+    struct backup_numbers shown;    /* the departures that full backups have shown, each by a number of its own */
     struct backup_numbers handoffs; /* the other steps of the handoffs in the new files, each by a number */
     uint64_t *causes;               /* by shard: its last entry that is the cause of one in the new files; 0: none */
 };
@@ -24,7 +24,7 @@ struct backup_run {
 /* The work on one shard. */
 struct backup_pull {
     struct backup_run *run;
-    const struct backup_link *link;
+    const struct backup_connection *connection;
     struct shard_id shard;
     struct buf *why;
 };
@@ -33,7 +33,7 @@ struct backup_pull {
 bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out);
 /* The shard's state. If the copy breaks off (another leader, too many writes meanwhile), it is begun again, a few
  * times. */
-MUST_CHECK enum err backup_pull_base(const struct backup_pull *p);
+MUST_CHECK enum err backup_pull_full(const struct backup_pull *p);
 /* Saves what the shard's log has after its last file. With an error nothing is added. ERR_NOTFOUND: there is no file,
  * or the log does not reach back to it. ERR_STALE: the log is of another history. ERR_CORRUPT: an entry is damaged, and
  * was not repaired within seconds. These three leave `why` alone. */

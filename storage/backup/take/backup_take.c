@@ -9,16 +9,16 @@
 #include "storage/backup/take/backup_pull.h"
 
 #define ROUNDS_MAX 20
-#define CATCH_UPS_MAX 4 /* each may cost a base of every shard whose log is too short */
+#define CATCH_UPS_MAX 4 /* each may cost a full backup of every shard whose log is too short */
 
 struct taking {
     struct backup_run run;
-    const struct backup_link *link;
+    const struct backup_connection *connection;
     struct buf *why;
     uint64_t absent_ms;             /* until then the cluster had no more shards than the backup knew */
     struct backup_numbers left;     /* the accounts whose arrivals this round looks for */
     struct backup_numbers handoffs; /* and the steps of handoffs */
-    enum err *gaps;                 /* by shard: why it needs a base; OK: it does not */
+    enum err *gaps;                 /* by shard: why it needs a full backup; OK: it does not */
 };
 
 static const struct shard_id directory = {0};
@@ -44,7 +44,7 @@ static bool is_asked_for(const struct taking *t, struct shard_id shard)
     return t->run.cfg->wanted == NULL || t->run.cfg->wanted(t->run.cfg->ctx, shard);
 }
 
-/* What became of a log that is saved, but whose base is to be renewed. */
+/* What became of a log that is saved, but whose full backup is to be renewed. */
 #define GAP_RENEWED ERR_EXISTS
 
 static bool is_gap(enum err e)
@@ -76,23 +76,23 @@ static enum err log_before_renewal(const struct backup_pull *p)
 }
 
 /* e: what became of the log. */
-static enum err base_after_gap(const struct backup_pull *p, enum err e)
+static enum err full_after_gap(const struct backup_pull *p, enum err e)
 {
     const struct backup_take_config *cfg = p->run->cfg;
     struct backup_entry tip;
     if (!is_gap(e)) {
         return e;
     }
-    if (cfg->new_base != NULL && backup_pull_tip(p, &tip)) {
-        cfg->new_base(cfg->ctx, p->shard, gap_text(e));
+    if (cfg->new_full != NULL && backup_pull_tip(p, &tip)) {
+        cfg->new_full(cfg->ctx, p->shard, gap_text(e));
     }
-    return backup_pull_base(p);
+    return backup_pull_full(p);
 }
 
-static enum err step_first(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_first(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     if (!is_asked_for(t, shard)) {
         return OK;
     }
@@ -103,14 +103,14 @@ static enum err step_first(const struct backup_link *l, struct shard_id shard, v
     return t->gaps[shard.v];
 }
 
-static enum err step_base(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_full(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
-    return base_after_gap(&p, t->gaps[shard.v]);
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
+    return full_after_gap(&p, t->gaps[shard.v]);
 }
 
-/* e: what became of the log. Whether a gap needs a new base is decided later. */
+/* e: what became of the log. Whether a gap needs a new full backup is decided later. */
 static enum err gap_record(const struct backup_pull *p, enum err e)
 {
     struct backup_entry tip;
@@ -123,10 +123,10 @@ static enum err gap_record(const struct backup_pull *p, enum err e)
     return OK;
 }
 
-static enum err step_behind_base(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_behind_full(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     return gap_record(&p, backup_pull_log(&p));
 }
 
@@ -137,55 +137,55 @@ static bool is_due(struct taking *t, struct shard_id shard)
     return backup_handoffs_is_due(t->run.unlogged, shard) && backup_pull_tip(&p, &tip);
 }
 
-static enum err step_due_log(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_due_log(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     const enum err e = is_due(t, shard) ? backup_pull_log(&p) : OK;
     TRY(gap_record(&p, e));
     t->gaps[shard.v] = is_due(t, shard) ? e : OK;
     return OK;
 }
 
-static enum err step_added(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_added(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     TRY(backup_pull_absence(&p, t->absent_ms));
-    return base_after_gap(&p, backup_pull_log(&p));
+    return full_after_gap(&p, backup_pull_log(&p));
 }
 
-static enum err step_arrivals(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_arrivals(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     struct backup_entry tip;
     if (!backup_pull_tip(&p, &tip)) {
         return OK;
     }
-    return base_after_gap(&p, backup_pull_arrivals(&p, &t->left));
+    return full_after_gap(&p, backup_pull_arrivals(&p, &t->left));
 }
 
-static enum err step_handoffs(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_handoffs(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     return gap_record(&p, backup_pull_handoffs(&p, &t->handoffs));
 }
 
-static enum err step_causes(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_causes(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
-    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     pthread_mutex_lock(&t->run.lock);
     const uint64_t index = t->run.causes[shard.v];
     t->run.causes[shard.v] = 0;
     pthread_mutex_unlock(&t->run.lock);
-    return base_after_gap(&p, backup_pull_until(&p, index));
+    return full_after_gap(&p, backup_pull_until(&p, index));
 }
 
 /* Forwarding rows stay for good, and few are ever used. Without an answer the doubt remains. */
-static enum err step_passed_on(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+static enum err step_passed_on(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
     const Pb__ReadHandoffsEnded question = PB__READ_HANDOFFS_ENDED__INIT;
@@ -206,16 +206,17 @@ static enum err shards_step(struct taking *t, uint32_t first, backup_step step)
 {
     const struct backup_take_config *cfg = t->run.cfg;
     if (cfg->dir == NULL) {
-        return backup_each_in_order(t->link, first, cfg->set->shards, step, t, t->why);
+        return backup_each_in_order(t->connection, first, cfg->set->shards, step, t, t->why);
     }
-    return t->link->each(t->link, first, cfg->set->shards, step, t, t->why);
+    return t->connection->each(t->connection, first, cfg->set->shards, step, t, t->why);
 }
 
-/* No log is read beside a base, so a log that follows a base in the manifest has all that happened before it. */
+/* No log is read beside a full backup, so a log that follows a full backup in the manifest has all that happened before
+ * it. */
 static enum err shards_take(struct taking *t, uint32_t first)
 {
     TRY(shards_step(t, first, step_first));
-    return shards_step(t, first, step_base);
+    return shards_step(t, first, step_full);
 }
 
 /* A backup of some shards without the directory is no cluster's, and gets only what was asked for. */
@@ -229,7 +230,7 @@ static enum err added_take(struct taking *t, bool *out_any)
     struct backup_set *set = t->run.cfg->set;
     const uint32_t known = set->shards;
     uint32_t shards;
-    TRY(t->link->shards(t->link, &shards));
+    TRY(t->connection->shards(t->connection, &shards));
     *out_any = shards > known;
     if (!*out_any) {
         return OK;
@@ -294,7 +295,7 @@ static bool causes_are_missing(const struct taking *t)
  * rows and entries. */
 static enum err rounds_close(struct taking *t)
 {
-    const struct backup_pull p = {.run = &t->run, .link = t->link, .shard = directory, .why = t->why};
+    const struct backup_pull p = {.run = &t->run, .connection = t->connection, .shard = directory, .why = t->why};
     bool directory_due = has_directory(t);
     for (int round = 0; round < ROUNDS_MAX; round++) {
         bool added;
@@ -310,7 +311,7 @@ static enum err rounds_close(struct taking *t)
             TRY(shards_step(t, 1, step_causes));
         } else if (directory_due) {
             directory_due = false;
-            TRY(base_after_gap(&p, log_before_renewal(&p)));
+            TRY(full_after_gap(&p, log_before_renewal(&p)));
         } else {
             return OK;
         }
@@ -342,7 +343,7 @@ static bool is_whole(const struct taking *t)
     return true;
 }
 
-/* A whole run has all that an earlier one may lack. So where the logs are held, a second one follows instead of the
+/* A whole run has all that an earlier one may lack. So where the logs are pinned, a second one follows instead of the
  * warnings. */
 static void doubts_tell(struct taking *t, bool *out_again)
 {
@@ -360,7 +361,7 @@ static void doubts_tell(struct taking *t, bool *out_again)
             continue;
         }
         cfg->set->unsure = true;
-        *out_again = whole && cfg->logs_held;
+        *out_again = whole && cfg->logs_pinned;
         if (!*out_again && cfg->unsure != NULL) {
             cfg->unsure(cfg->ctx, shard, reason);
         }
@@ -372,7 +373,7 @@ static enum err shards_catch_up(struct taking *t)
 {
     for (int i = 0; i < CATCH_UPS_MAX && any_is_due(t); i++) {
         TRY(shards_step(t, 1, step_due_log));
-        TRY(shards_step(t, 1, step_base));
+        TRY(shards_step(t, 1, step_full));
         TRY(rounds_close(t));
     }
     return OK;
@@ -394,11 +395,11 @@ static void times_find(struct taking *t)
     t->run.recent_ms = u64_minus(oldest_ms, BACKUP_CLOCKS_MS);
 }
 
-/* The logs behind the bases let all shards end at nearly the same time. */
-static enum err run_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *io,
-                         bool *out_again, struct buf *why)
+/* The logs behind the full backups let all shards end at nearly the same time. */
+static enum err run_take(const struct backup_connection *l, const struct backup_take_config *cfg,
+                         struct backup_taken *io, bool *out_again, struct buf *why)
 {
-    SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg, .taken = *io}, .link = l, .why = why};
+    SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg, .taken = *io}, .connection = l, .why = why};
     pthread_mutex_init(&t.run.lock, NULL);
     if (cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
         return EXPLAIN(why, ERR_LIMIT, "%s: a backup has at most %d files: begin a new one", cfg->dir,
@@ -412,8 +413,8 @@ static enum err run_take(const struct backup_link *l, const struct backup_take_c
     }
     times_find(&t);
     TRY(shards_take(&t, cfg->incremental ? 1 : 0));
-    if (!cfg->incremental || t.run.taken.bases > io->bases) {
-        TRY(shards_step(&t, 1, step_behind_base));
+    if (!cfg->incremental || t.run.taken.full_backups > io->full_backups) {
+        TRY(shards_step(&t, 1, step_behind_full));
     }
     TRY(rounds_close(&t));
     if (has_directory(&t)) {
@@ -425,16 +426,16 @@ static enum err run_take(const struct backup_link *l, const struct backup_take_c
     return OK;
 }
 
-enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
+enum err backup_take(const struct backup_connection *l, const struct backup_take_config *cfg, struct backup_taken *out,
                      struct buf *why)
 {
     struct backup_take_config second = *cfg;
-    struct backup_taken taken = {.bases = 0};
+    struct backup_taken taken = {.full_backups = 0};
     bool again = false;
     TRY(run_take(l, cfg, &taken, &again, why));
     if (again) {
         second.incremental = true;
-        second.logs_held = false;
+        second.logs_pinned = false;
         TRY(run_take(l, &second, &taken, &again, why));
     }
     *out = taken;

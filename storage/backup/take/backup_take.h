@@ -2,7 +2,7 @@
  * order). The caller writes the manifest. */
 #pragma once
 
-#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_connection.h"
 #include "storage/backup/backup_set.h"
 
 struct backup_take_config {
@@ -10,30 +10,30 @@ struct backup_take_config {
     const char *dir;        /* NULL: the files go to stream_fd, one after the other */
     int stream_fd;
     bool incremental;
-    bool logs_held;   /* the nodes keep their logs meanwhile, so a gap is unlikely to come twice */
+    bool logs_pinned; /* the nodes keep their logs meanwhile, so a gap is unlikely to come twice */
     uint64_t wall_ms; /* now */
     uint32_t level;   /* the cluster's, when the run begins */
     void *ctx;
     /* NULL: all shards are. Others are added to where the backup would not be whole without that. Any thread. */
     bool (*wanted)(void *ctx, struct shard_id shard);
-    /* Whether the shard gets a new base behind its log, since the last one lacks rows that may be there again. It must
-     * be true only once for a shard. May be NULL. Any thread. */
+    /* Whether the shard gets a new full backup behind its log, since the last one lacks rows that may be there again.
+     * It must be true only once for a shard. May be NULL. Any thread. */
     bool (*renews)(void *ctx, struct shard_id shard);
     /* Tells why a shard's log is not enough. May be NULL. Any thread. */
-    void (*new_base)(void *ctx, struct shard_id shard, const char *reason);
+    void (*new_full)(void *ctx, struct shard_id shard, const char *reason);
     /* The shard's log was too short to make sure that a restore of this run has each handoff once. The set is
      * then unsure, until a run of all its shards is not. May be NULL. */
     void (*unsure)(void *ctx, struct shard_id shard, const char *reason);
 };
 
 struct backup_taken {
-    uint64_t bases, logs;
+    uint64_t full_backups, logs;
     uint64_t raw_bytes, stored_bytes;
 };
 
 /* With an error the set may have some new files, and must not be saved. ERR_FULL, ERR_IO, ERR_LIMIT (files), ERR_STALE
- * (the cluster changes faster than it is saved), and errors of the link. */
-MUST_CHECK enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg,
+ * (the cluster changes faster than it is saved), and errors of the connection. */
+MUST_CHECK enum err backup_take(const struct backup_connection *l, const struct backup_take_config *cfg,
                                 struct backup_taken *out, struct buf *why);
 /* Writes the manifest as a stream's last file. */
 MUST_CHECK enum err backup_take_stream_end(const struct backup_take_config *cfg);

@@ -9,10 +9,10 @@ static enum err backup_hold_run(struct read_context *rc, const ProtobufCMessage 
     Pb__ReadBackupHoldResult answer = PB__READ_BACKUP_HOLD_RESULT__INIT;
     struct node_facts facts = {0};
     (void)attach;
-    if (rc->node == NULL || rc->node->logs_hold == NULL) {
+    if (rc->node == NULL || rc->node->logs_pin == NULL) {
         return ERR_UNSUPPORTED;
     }
-    TRY(rc->node->logs_hold(rc->node->ctx, req->run, req->hold_ms));
+    TRY(rc->node->logs_pin(rc->node->ctx, req->run, req->pin_ms));
     rc->node->facts(rc->node->ctx, &facts);
     answer.short_of_space = facts.logs_cut;
     return pb_pack(&answer.base, meta);

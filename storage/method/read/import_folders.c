@@ -7,7 +7,7 @@
 #include "storage/mailbox/tree.h"
 #include "storage/method/read.h"
 
-#define FOLDER_NUMBERS_BYTES 80 /* at least what an ImportedFolder takes beside its name and its stamp */
+#define FOLDER_NUMBERS_BYTES 80 /* at least what an ImportedFolder takes beside its name and its change token */
 #define PAGE_BYTES (REPLY_BYTES_MAX - 2 * (IMPORTED_ROW_BYTES_MAX + FOLDER_NUMBERS_BYTES)) /* one more, and `next` */
 #define PAGE_FOLDERS_MAX (PAGE_BYTES / FOLDER_NUMBERS_BYTES + 1)
 #define LATE_POSITION_BYTES 8
@@ -34,26 +34,26 @@ static bool listing_is_full(const struct listing *l)
     return l->bytes >= PAGE_BYTES;
 }
 
-static enum err listing_add(struct listing *l, struct slice name, struct slice stamp, Pb__ImportedFolder *f)
+static enum err listing_add(struct listing *l, struct slice name, struct slice change_token, Pb__ImportedFolder *f)
 {
     f->name = arena_slice_str(l->arena, name);
-    f->stamp = pb_bytes(slice_make(arena_slice_str(l->arena, stamp), stamp.n));
+    f->change_token = pb_bytes(slice_make(arena_slice_str(l->arena, change_token), change_token.n));
     Pb__ImportedFolder *added = arena_dup(l->arena, f, sizeof(*f));
-    if (f->name == NULL || f->stamp.data == NULL || added == NULL) {
+    if (f->name == NULL || f->change_token.data == NULL || added == NULL) {
         return ERR_NOMEM;
     }
     l->answer.folders[l->answer.n_folders++] = added;
-    l->bytes += name.n + stamp.n + FOLDER_NUMBERS_BYTES;
+    l->bytes += name.n + change_token.n + FOLDER_NUMBERS_BYTES;
     return OK;
 }
 
 static enum err list_folder(struct listing *l, const struct tree_item *item)
 {
     Pb__ImportedFolder f = PB__IMPORTED_FOLDER__INIT;
-    struct imported_folder imported = {.stamp = slice_str("")};
+    struct imported_folder imported = {.change_token = slice_str("")};
     struct mailbox_row row;
     if (item->entry.mailbox == 0) {
-        return listing_add(l, item->path, imported.stamp, &f);
+        return listing_add(l, item->path, imported.change_token, &f);
     }
     TRY(store_required(mailbox_get_live(&l->store, l->account, item->entry.mailbox, &row)));
     f.mailbox = item->entry.mailbox;
@@ -67,7 +67,7 @@ static enum err list_folder(struct listing *l, const struct tree_item *item)
         TRY(store_required(imported_get(&l->store, l->account, id, &l->row, &imported)));
         f.base_modseq = row.created_modseq;
     }
-    return listing_add(l, item->path, imported.stamp, &f);
+    return listing_add(l, item->path, imported.change_token, &f);
 }
 
 /* A page begins behind a name. */
@@ -111,7 +111,7 @@ static enum err list_late(struct listing *l, struct slice after, uint8_t next[LA
         TRY(store_required(imported_get(&l->store, l->account, at, &l->row, &imported)));
         f.uidvalidity = at.uidvalidity;
         f.uidnext = imported.mark;
-        TRY(listing_add(l, imported.name, imported.stamp, &f));
+        TRY(listing_add(l, imported.name, imported.change_token, &f));
     }
     put_le32(next, at.uidvalidity);
     put_le32(next + 4, at.mailbox);

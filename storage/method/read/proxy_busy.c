@@ -1,4 +1,4 @@
-/* ReadProxyBusy: which held accounts may still have a proxied session. ERR_LIMIT. */
+/* ReadProxyBusy: which frozen accounts may still have a proxied session. ERR_LIMIT. */
 #include "proto/base/scope.h"
 #include "proto/mail/proxy.h"
 #include "proto/schema/proxy.pb-c.h"
@@ -21,7 +21,7 @@ static enum err account_sort(struct read_context *rc, struct account_id a, Pb__R
     }
     TRY(e);
     TRY(remote_get(&s, a, rc->wall_ms, &arena, &remote));
-    if (remote == NULL || !remote->held ||
+    if (remote == NULL || !remote->frozen ||
         proxy_table_busy(rc->proxies, rc->shard, (struct proxy_account){a, row.secret_version}, rc->now_ms)) {
         answer->busy[answer->n_busy++] = a.v;
     }

@@ -18,7 +18,7 @@ static enum err lease_grant(struct read_context *rc, const Pb__ProxyLease *lease
     SCOPED_ARENA(arena, ROW_ARENA_BYTES);
     TRY(account_get_live(&s, a, &row));
     TRY(remote_get(&s, a, rc->wall_ms, &arena, &remote));
-    if (remote == NULL || !remote->remote || remote->held) {
+    if (remote == NULL || !remote->remote || remote->frozen) {
         return ERR_PERM;
     }
     return proxy_table_grant(rc->proxies, (struct proxy_account){a, row.secret_version}, lease->id, rc->now_ms);

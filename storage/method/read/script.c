@@ -1,6 +1,6 @@
 /* ReadScript: a piece of a Sieve script's program or text. Each delivery to an account with scripts asks for the
  * active one, mostly only to hear that its version is the same. That reads a few rows. ERR_LOCKED: the active program
- * of a remote or held account is asked for. */
+ * of a remote or frozen account is asked for. */
 #include "storage/mailbox/script.h"
 
 #include "proto/base/minmax.h"

@@ -44,7 +44,7 @@ struct node_table {
 static bool is_newer(const struct tables *t)
 {
     for (size_t i = 0; i < t->n; i++) {
-        if (t->rows[i].stamp == t->version && t->rows[i].kind != PB__TABLE_KIND__TABLE_FACTS) {
+        if (t->rows[i].seq == t->version && t->rows[i].kind != PB__TABLE_KIND__TABLE_FACTS) {
             return true;
         }
     }

@@ -1,5 +1,5 @@
-/* What a node tells in its map, in the order of its last change. Each change gets the next stamp, so a caller that
- * names the last stamp that it has seen costs only what has changed since. */
+/* What a node tells in its map, in the order of its last change. Each change gets the next sequence number, so a caller
+ * that names the last sequence number that it has seen costs only what has changed since. */
 #pragma once
 
 #include <stdint.h>
@@ -11,20 +11,20 @@ enum change_kind { CHANGE_LEADER, CHANGE_STATE, CHANGE_HEALTH, CHANGE_KINDS };
 /* A member of what changes. All zero: that has never changed. */
 struct change {
     struct list node;
-    uint64_t stamp;
+    uint64_t seq;
     enum change_kind kind;
 };
 
 struct changes {
     struct list all;
-    uint64_t stamp;
+    uint64_t seq;
 };
 
 static inline void change_forget(struct change *c)
 {
-    if (c->stamp != 0) {
+    if (c->seq != 0) {
         list_remove(&c->node);
-        c->stamp = 0;
+        c->seq = 0;
     }
 }
 
@@ -32,15 +32,15 @@ static inline void change_append(struct changes *changes, struct change *c, enum
 {
     change_forget(c);
     c->kind = kind;
-    c->stamp = ++changes->stamp;
+    c->seq = ++changes->seq;
     list_push_back(&changes->all, &c->node);
 }
 
-/* The first change behind a stamp; &changes->all if there is none. */
-static inline struct list *changes_since(struct changes *changes, uint64_t stamp)
+/* The first change behind a sequence number; &changes->all if there is none. */
+static inline struct list *changes_since(struct changes *changes, uint64_t seq)
 {
     struct list *it = changes->all.prev;
-    while (it != &changes->all && LIST_ENTRY(it, struct change, node)->stamp > stamp) {
+    while (it != &changes->all && LIST_ENTRY(it, struct change, node)->seq > seq) {
         it = it->prev;
     }
     return it->next;

@@ -62,7 +62,7 @@ struct pending_request {
     bool due;
     bool busy;
     uint64_t run; /* of its last answer */
-    uint64_t stamp;
+    uint64_t seq;
     uint64_t tables_version;
 };
 

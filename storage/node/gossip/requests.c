@@ -65,7 +65,7 @@ static void changes_request(struct gossip *x, const struct tables *have, struct 
 {
     request_init(x, m->id, out);
     out->since.run = m->pending_request.run;
-    out->since.stamp = m->pending_request.stamp;
+    out->since.seq = m->pending_request.seq;
     out->since.leaders = true;
     out->since.node_health = true;
     if (m->pending_request.tables_version < have->version && !m->watch.older) { /* it may know of no other node */
@@ -141,10 +141,10 @@ static void changes_take(struct gossip *x, struct tables *have, struct member *m
 {
     leaders_take(x, changes);
     if (node_health_take(x, changes) == OK) { /* otherwise they are asked for again */
-        const bool advanced = changes->run != m->pending_request.run || changes->stamp > m->pending_request.stamp;
+        const bool advanced = changes->run != m->pending_request.run || changes->seq > m->pending_request.seq;
         m->pending_request.due = m->pending_request.due || (changes->more && advanced);
         m->pending_request.run = changes->run;
-        m->pending_request.stamp = changes->stamp;
+        m->pending_request.seq = changes->seq;
     }
     m->watch.misses_us = changes->misses_requester;
     m->pending_request.tables_version = changes->tables_version;

@@ -41,12 +41,12 @@ static void page_measure(struct gossip *x, const Pb__MapSince *since, struct pag
     size_t bytes = 0;
     out->run = x->cfg.run;
     if (since->run == x->cfg.run) {
-        out->stamp = since->stamp;
+        out->seq = since->seq;
     }
-    p->first = any ? changes_since(&x->changes, out->stamp) : all;
+    p->first = any ? changes_since(&x->changes, out->seq) : all;
     for (p->end = p->first; p->end != all && bytes < x->cfg.page_bytes; p->end = p->end->next) {
         struct change *c = LIST_ENTRY(p->end, struct change, node);
-        out->stamp = c->stamp;
+        out->seq = c->seq;
         if (p->wanted[c->kind]) {
             p->counts[c->kind]++;
             bytes += change_bytes(c);

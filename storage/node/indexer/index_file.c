@@ -11,10 +11,10 @@
 #include "storage/kv/kv_cache.h"
 
 /* The row: le32 version, cluster(16), le64 node, le64 swept_ms. Its key is of no form that storage/text uses. */
-#define STAMP_KEY "owner"
-#define STAMP_VERSION 1
-#define STAMP_OWNER_BYTES 28
-#define STAMP_BYTES 36
+#define HEADER_KEY "owner"
+#define HEADER_VERSION 1
+#define HEADER_OWNER_BYTES 28
+#define HEADER_BYTES 36
 
 METRIC_COUNTER(metric_deleted, "pillarbox_index_deletions_total", "Times that the whole full-text index was given up");
 
@@ -67,42 +67,42 @@ void index_file_delete(struct index_file *f, const char *reason)
 
 /* --- whose it is --- */
 
-static void stamp_encode(const struct index_file *f, uint8_t out[STAMP_BYTES])
+static void header_encode(const struct index_file *f, uint8_t out[HEADER_BYTES])
 {
-    put_le32(out, STAMP_VERSION);
+    put_le32(out, HEADER_VERSION);
     memcpy(out + 4, f->host->cluster.b, 16);
     put_le64(out + 20, f->host->self.v);
-    put_le64(out + STAMP_OWNER_BYTES, f->swept_ms);
+    put_le64(out + HEADER_OWNER_BYTES, f->swept_ms);
 }
 
-static enum err stamp_put(const struct index_file *f, struct kv *kv)
+static enum err header_put(const struct index_file *f, struct kv *kv)
 {
-    uint8_t stamp[STAMP_BYTES];
+    uint8_t header[HEADER_BYTES];
     SCOPED_TXN(t);
-    stamp_encode(f, stamp);
+    header_encode(f, header);
     TRY(kv_begin(kv, true, &t));
-    TRY(kv_put(t, slice_str(STAMP_KEY), slice_make(stamp, sizeof(stamp))));
+    TRY(kv_put(t, slice_str(HEADER_KEY), slice_make(header, sizeof(header))));
     return kv_commit(kv_txn_take(&t));
 }
 
-static enum err stamp_check(struct index_file *f, struct kv *kv, struct buf *why)
+static enum err header_check(struct index_file *f, struct kv *kv, struct buf *why)
 {
-    uint8_t want[STAMP_BYTES];
+    uint8_t want[HEADER_BYTES];
     struct slice have;
     SCOPED_TXN(t);
-    stamp_encode(f, want);
+    header_encode(f, want);
     TRY(kv_begin(kv, false, &t));
-    if (kv_get(t, slice_str(STAMP_KEY), &have) != OK || have.n != STAMP_BYTES ||
-        memcmp(have.p, want, STAMP_OWNER_BYTES) != 0) {
+    if (kv_get(t, slice_str(HEADER_KEY), &have) != OK || have.n != HEADER_BYTES ||
+        memcmp(have.p, want, HEADER_OWNER_BYTES) != 0) {
         return EXPLAIN(why, ERR_CORRUPT, "%s: it is of another store or of another version", f->path);
     }
-    f->swept_ms = get_le64(have.p + STAMP_OWNER_BYTES);
+    f->swept_ms = get_le64(have.p + HEADER_OWNER_BYTES);
     return OK;
 }
 
 enum err index_file_save(struct index_file *f)
 {
-    return stamp_put(f, f->kv);
+    return header_put(f, f->kv);
 }
 
 /* --- opening --- */
@@ -114,7 +114,7 @@ static enum err file_open(struct index_file *f, const bool *stop, struct buf *wh
     bool is_new = access(f->path, F_OK) != 0;
     TRY(kv_cache_open(&cfg, &kv, why));
     f->swept_ms = clock_wall_ms(f->host->clock);
-    enum err e = is_new ? stamp_put(f, kv) : stamp_check(f, kv, why);
+    enum err e = is_new ? header_put(f, kv) : header_check(f, kv, why);
     if (e != OK) {
         const char *broken = kv_cache_broken(kv);
         kv_close(kv);

@@ -19,7 +19,7 @@
 #define SCRUB "node.scrub"
 #define STAMPS "node.stamps"
 #define RELAYS "node.relays"
-#define HOLD "node.hold"
+#define LOG_PIN "node.hold"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
@@ -435,18 +435,18 @@ enum err node_dir_relays_put(const char *path, struct slice bytes)
     return bytes_put(path, RELAYS, RELAYS ".new", bytes);
 }
 
-bool node_dir_hold_get(const char *path)
+bool node_dir_log_pin_get(const char *path)
 {
-    return dir_has(path, HOLD);
+    return dir_has(path, LOG_PIN);
 }
 
-void node_dir_hold_put(const char *path, bool held)
+void node_dir_log_pin_put(const char *path, bool pinned)
 {
     char file[PATH_BYTES_MAX];
-    if (path_join(file, path, HOLD) != OK || held == dir_has(path, HOLD)) {
+    if (path_join(file, path, LOG_PIN) != OK || pinned == dir_has(path, LOG_PIN)) {
         return;
     }
-    if (held) {
+    if (pinned) {
         (void)!synced_write(file, "", 0);
     } else {
         (void)unlink(file);
@@ -464,7 +464,7 @@ static bool is_of_node(const char *name)
     const struct slice s = slice_str(name);
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
-           slice_eq_str(s, "node.returned") || slice_eq_str(s, HOLD) || slice_istarts_with(s, TABLES) ||
+           slice_eq_str(s, "node.returned") || slice_eq_str(s, LOG_PIN) || slice_istarts_with(s, TABLES) ||
            slice_istarts_with(s, SCRUB) || slice_istarts_with(s, STAMPS);
 }
 

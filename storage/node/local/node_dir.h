@@ -67,10 +67,10 @@ MUST_CHECK enum err node_dir_stamps_put(const char *path, struct slice bytes);
 /* The same for `node.relays` (jobs/scheduler/relay_hosts_thread.h). */
 MUST_CHECK enum err node_dir_relays_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
-/* The empty file `node.hold` says that a backup held the logs when the node last ran. A failure to change it is
+/* The empty file `node.hold` says that a backup pinned the logs when the node last ran. A failure to change it is
  * ignored. */
-bool node_dir_hold_get(const char *path);
-void node_dir_hold_put(const char *path, bool held);
+bool node_dir_log_pin_get(const char *path);
+void node_dir_log_pin_put(const char *path, bool pinned);
 /* Replaces the file of that name, which is whole or as it was after a crash. ERR_IO, ERR_LIMIT. */
 MUST_CHECK enum err node_dir_text_put(const char *path, const char *name, const char *text);
 /* Whether it has a store, or a restore has begun to make one. */

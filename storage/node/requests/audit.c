@@ -12,7 +12,7 @@
 #include "proto/message/utf8.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/audit.pb-c.h"
-#include "storage/apply/audit_stamp.h"
+#include "storage/apply/audit_prefix.h"
 #include "proto/base/scope.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
@@ -47,8 +47,8 @@ struct audit {
 struct pending {
     struct audit *audit;
     struct arena arena;
-    Pb__Audit *words;   /* NULL: it came without */
-    struct buf stamped; /* the request with its stamp */
+    Pb__Audit *words;    /* NULL: it came without */
+    struct buf prefixed; /* the request with its prefix */
     size_t promised_bytes;
     char user[CLAIM_BYTES]; /* the name of the peer's uid */
 };
@@ -184,7 +184,7 @@ static void lines_write(const struct pending *p, const struct rpc_request *r, en
     }
 }
 
-/* --- stamps --- */
+/* --- prefixes --- */
 
 /* The text lies in the arena, unless it is empty. */
 static void text_cut(char *text, size_t bytes_max)
@@ -232,7 +232,7 @@ static enum err words_to_store(struct pending *p, const struct rpc_request *r, s
 }
 
 /* A chunk is no entry of apply's, and a restore replaces all rows of its shard. */
-static bool gets_stamp(const struct pending *p, unsigned method)
+static bool gets_prefix(const struct pending *p, unsigned method)
 {
     if (!method_info(method)->write || method == METHOD_STAGE_CHUNK || method == METHOD_RESTORE ||
         node_table_level(p->audit->cluster->table) < LEVEL_AUDIT) {
@@ -249,28 +249,28 @@ static const char *peer_name(const struct pending *p, const struct rpc_peer *pee
     return p->user[0] != '\0' ? p->user : peer->address;
 }
 
-static enum err stamp_put(struct pending *p, struct rpc_request *r, struct slice packed_words)
+static enum err prefix_put(struct pending *p, struct rpc_request *r, struct slice packed_words)
 {
-    Pb__AuditStamped front = PB__AUDIT_STAMPED__INIT;
-    Pb__AuditStamp stamp = PB__AUDIT_STAMP__INIT;
-    TRY(words_to_store(p, r, packed_words, &stamp.audit));
-    stamp.peer = (char *)(uintptr_t)peer_name(p, r->peer);
-    stamp.keep_bytes = p->audit->cluster->node->audit_bytes;
-    front.stamp = &stamp;
-    TRY(pb_pack(&front.base, &p->stamped));
-    TRY(buf_append_slice(&p->stamped, r->meta));
-    r->meta = buf_slice(&p->stamped);
+    Pb__AuditPrefixed front = PB__AUDIT_PREFIXED__INIT;
+    Pb__AuditPrefix prefix = PB__AUDIT_PREFIX__INIT;
+    TRY(words_to_store(p, r, packed_words, &prefix.audit));
+    prefix.peer = (char *)(uintptr_t)peer_name(p, r->peer);
+    prefix.keep_bytes = p->audit->cluster->node->audit_bytes;
+    front.prefix = &prefix;
+    TRY(pb_pack(&front.base, &p->prefixed));
+    TRY(buf_append_slice(&p->prefixed, r->meta));
+    r->meta = buf_slice(&p->prefixed);
     return OK;
 }
 
-/* Only a node passes a stamp on. Without TLS nothing tells a node from another caller. */
-static bool has_false_stamp(const struct rpc_request *r)
+/* Only a node passes a prefix on. Without TLS nothing tells a node from another caller. */
+static bool has_false_prefix(const struct rpc_request *r)
 {
     struct slice request = r->meta;
-    struct slice stamp;
+    struct slice prefix;
     const bool of_node = !r->head.forward && (r->caller == RPC_CALLER_NODE || r->caller == RPC_CALLER_ANYBODY ||
                                               r->caller == RPC_CALLER_LOCAL);
-    return !of_node && audit_stamp_split(&request, &stamp);
+    return !of_node && audit_prefix_split(&request, &prefix);
 }
 
 /* --- requests --- */
@@ -279,7 +279,7 @@ static void pending_free(struct pending *p)
 {
     (void)__atomic_sub_fetch(&p->audit->promised_bytes, p->promised_bytes, __ATOMIC_RELAXED);
     arena_fini(&p->arena);
-    buf_fini(&p->stamped);
+    buf_fini(&p->prefixed);
     mem_free(p);
 }
 
@@ -357,14 +357,14 @@ static enum err request_prepare(struct pending *p, struct rpc_request *r)
     if (has_words(r->meta)) {
         TRY(words_take(p, r, &packed));
     }
-    if (has_false_stamp(r)) {
+    if (has_false_prefix(r)) {
         return ERR_PERM;
     }
     user_find(r->peer, p->user);
-    if (!gets_stamp(p, r->head.method)) {
+    if (!gets_prefix(p, r->head.method)) {
         return OK;
     }
-    return stamp_put(p, r, packed);
+    return prefix_put(p, r, packed);
 }
 
 /* The API notes how its jobs stand every few seconds. What they change has lines of its own. */
@@ -394,7 +394,7 @@ static bool is_audited(const struct rpc_request *r)
 
 enum err audit_take(struct audit *a, struct rpc_request *r)
 {
-    if (has_false_stamp(r)) {
+    if (has_false_prefix(r)) {
         return ERR_PERM;
     }
     if (!is_audited(r)) {
@@ -404,7 +404,7 @@ enum err audit_take(struct audit *a, struct rpc_request *r)
     TRY_ALLOC(p);
     p->audit = a;
     arena_init(&p->arena, WORDS_ARENA_BYTES);
-    buf_init(&p->stamped, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES - r->attach.n);
+    buf_init(&p->prefixed, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES - r->attach.n);
     enum err e = request_prepare(p, r);
     if (e != OK) {
         pending_free(p);

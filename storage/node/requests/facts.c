@@ -13,7 +13,7 @@
 #include "storage/node/local/node_dir.h"
 #include "storage/node/local/stop_mark.h"
 #include "storage/node/requests/damage.h"
-#include "storage/node/requests/log_holds.h"
+#include "storage/node/requests/log_pins.h"
 #include "storage/node/writer/store_metrics.h"
 
 static void facts_node(void *ctx, struct node_facts *out)
@@ -126,10 +126,10 @@ static enum err facts_index_build(void *ctx, struct shard_id shard, struct accou
     return indexer_build(f->indexer, shard, account);
 }
 
-static enum err facts_logs_hold(void *ctx, uint64_t run, uint32_t hold_ms)
+static enum err facts_logs_pin(void *ctx, uint64_t run, uint32_t pin_ms)
 {
     const struct facts *f = ctx;
-    return log_holds_set(f->holds, run, hold_ms);
+    return log_pins_set(f->log_pins, run, pin_ms);
 }
 
 static enum err facts_scrub(void *ctx, const Pb__ReadScrub *req, struct arena *arena, Pb__ReadScrubResult *out)
@@ -165,7 +165,7 @@ struct node_info facts_info(struct facts *f)
                               .tables = facts_tables,
                               .index = facts_index,
                               .index_build = facts_index_build,
-                              .logs_hold = facts_logs_hold,
+                              .logs_pin = facts_logs_pin,
                               .scrub = facts_scrub,
                               .is_repairing = facts_is_repairing,
                               .damage = facts_damage};

@@ -6,7 +6,7 @@
 #include "storage/node/writer/writer.h"
 
 struct indexer;
-struct log_holds;
+struct log_pins;
 struct scrub;
 
 struct facts {
@@ -15,7 +15,7 @@ struct facts {
     struct writer *writer;
     struct indexer *indexer;
     struct scrub *scrub;
-    struct log_holds *holds;
+    struct log_pins *log_pins;
 };
 
 /* f must outlive what is returned. */

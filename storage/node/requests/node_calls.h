@@ -1,5 +1,5 @@
 /* Some requests name the node that they are for, since ctl may reach only one node: those about a node's full-text
- * index, its damage and its relays, and a backup's hold on its logs. */
+ * index, its damage and its relays, and a backup's pin on its logs. */
 #pragma once
 
 #include "proto/rpc/server.h"

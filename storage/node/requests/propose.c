@@ -5,7 +5,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/schema/op.pb-c.h"
-#include "storage/apply/audit_stamp.h"
+#include "storage/apply/audit_prefix.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
@@ -75,8 +75,8 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
 {
     struct slice op = r->meta;
     struct slice front;
-    if (audit_stamp_split(&op, &front) && node_table_level(p->cluster->table) < LEVEL_AUDIT) {
-        return ERR_UNAVAILABLE; /* the node that has stamped it has heard of the level first */
+    if (audit_prefix_split(&op, &front) && node_table_level(p->cluster->table) < LEVEL_AUDIT) {
+        return ERR_UNAVAILABLE; /* the node that has put the prefix there has heard of the level first */
     }
     if (pb_front_split(&op, SCOPE_CHECK_FIELD, &front) && node_table_level(p->cluster->table) < LEVEL_TENANTS) {
         return ERR_UNAVAILABLE; /* so has the directory */

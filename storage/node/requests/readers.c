@@ -21,7 +21,7 @@
 #include "storage/node/requests/backup_pulls.h"
 #include "storage/node/requests/damage.h"
 #include "storage/node/requests/facts.h"
-#include "storage/node/requests/log_holds.h"
+#include "storage/node/requests/log_pins.h"
 #include "storage/node/requests/node_calls.h"
 #include "storage/node/requests/searches.h"
 #include "storage/search/search_cache.h"
@@ -50,7 +50,7 @@ struct readers {
     struct writer *writer;
     struct indexer *indexer;
     struct proposer *proposer;
-    struct log_holds holds;
+    struct log_pins log_pins;
     struct facts facts;
     struct node_info info;
     struct pop3_locks *pop3;
@@ -335,9 +335,9 @@ enum err readers_open(const struct facts *own, struct proposer *proposer, uint32
     p->writer = own->writer;
     p->indexer = own->indexer;
     p->proposer = proposer;
-    log_holds_init(&p->holds, own->node);
+    log_pins_init(&p->log_pins, own->node);
     p->facts = *own;
-    p->facts.holds = &p->holds;
+    p->facts.log_pins = &p->log_pins;
     p->info = facts_info(&p->facts);
     p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * (uint32_t)get_nprocs());
     searches_init(&p->searches);
@@ -357,7 +357,7 @@ void readers_close(struct readers *p)
     }
     pool_close(p->threads);
     searches_fini(&p->searches);
-    log_holds_fini(&p->holds);
+    log_pins_fini(&p->log_pins);
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);

@@ -102,8 +102,8 @@ void Backup::took()
         return pull();
     }
     based_ = true;
-    base_index_ = index_ = p->index;
-    base_term_ = term_ = p->term;
+    full_index_ = index_ = p->index;
+    full_term_ = term_ = p->term;
     next_at_ = world_->now() + world_->below(6000);
 }
 
@@ -172,7 +172,7 @@ void Backup::compare(Node *n)
         for (const std::string &batch : batches_) {
             ASSERT_EQ(restore_rows(r, slice_make(batch.data(), batch.size()), &rows), OK);
         }
-        ASSERT_EQ(restore_base(r, base_index_, base_term_), OK);
+        ASSERT_EQ(restore_full(r, full_index_, full_term_), OK);
         struct slice rest = slice_make(entries_.data(), entries_.size());
         while (rest.n > 0) {
             struct repl_entry e;
@@ -182,7 +182,7 @@ void Backup::compare(Node *n)
         ASSERT_EQ(restore_index(r), index_);
         ASSERT_EQ(restore_end(r, index_ + 1000), OK);
         EXPECT_EQ(world_->state_of(kv, prefix), world_->rows_of(n, shard_))
-            << "a backup of shard " << shard_ << ", base " << base_index_ << ", entries to " << index_;
+            << "a backup of shard " << shard_ << ", base " << full_index_ << ", entries to " << index_;
         restore_free(r);
         world_->counts.backups++;
     });

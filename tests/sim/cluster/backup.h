@@ -1,4 +1,4 @@
-/* Backups of a simulated cluster's shards (backup.cc). A base comes by pulls from a node that believes it leads;
+/* Backups of a simulated cluster's shards (backup.cc). A full backup comes by pulls from a node that believes it leads;
  * increments are entries of that node's log or of a later leader's. Both are restored by replication/offline/restore.h,
  * and the result is compared with a replica at the same entry. */
 #pragma once
@@ -43,11 +43,11 @@ class Backup
     uint32_t shard_ = 0;
     uint64_t copy_ = 0;
     uint64_t next_at_ = 0;
-    int increments_ = 0;               /* increments to be taken after the base */
+    int increments_ = 0;               /* increments to be taken after the full backup */
     std::shared_ptr<Pull> pull_;       /* under way; also the volume's */
-    std::vector<std::string> batches_; /* of the base */
+    std::vector<std::string> batches_; /* of the full backup */
     bool based_ = false;
-    uint64_t base_index_ = 0, base_term_ = 0;
+    uint64_t full_index_ = 0, full_term_ = 0;
     std::string entries_;
     uint64_t index_ = 0, term_ = 0; /* the last that is saved */
 };

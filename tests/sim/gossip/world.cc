@@ -149,7 +149,7 @@ void World::start(Node &n)
     uint64_t version;
     ASSERT(gossip_new(&cfg, &n.x) == OK);
     n.run = cfg.run;
-    n.members_stamp = 0;
+    n.members_seq = 0;
     if (tables_file_decode(slice_make(n.file.data(), n.file.size()), &CLUSTER, &fresh, &version) == OK) {
         ASSERT(tables_advance(&n.have, &fresh, version) == OK);
     }
@@ -178,7 +178,7 @@ void World::tables_keep(Node &n)
         (t.version < n.least_version || (t.version != 0 && t.digest != version_at(t.version).digest))) {
         violation = "node " + std::to_string(n.id) + " has gone back, or has tables that the directory never had";
     }
-    if (t.version <= n.least_version && n.members_stamp != 0) {
+    if (t.version <= n.least_version && n.members_seq != 0) {
         return;
     }
     if (t.version > n.least_version) {
@@ -188,16 +188,16 @@ void World::tables_keep(Node &n)
         n.least_version = t.version;
     }
     std::vector<struct gossip_row> rows;
-    uint64_t stamp = 0;
+    uint64_t seq = 0;
     for (size_t i = tables_seek(&t, NODE, 0); i < t.n && t.rows[i].kind == NODE; i++) {
         const bool removed = slice_eq_str(t.rows[i].value, "removed");
         rows.push_back({{t.rows[i].id}, removed, !removed, true});
-        stamp = std::max(stamp, t.rows[i].stamp);
+        seq = std::max(seq, t.rows[i].seq);
     }
-    if (stamp != n.members_stamp) {
+    if (seq != n.members_seq) {
         const struct gossip_table table = {rows.data(), rows.size(), false, "tcp://node.example.test:2100"};
         ASSERT(gossip_set_table(n.x, &table, now_ms_) == OK);
-        n.members_stamp = stamp;
+        n.members_seq = seq;
     }
 }
 

@@ -42,7 +42,7 @@ struct Node {
     struct gossip *x = nullptr;
     uint64_t run = 0;
     struct tables have = {};
-    uint64_t members_stamp = 0; /* of the rows that gossip has */
+    uint64_t members_seq = 0; /* of the rows that gossip has */
 };
 
 struct Shard {

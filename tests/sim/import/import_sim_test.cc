@@ -1,5 +1,5 @@
 /* The import and the switch, on the cluster of tests/sim/mail. Every account is remote, and its source changes for as
- * long as nobody holds it. Devices are runs of the importer, which race and give up at any step; some of them are
+ * long as nobody freezes it. Devices are runs of the importer, which race and give up at any step; some of them are
  * switches. Once an account is local they append mail and take late mail. Accounts move meanwhile. What is checked:
  *
  *     - a switched account has the messages, flags and UIDLs that the source had at the switch
@@ -178,7 +178,7 @@ class Importing : public post::Post
     /* The source opens only when no attempt of this switch can make the account local any more. */
     void give_up(const JobRef &j)
     {
-        if (j->run.hold_id == 0) {
+        if (j->run.freeze_id == 0) {
             return rest(j->device);
         }
         ask(j->device, j->run.release(), [this, j](const Answer &a) {
@@ -197,7 +197,7 @@ class Importing : public post::Post
         step(j, j->run.put(j->seen.folder), [this, j](const Answer &made) {
             j->mailbox = answer<Pb__OpImportFolderResult>(pb__op_import_folder_result__descriptor, made)->mailbox;
             step(j, fetch_request(j->run.account, j->mailbox), [this, j](const Answer &a) {
-                later(j->run.hold_id == 0 ? below(3000) : 0,
+                later(j->run.freeze_id == 0 ? below(3000) : 0,
                       [this, j, here = stored_of(a)] { send_difference(j, here); });
             });
         });
@@ -224,7 +224,7 @@ class Importing : public post::Post
                 happened["steps that were fenced"] += a.status == ERR_PERM || a.status == ERR_LOCKED;
                 j->failed = j->failed || a.status != OK;
                 if (--j->open == 0) {
-                    j->failed || j->run.hold_id == 0 ? give_up(j) : make_local(j);
+                    j->failed || j->run.freeze_id == 0 ? give_up(j) : make_local(j);
                 }
             });
         }
@@ -303,7 +303,7 @@ class Importing : public post::Post
             return list(j);
         }
         s->switches++;
-        step(j, j->run.hold(), [this, j](const Answer &) { list(j); });
+        step(j, j->run.freeze(), [this, j](const Answer &) { list(j); });
     }
 
     /* --- the end --- */

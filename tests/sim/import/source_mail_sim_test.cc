@@ -1,4 +1,4 @@
-/* Mail for remote accounts, on the cluster of tests/sim/mail. Each account has a sender, an operator who holds and
+/* Mail for remote accounts, on the cluster of tests/sim/mail. Each account has a sender, an operator who freezes and
  * switches it, and two relays that do as frontend/relay/local/relay_source.c. A relay dies or stalls at any step, and
  * ends the other's lease as the leader would. Accounts move meanwhile. What is checked:
  *
@@ -157,12 +157,12 @@ class Passing : public post::Post
     void await_deliveries(Device *d, const Run &run, const Request &r, unsigned polls)
     {
         ask(d, r, [=](const Answer &a) {
-            const mail::Msg<Pb__OpRemoteSetResult> held(&pb__op_remote_set_result__descriptor, a.meta);
-            happened["holds during a delivery"] += held->deliveries > 0;
-            if (!held->remote->remote || polls == 0 || now() < post.ms / 2 || quiet()) {
+            const mail::Msg<Pb__OpRemoteSetResult> frozen(&pb__op_remote_set_result__descriptor, a.meta);
+            happened["holds during a delivery"] += frozen->deliveries > 0;
+            if (!frozen->remote->remote || polls == 0 || now() < post.ms / 2 || quiet()) {
                 return later(below(300), [=] { finish_with(d, run.release()); });
             }
-            if (held->deliveries > 0) {
+            if (frozen->deliveries > 0) {
                 return later(100, [=] { await_deliveries(d, run, run.renew(), polls - 1); });
             }
             Mailbox &m = mailboxes_[run.account];
@@ -177,7 +177,7 @@ class Passing : public post::Post
         if (!chance(15)) {
             return rest(d);
         }
-        await_deliveries(d, run, run.hold(), 30);
+        await_deliveries(d, run, run.freeze(), 30);
     }
 
     /* --- a relay --- */
@@ -213,7 +213,7 @@ class Passing : public post::Post
 
     void deliver(const Attempt &t, const Pb__Remote &account)
     {
-        if (account.held) {
+        if (account.frozen) {
             return report(t, {t.ref, {}, PB__QUEUE_RESULT__WHAT__RELEASE, 100});
         }
         if (t.in_doubt && (account.remote ? t.mailbox->at_source : t.mailbox->imported).count(t.marker) > 0) {

@@ -18,7 +18,7 @@ sending::Options swarm(uint64_t seed)
     o.accounts = 1;
     o.devices = 2;
     o.pause_ms = 700;
-    o.log_entries_max = 100000; /* a backup needs no hold; logs end by their age */
+    o.log_entries_max = 100000; /* a backup needs no log pin; logs end by their age */
     o.backup_per_min = 0;
     o.hang_per_min = 0;
     o.cross_copies = true;
@@ -53,7 +53,7 @@ static sharing::Options shares_of(const post::PostOptions &cluster)
 }
 
 Combined::Combined(uint64_t seed, const sending::Options &o)
-    : Post(seed, sending::with_refusals(o)), Sending(seed, o), Sharing(seed, shares_of(o)), Linked(seed, o)
+    : Post(seed, sending::with_refusals(o)), Sending(seed, o), Sharing(seed, shares_of(o)), Connected(seed, o)
 {
 }
 

@@ -12,7 +12,7 @@ namespace long_time
 /* Each seed's mix of load and faults. */
 sending::Options swarm(uint64_t seed);
 
-class Combined : public sending::Sending, public sharing::Sharing, public restoring::Linked
+class Combined : public sending::Sending, public sharing::Sharing, public restoring::Connected
 {
   public:
     Combined(uint64_t seed, const sending::Options &o);

@@ -13,7 +13,7 @@ extern "C" {
 #include "storage/backup/restore/backup_load.h"
 }
 
-#include "linked.h"
+#include "connected.h"
 
 namespace restoring
 {
@@ -41,10 +41,10 @@ std::string address_of(uint64_t account);
 /* Of the stores that a restore has made, by shard. */
 void partners_check(const std::map<uint32_t, struct store> &shards);
 
-class Source : public Linked
+class Source : public Connected
 {
   public:
-    Source(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Linked(seed, o)
+    Source(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Connected(seed, o)
     {
         shards_told_ -= o.empty_shards;
         post.cross_copies = true;
@@ -60,7 +60,7 @@ class Source : public Linked
     void clients() override;
     void calling() override;
     void opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix) override;
-    void logs_hold(uint64_t ms);
+    void logs_pin(uint64_t ms);
     void move_somebody();
     void note_modseqs();
     void take(bool incremental);
@@ -73,16 +73,16 @@ class Source : public Linked
     uint64_t grows_at_ = UINT64_MAX;
     uint64_t renews_at_ = UINT64_MAX;
     uint64_t slow_until_ = 0;
-    std::set<uint64_t> holding_; /* the nodes that have the file node.hold */
+    std::set<uint64_t> pinning_; /* the nodes that have the file node.hold */
     post::Account partners_[2];
     uint64_t inbox_ = 0; /* of both */
     bool partners_busy_ = false;
 };
 
-class Target : public Linked
+class Target : public Connected
 {
   public:
-    Target(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Linked(seed, o), phases_(o.shards)
+    Target(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Connected(seed, o), phases_(o.shards)
     {
     }
     ~Target() override

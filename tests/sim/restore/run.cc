@@ -222,7 +222,7 @@ void account_alone_check(const Saved &saved, uint64_t until_ms, const Offline &o
     EXPECT_EQ(row.modseq, whole.modseq) << "alone from shard " << found.shard.v << ", else from " << home;
 }
 
-/* After a new base, the time since the last increment is in no file. */
+/* After a new full backup, the time since the last increment is in no file. */
 uint64_t some_time(const Saved &saved, struct rng *r)
 {
     if (saved.to_ms <= saved.from_ms) {

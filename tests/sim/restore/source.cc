@@ -10,7 +10,7 @@ namespace restoring
 constexpr int MOVES_PER_MIN = 300;
 constexpr uint64_t NOTE_MS = 100;
 constexpr uint64_t SLOW_MS = 15000;
-constexpr uint64_t HOLD_MS = 60000, RENEW_MS = 5000; /* as in log_pin.c */
+constexpr uint64_t PIN_MS = 60000, RENEW_MS = 5000; /* as in log_pin.c */
 
 Saved::Saved() : dir(testing::TempDir() + "pb-sim-backup-XXXXXX")
 {
@@ -71,16 +71,16 @@ void Source::note_modseqs()
 }
 
 /* As ctl's round of ReadBackupHold. */
-void Source::logs_hold(uint64_t ms)
+void Source::logs_pin(uint64_t ms)
 {
     for (const auto &n : nodes) {
         if (!n->alive()) {
             continue;
         }
-        volume_logs_hold(n->volume, n->clock.mono_ms + ms);
-        holding_.erase(n->id);
+        volume_logs_pin(n->volume, n->clock.mono_ms + ms);
+        pinning_.erase(n->id);
         if (ms > 0) {
-            holding_.insert(n->id);
+            pinning_.insert(n->id);
         }
     }
     renews_at_ = ms > 0 ? now() + RENEW_MS : UINT64_MAX;
@@ -89,8 +89,8 @@ void Source::logs_hold(uint64_t ms)
 void Source::opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix)
 {
     Post::opened(n, shard, prefix);
-    if (holding_.count(n->id) != 0) {
-        volume_logs_hold(n->volume, n->clock.mono_ms + HOLD_MS);
+    if (pinning_.count(n->id) != 0) {
+        volume_logs_pin(n->volume, n->clock.mono_ms + PIN_MS);
     }
 }
 
@@ -101,7 +101,7 @@ void Source::clients()
         return;
     }
     if (now() >= renews_at_) {
-        logs_hold(HOLD_MS);
+        logs_pin(PIN_MS);
     }
     if (now() >= grows_at_) {
         shards_told_ = options.shards - 1;
@@ -129,11 +129,11 @@ void Source::calling()
 void Source::take(bool incremental)
 {
     slow_until_ = now() + SLOW_MS;
-    logs_hold(HOLD_MS);
+    logs_pin(PIN_MS);
     const struct backup_taken taken = back_up(saved_, incremental, node_wall_ms(false));
-    logs_hold(0);
-    happened["bases taken again in full backups"] += incremental ? 0 : taken.bases - (saved_->set.shards + 1);
-    happened["bases in increments"] += incremental ? taken.bases : 0;
+    logs_pin(0);
+    happened["bases taken again in full backups"] += incremental ? 0 : taken.full_backups - (saved_->set.shards + 1);
+    happened["bases in increments"] += incremental ? taken.full_backups : 0;
 }
 
 void Source::save(Saved *out)

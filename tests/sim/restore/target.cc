@@ -84,7 +84,7 @@ enum err Target::load(uint64_t calls)
     Ctl ctl(this, calls);
     struct backup_loaded loaded;
     packed_mail::Buffer why;
-    const enum err e = backup_load(&ctl.link, &cfg_, &loaded, &why.b);
+    const enum err e = backup_load(&ctl.connection, &cfg_, &loaded, &why.b);
     EXPECT_TRUE(e == OK || e == ERR_EXISTS || ctl.calls_left == 0) << err_name(e) << ": " << why.str();
     happened["runs of ctl killed"] += e == ERR_CLOSED;
     return e;

@@ -198,7 +198,7 @@ class Backup : public VolumeTest
                 EXPECT_EQ(p.index, volume_applied(volume, {0}));
                 EXPECT_EQ(p.term, term0);
                 EXPECT_EQ(p.wall_ms, clock.ms + 1000000);
-                ASSERT_EQ(restore_base(to->r, p.index, p.term), OK);
+                ASSERT_EQ(restore_full(to->r, p.index, p.term), OK);
                 last->index = p.index;
                 last->term = p.term;
                 last->sequence = p.sequence;
@@ -277,7 +277,7 @@ TEST_F(Backup, ACopyUnderWritesIsTheStateAtItsLastIndex)
     expect_clean(to.kv);
 }
 
-TEST_F(Backup, ALogGoesOnWhereItsBaseEnds)
+TEST_F(Backup, ALogGoesOnWhereItsFullBackupEnds)
 {
     for (int i = 0; i < 40; i++) {
         write_some();
@@ -302,7 +302,7 @@ TEST_F(Backup, ALogGoesOnWhereItsBaseEnds)
     expect_clean(to.kv);
 }
 
-/* A base and the entries up to any index restore the state that the source had at that index. */
+/* A full backup and the entries up to any index restore the state that the source had at that index. */
 TEST_F(Backup, ARestoreMayEndAtAnyEntry)
 {
     std::vector<std::string> batches;
@@ -331,7 +331,7 @@ TEST_F(Backup, ARestoreMayEndAtAnyEntry)
         for (const std::string &b : batches) {
             ASSERT_EQ(to.rows(b), OK);
         }
-        ASSERT_EQ(restore_base(to.r, last.index, last.term), OK);
+        ASSERT_EQ(restore_full(to.r, last.index, last.term), OK);
         for (uint64_t i = last.index + 1; i <= point.first; i++) {
             ASSERT_EQ(give(&to, entry(i)), OK);
         }
@@ -387,7 +387,7 @@ TEST_F(Backup, ConfigurationsOfTheSavedGroupAreNotTheRestoredOnes)
     ASSERT_EQ(raft_configuration_put(others, 3, &conf), OK);
     Target to;
     ASSERT_EQ(to.begin(), OK);
-    ASSERT_EQ(restore_base(to.r, 10, 3), OK);
+    ASSERT_EQ(restore_full(to.r, 10, 3), OK);
     struct repl_entry e = {};
     e.head.index = 11;
     e.head.term = 3;
@@ -465,7 +465,7 @@ TEST_F(Backup, EachFailureOfTheStoreEndsARestore)
         for (size_t i = 0; e == OK && i < batches.size(); i++) {
             e = to.rows(batches[i]);
         }
-        e = e == OK ? restore_base(to.r, last.index, last.term) : e;
+        e = e == OK ? restore_full(to.r, last.index, last.term) : e;
         for (uint64_t i = last.index + 1; e == OK && i <= upto; i++) {
             e = give(&to, entry(i));
         }
@@ -485,7 +485,7 @@ TEST_F(Backup, WhatIsNoCopyIsRefused)
     EXPECT_EQ(to.rows(std::string("\x01\x00\x00\x00\x00\x00\x00M", 8)), ERR_CORRUPT) << "a row that is not the state's";
     EXPECT_EQ(to.rows(std::string("\x00\x00\x00\x00\x00\x00\x00", 7)), ERR_CORRUPT) << "no key";
     EXPECT_EQ(to.rows(std::string("\x01\x00\x00\x05\x00\x00\x00Sab", 10)), ERR_CORRUPT) << "cut short";
-    EXPECT_EQ(restore_base(to.r, 0, 1), ERR_CORRUPT);
+    EXPECT_EQ(restore_full(to.r, 0, 1), ERR_CORRUPT);
     struct repl_entry e = {};
     e.head.index = 1;
     e.head.term = 1;
@@ -495,7 +495,7 @@ TEST_F(Backup, WhatIsNoCopyIsRefused)
 }
 
 /* The source had these entries in its log, but they may never have been committed. */
-TEST_F(Backup, BodiesOfEntriesAfterTheBaseAreDropped)
+TEST_F(Backup, BodiesOfEntriesAfterTheFullBackupAreDropped)
 {
     auto row = [](uint64_t index) {
         std::string key(19, '\0');
@@ -507,7 +507,7 @@ TEST_F(Backup, BodiesOfEntriesAfterTheBaseAreDropped)
     ASSERT_EQ(to.begin(), OK);
     ASSERT_EQ(to.rows(row(10) + row(11)), OK);
     EXPECT_EQ(to.counted, 2u);
-    ASSERT_EQ(restore_base(to.r, 10, 3), OK);
+    ASSERT_EQ(restore_full(to.r, 10, 3), OK);
     ASSERT_EQ(to.end(20), OK);
     Rows all = copied(to.kv, to.machine.prefix);
     ASSERT_EQ(all.size(), 1u);
@@ -518,7 +518,7 @@ TEST_F(Backup, AShardIsRestoredOnce)
 {
     Target to;
     ASSERT_EQ(to.begin(), OK);
-    ASSERT_EQ(restore_base(to.r, 10, 3), OK);
+    ASSERT_EQ(restore_full(to.r, 10, 3), OK);
     ASSERT_EQ(to.end(20), OK);
     EXPECT_EQ(to.begin(), ERR_EXISTS);
     ASSERT_EQ(to.begin(1), OK) << "another one beside it";
@@ -591,7 +591,7 @@ TEST_F(Backup, ALostBatchIsPulledAgain)
         ASSERT_EQ(to.rows(p.rows), OK);
         last = p.last;
         if (last) {
-            ASSERT_EQ(restore_base(to.r, p.index, p.term), OK);
+            ASSERT_EQ(restore_full(to.r, p.index, p.term), OK);
             ASSERT_EQ(to.end(p.index), OK);
         }
     }

@@ -211,16 +211,16 @@ TEST_F(Room, ASoleLogIsLongOnceABackupHasCopiedIt)
     EXPECT_EQ(status(1).log_first, first);
 }
 
-/* --- a backup's hold --- */
+/* --- a backup's log pin --- */
 
-TEST_F(Room, AHeldLogOutlastsItsLimitsUntilTheHoldEnds)
+TEST_F(Room, APinnedLogOutlastsItsLimitsUntilThePinEnds)
 {
     sole_entries_max = 8;
     log_bytes_max = 1000;
     log_age_ms = 2400;
     sole_until_backup = true;
     open(1);
-    volume_logs_hold(nodes[1]->volume, clock.ms + 20000);
+    volume_logs_pin(nodes[1]->volume, clock.ms + 20000);
     write(50, "entry", 100);
     run(10000);
     EXPECT_EQ(status(1).log_first, 1u);
@@ -228,12 +228,12 @@ TEST_F(Room, AHeldLogOutlastsItsLimitsUntilTheHoldEnds)
     EXPECT_EQ(status(1).log_first, status(1).log_last);
 }
 
-TEST_F(Room, AHeldLogGivesWayToMail)
+TEST_F(Room, APinnedLogGivesWayToMail)
 {
     reserve_bytes = 2 * MB;
     kv_mem_limit(nodes[1]->kv, 16 * MB);
     open(1);
-    volume_logs_hold(nodes[1]->volume, UINT64_MAX);
+    volume_logs_pin(nodes[1]->volume, UINT64_MAX);
     write(200, "dead");
     EXPECT_EQ(stats(1).full_refusals, 0u);
     EXPECT_GT(status(1).log_first, 1u);

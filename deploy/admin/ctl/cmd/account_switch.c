@@ -1,5 +1,5 @@
 #include "deploy/admin/ctl/ctl.h"
-#include "deploy/admin/migration/hold.h"
+#include "deploy/admin/migration/freeze.h"
 #include "deploy/admin/migration/left_behind.h"
 #include "deploy/admin/migration/partners.h"
 #include "deploy/admin/migration/switch.h"
@@ -42,19 +42,19 @@ static const struct verb_cell fields[] = {
 
 /* --- --status --- */
 
-enum shown_state { SHOWN_REMOTE, SHOWN_HELD, SHOWN_LOCAL, SHOWN_STATES };
+enum shown_state { SHOWN_REMOTE, SHOWN_FROZEN, SHOWN_LOCAL, SHOWN_STATES };
 
 static enum shown_state shown_state_of(const Pb__Remote *state)
 {
-    if (state->held) {
-        return SHOWN_HELD;
+    if (state->frozen) {
+        return SHOWN_FROZEN;
     }
     return state->remote ? SHOWN_REMOTE : SHOWN_LOCAL;
 }
 
-static bool has_source_or_hold(const Pb__Remote *state)
+static bool has_source_or_freeze(const Pb__Remote *state)
 {
-    return selection_has_source(state) || state->held;
+    return selection_has_source(state) || state->frozen;
 }
 
 static enum err switch_status(struct verb *v)
@@ -64,7 +64,7 @@ static enum err switch_status(struct verb *v)
     uint64_t in_state[SHOWN_STATES] = {0};
     uint64_t failed = 0;
     uint64_t bytes = 0;
-    TRY(selection_read(v, has_source_or_hold, &s));
+    TRY(selection_read(v, has_source_or_freeze, &s));
     verb_list(v, "users");
     for (size_t i = 0; i < s.n; i++) {
         const Pb__Remote *state = &s.accounts[i].state;
@@ -79,23 +79,23 @@ static enum err switch_status(struct verb *v)
         failed += state->run_error[0] != '\0';
         bytes += state->run_bytes;
     }
-    VERB_FIELDS(v, {"accounts", .number = in_state[SHOWN_REMOTE] + in_state[SHOWN_HELD] + in_state[SHOWN_LOCAL]},
-                {"remote", .number = in_state[SHOWN_REMOTE]}, {"held", .number = in_state[SHOWN_HELD]},
+    VERB_FIELDS(v, {"accounts", .number = in_state[SHOWN_REMOTE] + in_state[SHOWN_FROZEN] + in_state[SHOWN_LOCAL]},
+                {"remote", .number = in_state[SHOWN_REMOTE]}, {"held", .number = in_state[SHOWN_FROZEN]},
                 {"local", .number = in_state[SHOWN_LOCAL]}, {"failed", .number = failed}, {"bytes", .number = bytes});
     return OK;
 }
 
 /* --- --hold and --back --- */
 
-static void account_hold(struct account_job *j)
+static void account_freeze(struct account_job *j)
 {
-    struct hold hold;
+    struct freeze freeze;
     bool quiet = false;
-    if (hold_begin(j, true, &hold) != OK) {
+    if (freeze_begin(j, true, &freeze) != OK) {
         return;
     }
-    while (hold_poll(&hold, &quiet) == OK && !quiet) {
-        backend_pause(HOLD_POLL_MS);
+    while (freeze_poll(&freeze, &quiet) == OK && !quiet) {
+        backend_pause(FREEZE_POLL_MS);
     }
 }
 
@@ -110,19 +110,19 @@ static void account_take_back(struct account_job *j)
     op.action = PB__OP_REMOTE_SET__ACTION__BACK;
     verb_audit(j->verb, j->account->name, state->remote ? "state=remote" : "state=local", "state=remote");
     if (job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made remote") == OK && !state->remote &&
-        !state->held) {
+        !state->frozen) {
         job_note(j, "the mail that came since the switch stays here, unseen; `pillarbox ctl mail export` writes it");
     }
 }
 
-static void hold_or_back_step(struct run_worker *w, size_t i, void *user)
+static void freeze_or_back_step(struct run_worker *w, size_t i, void *user)
 {
     SCOPED(job_fini) struct account_job j;
     job_init(&j, w, &w->run->selection.accounts[i]);
     if (j.ref.id.v == 0) {
         job_problem(&j, VERB_NO_USER);
     } else if (verb_given(w->verb, "hold")) {
-        account_hold(&j);
+        account_freeze(&j);
     } else {
         account_take_back(&j);
     }
@@ -132,29 +132,29 @@ static void hold_or_back_step(struct run_worker *w, size_t i, void *user)
     job_count(&j, j.problems > 0);
 }
 
-static enum err switch_hold_or_back(struct verb *v)
+static enum err switch_freeze_or_back(struct verb *v)
 {
     SCOPED(run_close) struct run r;
     TRY(run_open(v, selection_has_source, &r));
     SCOPED(partners_close) struct partners partners;
     TRY(partners_open(&r, &partners));
     partners.going_back = true;
-    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, hold_or_back_step, &partners));
+    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, freeze_or_back_step, &partners));
     run_give_accounts(&r);
     return run_give_findings(&r);
 }
 
 /* --- the switch --- */
 
-static bool is_remote_or_held(const Pb__Remote *state)
+static bool is_remote_or_frozen(const Pb__Remote *state)
 {
-    return state->remote || (state->held && selection_has_source(state));
+    return state->remote || (state->frozen && selection_has_source(state));
 }
 
 static enum err switch_to_local(struct verb *v)
 {
     SCOPED(run_close) struct run r;
-    TRY(run_open(v, is_remote_or_held, &r));
+    TRY(run_open(v, is_remote_or_frozen, &r));
     r.force = verb_given(v, "force");
     TRY(switch_accounts(&r));
     run_give_accounts(&r);
@@ -169,7 +169,7 @@ static enum err account_switch_run(struct verb *v)
         return switch_status(v);
     }
     if (verb_given(v, "hold") || verb_given(v, "back")) {
-        return switch_hold_or_back(v);
+        return switch_freeze_or_back(v);
     }
     return switch_to_local(v);
 }

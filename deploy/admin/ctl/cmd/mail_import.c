@@ -28,7 +28,7 @@ static void account_import_changes(struct account_job *j)
                                                 : " (see `pillarbox ctl account import --source`)");
         return;
     }
-    if (state->held) {
+    if (state->frozen) {
         job_problem(j, "it is held; `pillarbox ctl account switch` ends that, with or without --back");
         return;
     }

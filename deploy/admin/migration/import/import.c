@@ -159,7 +159,7 @@ static enum err import_permission_check(struct account_job *j)
     if (row->remote == NULL || !row->remote->remote) {
         return ERR_PERM;
     }
-    if (row->remote->held && row->remote->hold_id != j->hold_id) {
+    if (row->remote->frozen && row->remote->freeze_id != j->freeze_id) {
         return ERR_LOCKED;
     }
     return OK;
@@ -168,7 +168,7 @@ static enum err import_permission_check(struct account_job *j)
 static enum err import_steps(struct import *im)
 {
     struct account_job *j = im->job;
-    if (j->hold_id != 0) {
+    if (j->freeze_id != 0) {
         const enum err e = seen_files_read(j, &im->stored);
         if (e != ERR_UNSUPPORTED) {
             TRY(job_fail(j, e, NULL, "the names of its files cannot be read"));
@@ -194,7 +194,7 @@ static enum err import_steps(struct import *im)
 bool import_account(struct account_job *j, bool thorough)
 {
     SCOPED(import_fini)
-    struct import im = {.job = j, .thorough = thorough, .notes_files = j->hold_id != 0 && j->imap == NULL};
+    struct import im = {.job = j, .thorough = thorough, .notes_files = j->freeze_id != 0 && j->imap == NULL};
     buf_init(&im.stored, JOB_LIST_BYTES_MAX);
     buf_reset(&j->seen);
     const enum err e = import_steps(&im);

@@ -5,7 +5,7 @@
 #include "deploy/admin/migration/import/size_check.h"
 #include "deploy/admin/migration/job/job.h"
 
-/* With `thorough` it also lists the folders whose stamps are those of the last run. False: it has stopped before
+/* With `thorough` it also lists the folders whose change tokens are those of the last run. False: it has stopped before
  * it had gone through all folders. */
 bool import_account(struct account_job *j, bool thorough);
 /* Stores the job's bytes and its first problem for `account switch --status`. */
@@ -26,7 +26,7 @@ struct import {
     bool folders_done;
 };
 
-/* Sends OpImportFolder with the job's account and hold. It reports nothing. out may be NULL. */
+/* Sends OpImportFolder with the job's account and freeze. It reports nothing. out may be NULL. */
 MUST_CHECK enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op,
                                        const Pb__OpImportFolderResult **out);
 bool import_folder_is_current(const struct import *im, const struct reader_folder *folder);

@@ -19,7 +19,7 @@ enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op, const 
 {
     ProtobufCMessage *reply;
     op.account = j->ref.id.v;
-    op.hold_id = j->hold_id;
+    op.freeze_id = j->freeze_id;
     TRY(job_call(j, METHOD_IMPORT_FOLDER, &op.base, &reply));
     if (out != NULL) {
         *out = (const Pb__OpImportFolderResult *)(const void *)reply;
@@ -30,8 +30,8 @@ enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op, const 
 bool import_folder_is_current(const struct import *im, const struct reader_folder *folder)
 {
     const Pb__ImportedFolder *copy = job_folder_find(&im->imported, folder->name);
-    return !im->thorough && copy != NULL && copy->base_modseq != 0 && folder->stamp.n > 0 &&
-           slice_eq(pb_slice(copy->stamp), folder->stamp) && copy->special_use == folder->special_use &&
+    return !im->thorough && copy != NULL && copy->base_modseq != 0 && folder->change_token.n > 0 &&
+           slice_eq(pb_slice(copy->change_token), folder->change_token) && copy->special_use == folder->special_use &&
            seen_chosen_find(&im->stored, im->job, folder->name).end == 0;
 }
 
@@ -131,7 +131,7 @@ static enum err changes_flush(struct folder_import *f)
     Pb__OpImportChange op = PB__OP_IMPORT_CHANGE__INIT;
     ProtobufCMessage *reply;
     op.account = j->ref.id.v;
-    op.hold_id = j->hold_id;
+    op.freeze_id = j->freeze_id;
     op.mailbox = f->mailbox;
     op.changes = f->changes;
     op.n_changes = f->n_changes;
@@ -309,16 +309,16 @@ static enum err mailbox_put(struct folder_import *f)
 }
 
 /* A folder with a damaged side file gets none, so that each run names the file. */
-static enum err mailbox_stamp(struct folder_import *f)
+static enum err change_token_store(struct folder_import *f)
 {
     Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
-    if (f->job->run->dry_run || f->folder->stamp.n == 0 || f->source.unrecorded_uid != 0 || f->source.damaged) {
+    if (f->job->run->dry_run || f->folder->change_token.n == 0 || f->source.unrecorded_uid != 0 || f->source.damaged) {
         return OK;
     }
-    op.action = PB__OP_IMPORT_FOLDER__ACTION__STAMP;
+    op.action = PB__OP_IMPORT_FOLDER__ACTION__CHANGE_TOKEN;
     op.name = (char *)(uintptr_t)f->name;
     op.uidvalidity = f->source.uidvalidity;
-    op.stamp = pb_bytes(f->folder->stamp);
+    op.change_token = pb_bytes(f->folder->change_token);
     return job_fail(f->job, import_folder_send(f->job, op, NULL), f->name, "the folder cannot be stored");
 }
 
@@ -327,7 +327,7 @@ static enum err chosen_uids_note(struct folder_import *f)
 {
     struct seen_chosen uids = {f->source.unrecorded_uid, f->source.uidnext};
     SCOPED_SEEN_FILES(facts);
-    if (f->job->hold_id == 0 || uids.first == 0) {
+    if (f->job->freeze_id == 0 || uids.first == 0) {
         return OK;
     }
     if (!f->import->keeps_files) {
@@ -372,7 +372,7 @@ static enum err mailbox_sync(struct folder_import *f)
     if (j->problems > problems_before) {
         return OK;
     }
-    return mailbox_stamp(f);
+    return change_token_store(f);
 }
 
 /* New UIDs replace the whole copy, and the failure that hides the source's UIDs may hide its bodies too. */
@@ -427,7 +427,7 @@ enum err import_folder(struct import *im, const struct reader_folder *folder)
         return OK;
     }
     TRY(copy_list(&f));
-    if (f.source.uidvalidity == 0 && f.source.n == 0 && f.copy.n > 0 && j->hold_id == 0) {
+    if (f.source.uidvalidity == 0 && f.source.n == 0 && f.copy.n > 0 && j->freeze_id == 0) {
         job_note(j, "%s: the source has lost its UIDs; the copy stays as it is until it has new ones", f.name);
         return OK;
     }

@@ -164,7 +164,7 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
     TRY_ALLOC(o);
     *o = (struct outgoing){.op = PB__OP_IMPORT_MESSAGE__INIT, .err = ERR_SHUTDOWN /* it is not sent */};
     o->op.account = b->job->ref.id.v;
-    o->op.hold_id = b->job->hold_id;
+    o->op.freeze_id = b->job->freeze_id;
     o->op.mailbox = b->to->mailbox;
     o->op.late = b->to->late;
     o->uid = o->op.uid = m->uid;

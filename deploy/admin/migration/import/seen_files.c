@@ -266,7 +266,7 @@ static enum err entries_send(struct account_job *j, const struct buf *set, Pb__O
     const struct seen_file *all = seen_files_list(set, &n);
     SCOPED_BUF(page, (size_t)IMPORT_FILES_MAX * IMPORT_FILE_BYTES);
     op->account = j->ref.id.v;
-    op->hold_id = j->hold_id;
+    op->freeze_id = j->freeze_id;
     for (size_t i = 0; i < n; i++) {
         uint8_t entry[IMPORT_FILE_BYTES];
         seen_file_encode(&all[i], entry);

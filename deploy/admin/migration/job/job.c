@@ -16,8 +16,8 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define FINDINGS_TOLD_MAX 100  /* of each kind, for one account */
-#define HELD_WAIT_MS_MAX 30000 /* for a source that throttles, under a hold that ends by itself */
+#define FINDINGS_TOLD_MAX 100    /* of each kind, for one account */
+#define FROZEN_WAIT_MS_MAX 30000 /* for a source that throttles, under a freeze that ends by itself */
 #define ADDRESSES_BYTES_MAX 2048
 #define ACCOUNT_BYTES_MAX ((size_t)1 << 30)
 
@@ -159,7 +159,7 @@ enum err job_remote_set(struct account_job *j, Pb__OpRemoteSet op, const Pb__OpR
 {
     ProtobufCMessage *reply;
     op.account = j->ref.id.v;
-    op.hold_id = j->hold_id;
+    op.freeze_id = j->freeze_id;
     TRY(job_call(j, METHOD_REMOTE_SET, &op.base, &reply));
     if (out != NULL) {
         *out = (const Pb__OpRemoteSetResult *)(const void *)reply;
@@ -258,8 +258,8 @@ enum err job_source_open(struct account_job *j, bool take_unrecorded)
         .address = j->account->name, .take_unrecorded = take_unrecorded, .report = job_finding_add, .user = j};
     SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
     options.wait_ms_max = j->run->wait_ms;
-    if (j->hold_id != 0 && j->account->state.hold_end_ms != REMOTE_HOLD_LASTS) {
-        options.wait_ms_max = u64_min(options.wait_ms_max, HELD_WAIT_MS_MAX);
+    if (j->freeze_id != 0 && j->account->state.freeze_end_ms != REMOTE_FREEZE_LASTS) {
+        options.wait_ms_max = u64_min(options.wait_ms_max, FROZEN_WAIT_MS_MAX);
     }
     TRY(job_fail_why(j, job_reader_open(j, &options, &why), NULL, &why));
     TRY(job_fail_why(j, j->source->ops->account(j->source, &j->arena, &j->at_source, &why), NULL, &why));

@@ -13,7 +13,7 @@ struct account_job {
     struct verb *verb;
     struct selected_account *account;
     struct account_ref ref;
-    uint64_t hold_id; /* 0: it does not hold the account */
+    uint64_t freeze_id; /* 0: it does not freeze the account */
     struct arena arena;
 
     struct mail_reader *source; /* these two from job_source_open on; sorted as lists.h has it */
@@ -56,7 +56,7 @@ bool job_error_is_of_item(enum err e);
 /* A call on the account. The reply lies in the verb's arena. */
 MUST_CHECK enum err job_call(struct account_job *j, enum method method, const ProtobufCMessage *request,
                              ProtobufCMessage **out_reply);
-/* Fills in the account and the hold's id. out may be NULL. */
+/* Fills in the account and the freeze's id. out may be NULL. */
 MUST_CHECK enum err job_remote_set(struct account_job *j, Pb__OpRemoteSet op, const Pb__OpRemoteSetResult **out);
 /* ReadImportFolders, all pages, in the job's arena and in the order of their names. */
 struct job_folders {

@@ -37,7 +37,7 @@ static const struct {
                     {"Junk", SPECIAL_USE_JUNK},     {"Archive", SPECIAL_USE_ARCHIVE}};
 
 /* All that `list` reads lies in one of these. */
-static const char *const stamped[] = {UIDLIST_FILE, UIDLIST_COURIER_FILE, "cur",       "new",
+static const char *const watched[] = {UIDLIST_FILE, UIDLIST_COURIER_FILE, "cur",       "new",
                                       LETTERS_FILE, COURIER_KEYWORDS,     COURIER_POP3};
 
 static void folder_search_fini(struct folder_search *s)
@@ -245,9 +245,9 @@ static enum err describe_files(const struct reading *r, const struct tree_dir *d
 {
     TRY(buf_printf(out, "%d %s", r->options.take_unrecorded, r->source->uidl_format));
     bool settled = true;
-    for (size_t i = 0; i < sizeof(stamped) / sizeof(stamped[0]); i++) {
+    for (size_t i = 0; i < sizeof(watched) / sizeof(watched[0]); i++) {
         struct stat st = {0};
-        const enum err e = tree_stat(dir, stamped[i], &st, why);
+        const enum err e = tree_stat(dir, watched[i], &st, why);
         if (e != ERR_NOTFOUND) {
             TRY(e);
         }
@@ -274,7 +274,7 @@ static void note_rights(const struct reading *r, const struct tree_dir *dir)
     }
 }
 
-/* What fails here leaves the stamp empty, and is reported when the folder is listed. */
+/* What fails here leaves the change token empty, and is reported when the folder is listed. */
 static void examine_folder(const struct reading *r, struct arena *arena, struct reader_folder *folder)
 {
     SCOPED_BUF(ignored, FINDINGS_BYTES_MAX);
@@ -287,7 +287,7 @@ static void examine_folder(const struct reading *r, struct arena *arena, struct 
     if (describe_files(r, &dir, folder, &facts, &ignored) == OK) {
         static const uint8_t key[16] = {0};
         const uint64_t digest = siphash24(key, buf_slice(&facts).p, facts.len);
-        folder->stamp = slice_str(arena_printf(arena, "files %016llx", (unsigned long long)digest));
+        folder->change_token = slice_str(arena_printf(arena, "files %016llx", (unsigned long long)digest));
     }
 }
 

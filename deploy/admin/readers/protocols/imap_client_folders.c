@@ -14,7 +14,7 @@
 
 #define NAMES_MAX 100000 /* of one LIST or LSUB */
 #define NAME_BYTES_MAX 16384
-#define STAMP_BYTES 20
+#define CHANGE_TOKEN_BYTES 20
 
 /* A name of LIST or LSUB. */
 struct listed_name {
@@ -329,20 +329,20 @@ struct status_batch {
 static enum err status_keep(struct reader_folder *folder, const struct imap_counts *counts, struct arena *arena)
 {
     struct imap_client_folder *own = folder->own;
-    uint8_t stamp[STAMP_BYTES];
+    uint8_t change_token[CHANGE_TOKEN_BYTES];
     folder->messages = counts->messages;
     own->uidnext = counts->uidnext;
     own->has_status = true;
     if (counts->highestmodseq == 0 || counts->uidvalidity == 0) {
         return OK;
     }
-    put_le32(stamp, counts->uidvalidity);
-    put_le32(stamp + 4, counts->uidnext);
-    put_le32(stamp + 8, counts->messages);
-    put_le64(stamp + 12, counts->highestmodseq);
-    const void *copy = arena_dup(arena, stamp, sizeof(stamp));
+    put_le32(change_token, counts->uidvalidity);
+    put_le32(change_token + 4, counts->uidnext);
+    put_le32(change_token + 8, counts->messages);
+    put_le64(change_token + 12, counts->highestmodseq);
+    const void *copy = arena_dup(arena, change_token, sizeof(change_token));
     TRY_ALLOC(copy);
-    folder->stamp = slice_make(copy, sizeof(stamp));
+    folder->change_token = slice_make(copy, sizeof(change_token));
     return OK;
 }
 
@@ -376,7 +376,7 @@ static enum err status_batch_ask(struct imap_client *c, struct status_batch *b, 
     return imap_client_await(c, status_take, b, why);
 }
 
-/* A folder whose STATUS is refused has no stamp, and EXAMINE will tell what is wrong with it. */
+/* A folder whose STATUS is refused has no change token, and EXAMINE will tell what is wrong with it. */
 static enum err status_batch_read(struct imap_client *c, struct status_batch *b, struct buf *why)
 {
     const size_t why_bytes = why->len;
@@ -407,7 +407,7 @@ static enum err inbox_try(struct imap_client *c, struct reader_account *a, struc
     }
     TRY(e);
     for (size_t i = 0; c->folder.counts.highestmodseq == 0 && i < a->n_folders; i++) {
-        a->folders[i].stamp.n = 0;
+        a->folders[i].change_token.n = 0;
     }
     return OK;
 }

@@ -35,7 +35,7 @@ static enum err listed_note(struct verb *v, size_t i, const Pb__ReadAccountResul
     l->exists = true;
     l->user.scheme = credentials_scheme_of(r->credentials);
     properties_of_account(r, l->user.values);
-    if (r->remote != NULL && (r->remote->remote || r->remote->held)) {
+    if (r->remote != NULL && (r->remote->remote || r->remote->frozen)) {
         snprintf(l->user.needed_source, sizeof(l->user.needed_source), "%s", r->remote->source);
     }
     l->user.password_off = r->credentials != NULL && r->credentials->password_off;

@@ -14,7 +14,7 @@ struct verb_user {
     char hash[2 * HASH_TEXT_BYTES_MAX]; /* "{SCHEME}text"; empty: there is no password */
     struct credentials_scheme scheme;
     struct property_value values[PROPERTY_N];           /* only PROPERTIES_IN_ACCOUNT */
-    char needed_source[VERB_SOURCE_NAME_BYTES_MAX + 1]; /* of an account that is remote or held; else empty */
+    char needed_source[VERB_SOURCE_NAME_BYTES_MAX + 1]; /* of an account that is remote or frozen; else empty */
     bool password_off;
 };
 

@@ -113,7 +113,7 @@ static bool states_are_own(const char *verb)
            slice_istarts_with(name, "sender ") || slice_istarts_with(name, "apply alias ");
 }
 
-/* A link's login names its maker. Unless that is a mailbox of the scope, it may work for the provider. */
+/* A sign-in link's login names its maker. Unless that is a mailbox of the scope, it may work for the provider. */
 static enum err customer_login_hide(struct verb *v, const Pb__AuditScope *scope, Pb__Audit *io)
 {
     const bool by_link = slice_istarts_with(slice_str(io->login), "link:");

@@ -116,7 +116,7 @@ static void source_show(struct verb *v, const Pb__Remote *r)
     if (r != NULL && r->source[0] != '\0') {
         source = r->source;
     }
-    if (r != NULL && r->held) {
+    if (r != NULL && r->frozen) {
         state = "held";
     } else if (r != NULL && r->remote) {
         state = "remote";

@@ -182,7 +182,7 @@ static enum err holder_visit(struct verb *v, size_t i, const Pb__ReadAccountResu
     const Pb__Remote *r = account->remote;
     h->exists = true;
     h->enabled = !account->disabled;
-    h->remote = r != NULL && (r->remote || r->held) && r->source[0] != '\0';
+    h->remote = r != NULL && (r->remote || r->frozen) && r->source[0] != '\0';
     h->renaming = job->follows && job->has_ids && verb_import_is_renaming(v, h->name, account);
     if (!h->enabled || !job->disable_missing || h->successor != NULL) { /* a rename has its own check */
         return OK;

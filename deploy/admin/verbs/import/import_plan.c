@@ -26,7 +26,7 @@ static void source_compare(struct verb_import *job, const struct import_entry *e
 {
     struct verb_import_found *found = &job->found[e->index];
     const Pb__Remote *r = has->remote;
-    if (r != NULL && (r->held || r->switched_ms != 0 || strcmp(r->source, job->source) == 0)) {
+    if (r != NULL && (r->frozen || r->switched_ms != 0 || strcmp(r->source, job->source) == 0)) {
         return;
     }
     found->lacks_source = true;

@@ -1,5 +1,5 @@
-/* The rights that a caller gives to a new token, link or administrator: their parameters, their cells, and the rule
- * that nobody gives more than they have. */
+/* The rights that a caller gives to a new token, sign-in link or administrator: their parameters, their cells, and the
+ * rule that nobody gives more than they have. */
 #pragma once
 
 #include "deploy/admin/verbs/tokens/token.h"

@@ -1,5 +1,5 @@
-/* Reads and writes the API's tokens, links, sessions and grants (proto/schema/token.proto). Results lie in the arena.
- * Only the functions that say so look at the caller's rights. */
+/* Reads and writes the API's tokens, sign-in links, sessions and grants (proto/schema/token.proto). Results lie in the
+ * arena. Only the functions that say so look at the caller's rights. */
 #pragma once
 
 #include "deploy/admin/verbs/tokens/bearer.h"
@@ -7,7 +7,8 @@
 #include "frontend/auth/credentials_token.h"
 
 enum verb_role verb_token_role(const Pb__Token *t);
-/* Who acts by it, for the audit log: "token:NAME", a mailbox, or "link:" and the link's maker. NULL without memory. */
+/* Who acts by it, for the audit log: "token:NAME", a mailbox, or "link:" and the sign-in link's maker. NULL without
+ * memory. */
 const char *verb_token_login(struct arena *a, const Pb__Token *t);
 /* Whether its role and its scope lie within the caller's. */
 bool verb_token_covered(const struct verb *v, const Pb__TokenState *state);

@@ -147,7 +147,7 @@ enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_i
         return OK;
     }
     TRY(verb_account_read(v, shard, account, &row));
-    if (row->remote != NULL && (row->remote->remote || row->remote->held) && row->remote->source[0] != '\0') {
+    if (row->remote != NULL && (row->remote->remote || row->remote->frozen) && row->remote->source[0] != '\0') {
         return source_refuse(v, name, row->remote->source);
     }
     return OK;

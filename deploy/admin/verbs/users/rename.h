@@ -24,7 +24,7 @@ MUST_CHECK enum err verb_rename_address(struct verb *v, const struct verb_rename
 bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, const char *address);
 
 /* Before a rename. A source is asked for an account by its address, and may have another customer under the new one.
- * So these report a user who is remote, or held on the way back, with ERR_LOCKED. The second resets the arena. */
+ * So these report a user who is remote, or frozen on the way back, with ERR_LOCKED. The second resets the arena. */
 MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_id shard,
                                            struct account_id account);
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);

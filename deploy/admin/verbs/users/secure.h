@@ -17,7 +17,7 @@ extern const struct verb_cell verb_secure_token_cells[];
 
 /* --- secure_logins.c --- */
 
-/* The console's sessions, links, and the API's tokens. */
+/* The console's sessions, sign-in links, and the API's tokens. */
 MUST_CHECK enum err verb_secure_tokens(struct verb *v, struct verb_secure *s);
 /* The password and the application passwords. It disables a user who is `external`. */
 MUST_CHECK enum err verb_secure_passwords(struct verb *v, struct verb_secure *s);

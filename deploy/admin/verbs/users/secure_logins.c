@@ -23,7 +23,7 @@ const struct verb_cell verb_secure_token_cells[] = {
     {NULL},
 };
 
-/* Who has made a link, and from where it was used, is left out: that may be the provider's staff. */
+/* Who has made a sign-in link, and from where it was used, is left out: that may be the provider's staff. */
 static enum err token_show(struct verb *v, const Pb__TokenState *state)
 {
     static const char *const kinds[] = {[PB__TOKEN_KIND__TOKEN_BEARER] = "token",
@@ -67,8 +67,8 @@ static enum err bearer_end(struct verb *v, const Pb__TokenState *state, void *us
     return token_end(v, state, s);
 }
 
-/* Sessions come first: once they are removed, storage takes no further token or link from them. The tokens that an
- * administrator has made may lie anywhere in the caller's scope. */
+/* Sessions come first: once they are removed, storage takes no further token or sign-in link from them. The tokens that
+ * an administrator has made may lie anywhere in the caller's scope. */
 enum err verb_secure_tokens(struct verb *v, struct verb_secure *s)
 {
     const struct verb_principal *who = verb_principal(v);

@@ -86,7 +86,7 @@ static enum err last_steps_find(const struct worker *by, struct shard_id shard, 
     return store_optional(e);
 }
 
-/* These refusals last: the disk is nearly full, the account is remote or held, the record is full, or the request is
+/* These refusals last: the disk is nearly full, the account is remote or frozen, the record is full, or the request is
  * too long for its folder's name. Purges must not wait for that. */
 static bool is_lasting(enum err e)
 {

@@ -105,7 +105,7 @@ class ManyNodes : public ClusterTest
             plan.n_standbys = shard == 0 ? std::min<size_t>(nodes.size(), 16) - 3 : 0;
             append(&fresh, PB__TABLE_KIND__TABLE_PLAN, shard, &plan.base);
             if (shard == leaders.size()) {
-                leaders.push_back({ids[0], 1, ++stamp});
+                leaders.push_back({ids[0], 1, ++seq});
             }
         }
         EXPECT_EQ(OK, tables_advance(&tables, &fresh, tables.version + 1));
@@ -117,7 +117,7 @@ class ManyNodes : public ClusterTest
         std::lock_guard<std::mutex> g(mutex);
         elected[shard] = node;
         if (in_maps) {
-            leaders[shard] = {node, leaders[shard].term + 1, ++stamp};
+            leaders[shard] = {node, leaders[shard].term + 1, ++seq};
         }
     }
 
@@ -149,7 +149,7 @@ class ManyNodes : public ClusterTest
     }
 
     struct Leader {
-        uint64_t node, term, stamp;
+        uint64_t node, term, seq;
     };
     std::mutex mutex;
     struct tables tables = {};
@@ -157,7 +157,7 @@ class ManyNodes : public ClusterTest
     std::map<uint32_t, uint64_t> elected;
     std::set<uint64_t> strangers; /* nodes of another cluster */
     std::set<uint32_t> doubtful;  /* shards */
-    uint64_t stamp = 0;
+    uint64_t seq = 0;
     uint32_t first_shards = 0;
     size_t map_bytes = 0, begun = 0, ended = 0;
     long threads_before = 0;
@@ -180,7 +180,7 @@ class ManyNodes : public ClusterTest
         struct arena arena;
         arena_init(&arena, 16 << 20);
         for (uint32_t i = 0; since->leaders && i < leaders.size(); i++) {
-            if (since->run != id || leaders[i].stamp > since->stamp) {
+            if (since->run != id || leaders[i].seq > since->seq) {
                 shards.push_back(i);
                 ids.push_back(leaders[i].node);
                 terms.push_back(leaders[i].term);
@@ -188,7 +188,7 @@ class ManyNodes : public ClusterTest
         }
         EXPECT_EQ(OK, tables_answer(&tables, since->tables, 64 * 1024, &arena, &c));
         c.run = id;
-        c.stamp = stamp;
+        c.seq = seq;
         c.n_shards = c.n_leaders = c.n_terms = shards.size();
         c.shards = shards.data();
         c.leaders = ids.data();

@@ -473,13 +473,13 @@ TEST_F(Posts, one_needs_p_and_room_or_goes_to_the_inbox_of_the_scripts_owner)
     EXPECT_EQ(Uids{}, uids_in(two, kBob, "INBOX"));
 }
 
-TEST_F(Posts, one_to_an_owner_who_is_held_or_remote_goes_to_the_inbox_of_the_scripts_owner)
+TEST_F(Posts, one_to_an_owner_who_is_frozen_or_remote_goes_to_the_inbox_of_the_scripts_owner)
 {
     constexpr uint64_t kCarol = 13;
     const import_requests::Run bob(kBob, 5);
     ASSERT_EQ(OK, two.create_account(kCarol));
     share(two, kBob, "Archive", kCarol, "p");
-    for (const auto &r : {bob.hold(), bob.back("old")}) {
+    for (const auto &r : {bob.freeze(), bob.back("old")}) {
         ASSERT_EQ(OK, two.apply_head(two.head_of(r.method, kBob, {}), r.op).status);
         post(kCarol, 2);
     }

@@ -645,7 +645,7 @@ inline Entry chunk_request()
     return {METHOD_STAGE_CHUNK, pack(chunk), kAlice, simple_mail(9).raw}; /* again: its reply was lost */
 }
 
-/* Stamped writes, lines that push each other out, and a delivery that is traced. */
+/* Prefixed writes, lines that push each other out, and a delivery that is traced. */
 inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
 {
     using namespace audit_requests;
@@ -660,12 +660,12 @@ inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
     made.scope.unresolved = traced.traced = true;
     delivery.op += pack(traced);
     std::vector<std::pair<uint32_t, Entry>> all = {
-        {1, {METHOD_QUOTA_SET, line.stamp() + pack(quota), kAlice, ""}},
+        {1, {METHOD_QUOTA_SET, line.prefix() + pack(quota), kAlice, ""}},
         {1, {METHOD_AUDIT_DROP, drop_request(1, 1), 0, ""}},
         {1, delivery},
         {1, {METHOD_SCOPE_REVOKE, tenant_requests::scope_revoke(1, 5).op, 0, ""}},
         {1, {METHOD_QUOTA_SET, tenant_requests::checked({METHOD_QUOTA_SET, pack(quota)}, 1, 5).op, kAlice, ""}},
-        {0, {METHOD_DOMAIN_SET, made.stamp() + pack(domain), 0, ""}},
+        {0, {METHOD_DOMAIN_SET, made.prefix() + pack(domain), 0, ""}},
         {0, {METHOD_AUDIT_ADD, line.add(1, 300) + line.add(2, 300), 0, ""}},
         {0, {METHOD_TRACE_ADD, refusal_request("nobody@example.test"), 0, ""}}};
     for (auto &e : all) {

@@ -68,7 +68,7 @@ struct Change {
 class Run
 {
   public:
-    explicit Run(uint64_t of, uint64_t under = 0) : account(of), hold_id(under)
+    explicit Run(uint64_t of, uint64_t under = 0) : account(of), freeze_id(under)
     {
     }
 
@@ -85,9 +85,9 @@ class Run
     {
         return remote_set(PB__OP_REMOTE_SET__ACTION__SET_SOURCE, source);
     }
-    Request hold(bool lasting = false) const
+    Request freeze(bool lasting = false) const
     {
-        return remote_set(PB__OP_REMOTE_SET__ACTION__HOLD, "", lasting);
+        return remote_set(PB__OP_REMOTE_SET__ACTION__FREEZE, "", lasting);
     }
     Request renew() const
     {
@@ -118,9 +118,9 @@ class Run
     {
         return folder(PB__OP_IMPORT_FOLDER__ACTION__PUT, f);
     }
-    Request stamp(const Folder &f, const std::string &bytes) const
+    Request change_token(const Folder &f, const std::string &bytes) const
     {
-        return folder(PB__OP_IMPORT_FOLDER__ACTION__STAMP, f, bytes);
+        return folder(PB__OP_IMPORT_FOLDER__ACTION__CHANGE_TOKEN, f, bytes);
     }
     Request remove(const std::string &name) const
     {
@@ -141,7 +141,7 @@ class Run
         body.size = static_cast<uint32_t>(m.raw.size());
         body.staged_index = m.staged_index;
         op.account = account;
-        op.hold_id = hold_id;
+        op.freeze_id = freeze_id;
         op.mailbox = mailbox;
         op.uid = m.uid;
         op.body = &body;
@@ -168,7 +168,7 @@ class Run
     {
         Pb__OpImportFiles op = PB__OP_IMPORT_FILES__INIT;
         op.account = account;
-        op.hold_id = hold_id;
+        op.freeze_id = freeze_id;
         op.add = {added.size(), reinterpret_cast<uint8_t *>(text(added))};
         op.remove = {removed.size(), reinterpret_cast<uint8_t *>(text(removed))};
         return {METHOD_IMPORT_FILES, pack(op)};
@@ -198,7 +198,7 @@ class Run
         }
         Pb__OpImportChange op = PB__OP_IMPORT_CHANGE__INIT;
         op.account = account;
-        op.hold_id = hold_id;
+        op.freeze_id = freeze_id;
         op.mailbox = mailbox;
         op.changes = list.data();
         op.n_changes = list.size();
@@ -206,7 +206,7 @@ class Run
     }
 
     uint64_t account;
-    uint64_t hold_id;
+    uint64_t freeze_id;
 
   private:
     template <class T> static std::string pack(const T &m)
@@ -243,7 +243,7 @@ class Run
         op.account = account;
         op.action = action;
         op.source = text(source);
-        op.hold_id = hold_id;
+        op.freeze_id = freeze_id;
         op.lasting = lasting;
         return {METHOD_REMOTE_SET, pack(op)};
     }
@@ -251,7 +251,7 @@ class Run
     {
         Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
         op.account = account;
-        op.hold_id = hold_id;
+        op.freeze_id = freeze_id;
         op.action = action;
         op.name = text(f.name);
         op.uidvalidity = f.uidvalidity;
@@ -259,7 +259,7 @@ class Run
         op.base_modseq = f.base;
         op.replace = f.replace;
         op.special_use = f.special_use;
-        op.stamp = pb_bytes(packed_mail::view(bytes));
+        op.change_token = pb_bytes(packed_mail::view(bytes));
         return {METHOD_IMPORT_FOLDER, pack(op)};
     }
 };
@@ -283,10 +283,10 @@ inline std::vector<Request> import_story(uint64_t account, const std::string &ra
             run.put({"Work/a"}),
             run.message(kStoryInbox, {9, raw, record, FLAG_SEEN, {"k1"}, Pop3{1, "first"}}),
             run.message(kStoryInbox, {3, raw, record}),
-            run.stamp({"INBOX"}, "stamp"),
+            run.change_token({"INBOX"}, "stamp"),
             run.change(kStoryInbox, {{3, false, FLAG_DELETED, {"k2"}, Pop3{2, ""}}, {9, true}}),
             run.remove("Junk"),
-            last.hold(),
+            last.freeze(),
             last.files(std::string(IMPORT_FILE_BYTES, 'a'), std::string(IMPORT_FILE_BYTES, 'b')),
             last.make_local(),
             run.late({"New"}, 1, {4, raw, record}),

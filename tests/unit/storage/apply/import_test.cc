@@ -1,4 +1,4 @@
-/* Remote accounts: their states and holds, what they refuse, and the import of their mail. */
+/* Remote accounts: their states and freezes, what they refuse, and the import of their mail. */
 #include <algorithm>
 #include <random>
 #include <set>
@@ -31,12 +31,12 @@ using Uids = std::vector<uint32_t>;
 struct Listed {
     uint64_t mailbox, base, modseq;
     uint32_t uidvalidity, uidnext, messages, special_use;
-    std::string stamp;
+    std::string change_token;
 };
 
 struct State {
     std::string source, error;
-    bool remote, held;
+    bool remote, frozen;
     uint64_t version, since, used, run_bytes, switched_ms;
 };
 
@@ -93,7 +93,7 @@ class Import : public testing::Test
     void make_local()
     {
         const import_requests::Run own(kAlice, s.now_ms);
-        ASSERT_EQ(OK, status(own.hold()));
+        ASSERT_EQ(OK, status(own.freeze()));
         ASSERT_EQ(OK, status(own.make_local()));
     }
 
@@ -105,7 +105,7 @@ class Import : public testing::Test
         auto a = UNPACK(Pb__ReadAccountResult, pb__read_account_result, r);
         const Pb__Remote none = PB__REMOTE__INIT;
         const Pb__Remote &m = a->remote != nullptr ? *a->remote : none;
-        return {m.source,         m.run_error, m.remote != 0, m.held != 0, a->version, a->credentials->since,
+        return {m.source,         m.run_error, m.remote != 0, m.frozen != 0, a->version, a->credentials->since,
                 a->used_messages, m.run_bytes, m.switched_ms};
     }
     std::map<std::string, Listed> folders(bool late = false, int *out_pages = nullptr)
@@ -123,7 +123,7 @@ class Import : public testing::Test
             for (size_t i = 0; i < page->n_folders; i++) {
                 const Pb__ImportedFolder &f = *page->folders[i];
                 const Listed listed = {f.mailbox, f.base_modseq, f.modseq,      f.uidvalidity,
-                                       f.uidnext, f.messages,    f.special_use, str(f.stamp)};
+                                       f.uidnext, f.messages,    f.special_use, str(f.change_token)};
                 EXPECT_TRUE(all.emplace(f.name, listed).second) << f.name;
             }
             after = str(page->next);
@@ -210,8 +210,8 @@ TEST_F(Import, each_change_of_state_ends_the_sessions_and_nothing_else_does)
 {
     const import_requests::Run other(kAlice, 78);
     const std::pair<Request, bool> steps[] = {
-        {last.hold(), true},        {last.hold(), false},   {last.renew(), false},   {run.note(5, "no"), false},
-        {other.release(), false},   {last.release(), true}, {last.release(), false}, {other.hold(), true},
+        {last.freeze(), true},      {last.freeze(), false}, {last.renew(), false},   {run.note(5, "no"), false},
+        {other.release(), false},   {last.release(), true}, {last.release(), false}, {other.freeze(), true},
         {other.make_local(), true}, {run.back(), true},     {run.back(), false}};
     for (const auto &[request, ends] : steps) {
         const uint64_t before = state().version;
@@ -231,62 +231,63 @@ TEST_F(Import, a_long_error_is_cut_between_characters)
     EXPECT_EQ(std::string(REMOTE_ERROR_BYTES_MAX - 1, 'e'), state().error);
 }
 
-TEST_F(Import, a_hold_ends_for_its_holder_before_it_ends_for_others)
+TEST_F(Import, a_freeze_ends_for_its_owner_before_it_ends_for_others)
 {
-    ASSERT_EQ(OK, status(last.hold()));
+    ASSERT_EQ(OK, status(last.freeze()));
     s.now_ms += 200000;
     ASSERT_EQ(OK, status(last.renew()));
     s.now_ms += 200000;
     EXPECT_EQ(OK, status(last.put({"a"})));
-    s.now_ms += 100000 - REMOTE_HOLD_MARGIN_MS;
-    EXPECT_TRUE(state().held);
-    for (const Request &r : {last.make_local(), last.renew(), last.hold(), last.put({"a"})}) {
+    s.now_ms += 100000 - REMOTE_FREEZE_MARGIN_MS;
+    EXPECT_TRUE(state().frozen);
+    for (const Request &r : {last.make_local(), last.renew(), last.freeze(), last.put({"a"})}) {
         EXPECT_EQ(ERR_STALE, status(r));
     }
     EXPECT_EQ(ERR_LOCKED, status(run.put({"a"})));
-    s.now_ms += REMOTE_HOLD_MARGIN_MS;
-    EXPECT_FALSE(state().held);
+    s.now_ms += REMOTE_FREEZE_MARGIN_MS;
+    EXPECT_FALSE(state().frozen);
     EXPECT_TRUE(state().remote);
     EXPECT_EQ(OK, status(run.put({"a"})));
 }
 
-TEST_F(Import, a_repeated_request_does_not_hold_again)
+TEST_F(Import, a_repeated_request_does_not_freeze_again)
 {
     const Options same = {"0123456789abcdef"};
-    ASSERT_EQ(OK, send(last.hold(), kAlice, same).status);
+    ASSERT_EQ(OK, send(last.freeze(), kAlice, same).status);
     ASSERT_EQ(OK, status(last.make_local()));
-    EXPECT_EQ(OK, send(last.hold(), kAlice, same).status);
-    EXPECT_EQ(ERR_STALE, status(last.hold()));
-    EXPECT_EQ(ERR_INVAL, status(run.hold()));
-    EXPECT_FALSE(state().held);
+    EXPECT_EQ(OK, send(last.freeze(), kAlice, same).status);
+    EXPECT_EQ(ERR_STALE, status(last.freeze()));
+    EXPECT_EQ(ERR_INVAL, status(run.freeze()));
+    EXPECT_FALSE(state().frozen);
 }
 
-TEST_F(Import, a_new_hold_fences_the_former_holder_unless_that_is_lasting)
+TEST_F(Import, a_new_freeze_fences_the_former_owner_unless_that_is_lasting)
 {
     const import_requests::Run next(kAlice, 78);
-    ASSERT_EQ(OK, status(last.hold()));
-    ASSERT_EQ(OK, status(next.hold(true)));
+    ASSERT_EQ(OK, status(last.freeze()));
+    ASSERT_EQ(OK, status(next.freeze(true)));
     EXPECT_EQ(ERR_STALE, status(last.put({"a"})));
     EXPECT_EQ(ERR_STALE, status(last.make_local()));
-    EXPECT_EQ(ERR_LOCKED, status(last.hold()));
+    EXPECT_EQ(ERR_LOCKED, status(last.freeze()));
     EXPECT_EQ(OK, status(next.renew()));
-    s.now_ms += 100 * REMOTE_HOLD_MS;
-    EXPECT_TRUE(state().held);
+    s.now_ms += 100 * REMOTE_FREEZE_MS;
+    EXPECT_TRUE(state().frozen);
     ASSERT_EQ(OK, status(run.release()));
-    EXPECT_FALSE(state().held);
+    EXPECT_FALSE(state().frozen);
 }
 
-TEST_F(Import, no_run_changes_a_switched_account_even_while_it_is_held)
+TEST_F(Import, no_run_changes_a_switched_account_even_while_it_is_frozen)
 {
     const uint64_t inbox = put({"INBOX"});
     put({"a"});
     add(run.message(inbox, letter(1)));
     make_local();
-    for (bool held : {false, true}) {
-        ASSERT_EQ(OK, status(held ? last.hold(true) : run.release()));
+    for (bool frozen : {false, true}) {
+        ASSERT_EQ(OK, status(frozen ? last.freeze(true) : run.release()));
         for (const auto &by : {run, last}) {
-            for (const Request &r : {by.put({"INBOX", 8}), by.remove("a"), by.subscribe("a"), by.stamp({"a"}, "s"),
-                                     by.message(inbox, letter(2)), by.change(inbox, {{1, true}}), by.make_local()}) {
+            for (const Request &r :
+                 {by.put({"INBOX", 8}), by.remove("a"), by.subscribe("a"), by.change_token({"a"}, "s"),
+                  by.message(inbox, letter(2)), by.change(inbox, {{1, true}}), by.make_local()}) {
                 EXPECT_EQ(ERR_PERM, status(r)) << r.method;
             }
         }
@@ -296,7 +297,7 @@ TEST_F(Import, no_run_changes_a_switched_account_even_while_it_is_held)
 
 /* --- guards --- */
 
-TEST_F(Import, nothing_else_changes_the_mail_of_a_remote_or_held_account)
+TEST_F(Import, nothing_else_changes_the_mail_of_a_remote_or_frozen_account)
 {
     const uint64_t inbox = put({"INBOX"});
     add(run.message(inbox, letter(1)));
@@ -319,22 +320,22 @@ TEST_F(Import, nothing_else_changes_the_mail_of_a_remote_or_held_account)
     EXPECT_EQ(std::set<enum err>{ERR_LOCKED}, changes());
     EXPECT_EQ(std::set<enum err>{OK}, folder_changes());
     make_local();
-    ASSERT_EQ(OK, status(last.hold()));
+    ASSERT_EQ(OK, status(last.freeze()));
     EXPECT_EQ(std::set<enum err>{ERR_LOCKED}, changes());
     EXPECT_EQ(std::set<enum err>{ERR_LOCKED}, folder_changes());
-    s.now_ms += REMOTE_HOLD_MS;
+    s.now_ms += REMOTE_FREEZE_MS;
     EXPECT_EQ(std::set<enum err>{OK}, changes());
     EXPECT_EQ(std::set<enum err>{OK}, folder_changes());
 }
 
-TEST_F(Import, a_move_into_an_account_that_is_held_meanwhile_leaves_the_message_where_it_was)
+TEST_F(Import, a_move_into_an_account_that_is_frozen_meanwhile_leaves_the_message_where_it_was)
 {
     make_local();
     ASSERT_EQ(OK, s.append(kBob, "INBOX", simple_mail(1)).status);
     cross_copy_test::CrossCopy move(s, kBob, s, kAlice);
     ASSERT_EQ(OK, move.begin(uids({1})));
     move.until_sent(METHOD_CROSS_COPY_ADD);
-    ASSERT_EQ(OK, status(last.hold()));
+    ASSERT_EQ(OK, status(last.freeze()));
     EXPECT_EQ(ERR_LOCKED, move.finish());
     EXPECT_EQ(1u, state(kBob).used);
     EXPECT_EQ(0u, state().used);
@@ -490,8 +491,8 @@ TEST_F(Import, a_bad_request_changes_nothing)
         {run.put({"INBOX", 8, 1, IMPORT_BASE_MAX}), ERR_INVAL},
         {run.put({"a//b"}), ERR_INVAL},
         {run.remove("inbox"), ERR_INVAL},
-        {run.stamp({"INBOX", 8}, "s"), ERR_NOTFOUND},
-        {run.stamp({"INBOX"}, std::string(IMPORT_STAMP_BYTES_MAX + 1, 's')), ERR_LIMIT}};
+        {run.change_token({"INBOX", 8}, "s"), ERR_NOTFOUND},
+        {run.change_token({"INBOX"}, std::string(IMPORT_CHANGE_TOKEN_BYTES_MAX + 1, 's')), ERR_LIMIT}};
     for (const auto &[request, error] : requests) {
         EXPECT_EQ(error, status(request)) << request.method;
     }
@@ -523,14 +524,14 @@ TEST_F(Import, a_folder_keeps_its_octets_and_its_missing_parents_are_noselect)
     EXPECT_EQ(subscribed, rows_of(s, ACCOUNT_SUBSCRIBED));
 }
 
-TEST_F(Import, every_change_clears_the_stamp)
+TEST_F(Import, every_change_clears_the_change_token)
 {
     const uint64_t inbox = put({"INBOX"});
     for (const Request &change : {run.message(inbox, letter(1)), run.change(inbox, {{1, true}}), run.put({"INBOX"})}) {
-        ASSERT_EQ(OK, status(run.stamp({"inbox"}, "done")));
-        EXPECT_EQ("done", folders()["INBOX"].stamp);
+        ASSERT_EQ(OK, status(run.change_token({"inbox"}, "done")));
+        EXPECT_EQ("done", folders()["INBOX"].change_token);
         ASSERT_EQ(OK, status(change));
-        EXPECT_EQ("", folders()["INBOX"].stamp);
+        EXPECT_EQ("", folders()["INBOX"].change_token);
     }
 }
 
@@ -543,7 +544,7 @@ TEST_F(Import, both_lists_of_folders_come_in_pages)
     for (uint32_t i = 100; i < 170; i++) {
         const Folder f = {deep + std::to_string(i) + std::string(NAME_COMPONENT_BYTES_MAX - 3, 'e'), 1 + i % 3};
         put(f);
-        ASSERT_EQ(OK, status(run.stamp(f, std::string(IMPORT_STAMP_BYTES_MAX, 's'))));
+        ASSERT_EQ(OK, status(run.change_token(f, std::string(IMPORT_CHANGE_TOKEN_BYTES_MAX, 's'))));
     }
     int pages = 0;
     EXPECT_EQ(6u + 15 + 70, folders(false, &pages).size());
@@ -616,7 +617,7 @@ TEST_F(Import, late_mail_is_appended_once_whatever_has_become_of_its_folder)
     for (const char *name : {"INBOX", "renamed", "deleted"}) {
         put({name});
     }
-    ASSERT_EQ(OK, status(run.stamp({"deleted"}, "done")));
+    ASSERT_EQ(OK, status(run.change_token({"deleted"}, "done")));
     EXPECT_EQ(ERR_PERM, status(run.late({"INBOX"}, 100, letter(100))));
     EXPECT_EQ(ERR_PERM, status(import_requests::Run(kBob).late({"INBOX"}, 1, letter(1)), kBob));
     make_local();
@@ -624,7 +625,7 @@ TEST_F(Import, late_mail_is_appended_once_whatever_has_become_of_its_folder)
     ASSERT_EQ(OK, s.rename(kAlice, "renamed", "other").status);
     ASSERT_EQ(OK, s.remove(kAlice, "deleted").status);
     s.purge_all();
-    EXPECT_EQ("done", folders(true)["deleted"].stamp);
+    EXPECT_EQ("done", folders(true)["deleted"].change_token);
     const uint64_t seen = folders()["INBOX"].modseq;
     for (bool first : {true, false}) {
         for (const char *name : {"INBOX", "renamed", "deleted"}) {
@@ -637,7 +638,7 @@ TEST_F(Import, late_mail_is_appended_once_whatever_has_become_of_its_folder)
     EXPECT_EQ(Uids{1}, uids_in("Sent"));
     EXPECT_EQ((Uids{106, 4}), (Uids{folders(true)["deleted"].uidnext, folders(true)["Sent"].uidnext}));
     EXPECT_EQ(ERR_STALE, status(run.late({"INBOX"}, 107, letter(108)))) << "it has overtaken UID 106";
-    ASSERT_EQ(OK, status(last.hold()));
+    ASSERT_EQ(OK, status(last.freeze()));
     EXPECT_EQ(ERR_LOCKED, status(run.late({"INBOX"}, 106, letter(106))));
 }
 
@@ -696,7 +697,7 @@ TEST_F(Import, entries_of_files_need_their_level_and_come_in_pages)
     const Request first = last.files(all);
     EXPECT_EQ(ERR_PERM, status(run.files(all)));
     EXPECT_EQ(ERR_STALE, status(first));
-    ASSERT_EQ(OK, status(last.hold()));
+    ASSERT_EQ(OK, status(last.freeze()));
     auto older = s.head_of(first.method, kAlice, {});
     older.level = LEVEL_LATE_FILES - 1;
     EXPECT_EQ(ERR_UNSUPPORTED, s.apply_head(older, first.op, first.body).status);
@@ -744,7 +745,7 @@ TEST_F(Import, its_rows_move_with_the_account_and_go_with_it)
     const uint64_t inbox = put({"INBOX"});
     add(run.message(inbox, letter(5, 0, {}, Pop3{1, "u"})));
     ASSERT_EQ(OK, status(run.change(inbox, {{5, false, {}, {}, {}, 900}})));
-    ASSERT_EQ(OK, status(last.hold(true)));
+    ASSERT_EQ(OK, status(last.freeze(true)));
     ASSERT_EQ(OK, status(last.files(file_entry(1))));
     s.purge_all(); /* a move waits for the INBOX that was replaced */
     ASSERT_EQ(OK, rig.start());

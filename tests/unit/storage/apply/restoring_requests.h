@@ -70,7 +70,7 @@ inline std::vector<Step> shard_steps(uint64_t account)
         step_of(PB__OP_RESTORE__STEP__BEGIN, RESTORING_LOADED, 5),
         step_of(PB__OP_RESTORE__STEP__WIPE, RESTORING_WIPING, UINT64_MAX),
         step_of(PB__OP_RESTORE__STEP__ROWS, RESTORING_LOADING, 0, rows.str()),
-        step_of(PB__OP_RESTORE__STEP__BASE_END, RESTORING_LOADING, 5),
+        step_of(PB__OP_RESTORE__STEP__FULL_END, RESTORING_LOADING, 5),
         step_of(PB__OP_RESTORE__STEP__ENTRIES, RESTORING_LOADING, 0, entries.str() + "\3"),
         step_of(PB__OP_RESTORE__STEP__ACCOUNTS, RESTORING_LOADED, 1),
         step_of(PB__OP_RESTORE__STEP__SETTLE, RESTORING_LOADED, 0,

@@ -100,7 +100,7 @@ bool restore_check(BusyCluster &c, uint64_t until_ms, uint64_t sure_ms)
     return true;
 }
 
-/* The times lie just after the base of a shard whose log was too short. */
+/* The times lie just after the full backup of a shard whose log was too short. */
 void seed_check(uint64_t seed, int *io_restored)
 {
     BusyCluster c(seed);
@@ -120,7 +120,7 @@ void seed_check(uint64_t seed, int *io_restored)
     ASSERT_EQ(OK, backup_set_plan(&c.dir.set, {cut_short}, BACKUP_NOW, &plan, &c.why.b));
     backup_plan_fini(&plan);
     for (uint64_t range_ms : {UINT64_C(1), kSkewMs / 4, kSkewMs / 2, kSkewMs}) {
-        const uint64_t until_ms = plan.base->wall_ms + c.below(range_ms);
+        const uint64_t until_ms = plan.full->wall_ms + c.below(range_ms);
         *io_restored += restore_check(c, until_ms, until_ms);
     }
 }

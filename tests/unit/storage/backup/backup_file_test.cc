@@ -42,13 +42,13 @@ TEST(BackupFile, WhatIsWrittenIsRead)
         records.push_back(i % 3 == 0 ? std::string(30000, 'a') : noise(&r, rng_below(&r, 40000)));
         all += records.back();
     }
-    File f = write_file(head_of(BACKUP_BASE, 1), records, end_of(400));
+    File f = write_file(head_of(BACKUP_FULL, 1), records, end_of(400));
     EXPECT_LT(f.bytes.size(), all.size()) << "compressed";
     for (size_t step : {size_t{1000000}, size_t{4096}, size_t{7}}) {
         Read got = read_all(f.bytes, step);
         ASSERT_EQ(OK, got.status) << got.why;
         EXPECT_TRUE(got.content == all);
-        EXPECT_EQ(BACKUP_BASE, got.head.kind);
+        EXPECT_EQ(BACKUP_FULL, got.head.kind);
         EXPECT_EQ(1u, got.head.shard.v);
         EXPECT_EQ(4u, got.head.shards);
         EXPECT_EQ(100u, got.end.index);
@@ -69,7 +69,7 @@ TEST(BackupFile, AFileWithoutRecordsIsOneToo)
 TEST(BackupFile, ABlockIsBounded)
 {
     std::string out;
-    struct backup_head head = head_of(BACKUP_BASE, 1);
+    struct backup_head head = head_of(BACKUP_FULL, 1);
     struct backup_writer *w = nullptr;
     ASSERT_EQ(OK, backup_writer_open(&head, append, &out, &w));
     std::string most(BACKUP_BLOCK_BYTES_MAX - BACKUP_BLOCK_BYTES, 'x');
@@ -114,7 +114,7 @@ TEST(BackupFile, BlocksThatAreMissingDoubleOrSwappedAreRefused)
     for (int i = 0; i < 9; i++) {
         records.push_back(noise(&r, 400000));
     }
-    std::string whole = write_file(head_of(BACKUP_BASE, 1), records, end_of(9)).bytes;
+    std::string whole = write_file(head_of(BACKUP_FULL, 1), records, end_of(9)).bytes;
     size_t first = 68;
     size_t second = first + 20 + get_le32(reinterpret_cast<const uint8_t *>(whole.data()) + first + 8);
     size_t third = second + 20 + get_le32(reinterpret_cast<const uint8_t *>(whole.data()) + second + 8);
@@ -135,8 +135,8 @@ TEST(BackupFile, ABlockOfAnotherFileIsRefused)
     struct rng r;
     rng_seeded_init(&r, 4);
     std::string tail = noise(&r, 300000);
-    std::string a = write_file(head_of(BACKUP_BASE, 1), {noise(&r, 1 << 20), tail}, end_of(2)).bytes;
-    std::string b = write_file(head_of(BACKUP_BASE, 1), {noise(&r, 1 << 20), tail}, end_of(2)).bytes;
+    std::string a = write_file(head_of(BACKUP_FULL, 1), {noise(&r, 1 << 20), tail}, end_of(2)).bytes;
+    std::string b = write_file(head_of(BACKUP_FULL, 1), {noise(&r, 1 << 20), tail}, end_of(2)).bytes;
     ASSERT_EQ(a.size(), b.size());
     size_t n = 20 + get_le32(reinterpret_cast<const uint8_t *>(a.data()) + 68 + 8);
     Read got = read_all(a.substr(0, 68) + b.substr(68, n) + a.substr(68 + n));
@@ -147,7 +147,7 @@ TEST(BackupFile, ABlockOfAnotherFileIsRefused)
 TEST(BackupFile, SomethingBehindTheEndIsRefusedInAFileAndTheNextOneInAStream)
 {
     std::string one = small().bytes;
-    std::string two = write_file(head_of(BACKUP_BASE, 3), {"other"}, end_of(1)).bytes;
+    std::string two = write_file(head_of(BACKUP_FULL, 3), {"other"}, end_of(1)).bytes;
     Read got = read_all(one + "x");
     EXPECT_EQ(ERR_CORRUPT, got.status);
     EXPECT_EQ("file: at byte " + std::to_string(one.size()) + ": something follows the end", got.why);
@@ -182,12 +182,12 @@ TEST(BackupFile, AnotherVersionIsSaidToBeOne)
 
 TEST(BackupFile, AHeadThatContradictsItselfIsRefused)
 {
-    std::string whole = write_file(head_of(BACKUP_BASE, 1), {}, end_of(0)).bytes;
+    std::string whole = write_file(head_of(BACKUP_FULL, 1), {}, end_of(0)).bytes;
     const struct {
         size_t at;
         uint32_t value;
-    } all[] = {
-        {12, 2 /* a log without a first entry */}, {12, 0}, {12, 9}, {32, 0}, {36, 5}, {48, 3 /* a base with one */}};
+    } all[] = {{12, 2 /* a log without a first entry */}, {12, 0}, {12, 9}, {32, 0}, {36, 5},
+               {48, 3 /* a full backup with one */}};
     for (const auto &x : all) {
         std::string bytes = whole;
         uint8_t *p = reinterpret_cast<uint8_t *>(&bytes[0]);
@@ -203,7 +203,7 @@ TEST(BackupFile, AWriteThatFailsIsTheWritersError)
 {
     for (int nth = 1; nth < 6; nth++) {
         int left = nth;
-        struct backup_head head = head_of(BACKUP_BASE, 1);
+        struct backup_head head = head_of(BACKUP_FULL, 1);
         struct backup_writer *w = nullptr;
         auto failing = [](void *ctx, struct slice) { return --*static_cast<int *>(ctx) == 0 ? ERR_FULL : OK; };
         enum err e = backup_writer_open(&head, failing, &left, &w);

@@ -18,17 +18,17 @@ class Handoffs : public Shards
     {
         EXPECT_TRUE(handoff_step(shard) && handoff_step(shard));
     }
-    long bases(uint32_t shard) const
+    long full_backups(uint32_t shard) const
     {
         return std::count_if(dir.set.files, dir.set.files + dir.set.n,
-                             [shard](const backup_entry &f) { return f.shard.v == shard && f.kind == BACKUP_BASE; });
+                             [shard](const backup_entry &f) { return f.shard.v == shard && f.kind == BACKUP_FULL; });
     }
     /* Shard 2 gets other mail, and its log keeps no entry. It passes shard 1's handoff on, if there is one, once it has
-     * this many bases. */
-    void gaps_make(long bases_before_handoff)
+     * this many full backups. */
+    void gaps_make(long full_backups_before_handoff)
     {
-        before = [this, bases_before_handoff](uint32_t) {
-            if (bases(2) == bases_before_handoff && handoff_step(1)) {
+        before = [this, full_backups_before_handoff](uint32_t) {
+            if (full_backups(2) == full_backups_before_handoff && handoff_step(1)) {
                 handoff_step(1);
             }
             append(4);
@@ -41,7 +41,7 @@ class Handoffs : public Shards
         const uint32_t mail = accept(2, 1);
         short_logs = all_logs_are_short;
         before = [this](uint32_t) {
-            if (bases(1) > 0) {
+            if (full_backups(1) > 0) {
                 accept(2, 1);
                 accept(1, 2);
                 handoff(2);
@@ -52,7 +52,7 @@ class Handoffs : public Shards
         take(false);
         EXPECT_EQ(1u, restored().count(mail));
         EXPECT_EQ("", warnings);
-        EXPECT_LE(bases(1), 3);
+        EXPECT_LE(full_backups(1), 3);
     }
 };
 
@@ -233,7 +233,7 @@ TEST_F(Handoffs, ATimeBeforeOneWasPassedOnDoesNotDoubleItWithoutItsEnd)
     EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
 }
 
-TEST_F(Handoffs, OneThatIsDeliveredBetweenTheBasesOfBothShardsIsNotLost)
+TEST_F(Handoffs, OneThatIsDeliveredBetweenTheFullBackupsOfBothShardsIsNotLost)
 {
     const uint32_t mail = accept(2, 1);
     short_logs = true;
@@ -256,7 +256,7 @@ TEST_F(Handoffs, OneThatEndsInALogIsNotLostIfItsTargetsLogIsTooShort)
     EXPECT_EQ("", warnings);
 }
 
-TEST_F(Handoffs, OneThatEndsBeforeALateBaseIsNotLost)
+TEST_F(Handoffs, OneThatEndsBeforeALateFullBackupIsNotLost)
 {
     const uint32_t moved = append(1);
     const uint32_t mail = accept(1, 4);
@@ -264,25 +264,25 @@ TEST_F(Handoffs, OneThatEndsBeforeALateBaseIsNotLost)
     before = [this, asked = 0](uint32_t shard) mutable {
         if (++asked == 2) {
             cross_move(1, 2); /* shard 1 has to be saved again for this */
-        } else if (asked > 2 && shard == 1 && bases(1) == 1) {
+        } else if (asked > 2 && shard == 1 && full_backups(1) == 1) {
             handoff_step(1);
             handoff_step(1);
             log_drop(1);
         }
     };
     take(true);
-    EXPECT_EQ(2, bases(1));
+    EXPECT_EQ(2, full_backups(1));
     EXPECT_EQ(Owners({{moved, 2}, {mail, 4}}), restored());
 }
 
-TEST_F(Handoffs, OneThatIsDeliveredBetweenTheSecondBasesIsNotLost)
+TEST_F(Handoffs, OneThatIsDeliveredBetweenTheSecondFullBackupsIsNotLost)
 {
     const uint32_t mail = accept(2, 1);
     short_logs = true;
     before = [this](uint32_t shard) {
         append(1);
         append(2);
-        if (shard == 2 && bases(1) == 2 && bases(2) == 1) {
+        if (shard == 2 && full_backups(1) == 2 && full_backups(2) == 1) {
             handoff(2);
         }
     };
@@ -372,18 +372,18 @@ TEST_F(Handoffs, ABackupIsUnsureUntilARunOfAllShardsIsNot)
     EXPECT_FALSE(dir.set.unsure);
 }
 
-TEST_F(Handoffs, OneGapInHeldLogsIsRepairedWithinTheRun)
+TEST_F(Handoffs, OneGapInPinnedLogsIsRepairedWithinTheRun)
 {
     const uint32_t mail = accept(1, 2);
     move_until(2, 3, MOVE_OVER);
     before = [this, due = true](uint32_t) mutable {
-        if (bases(2) == 1 && std::exchange(due, false)) {
+        if (full_backups(2) == 1 && std::exchange(due, false)) {
             handoff(1);
             handoff(2);
             log_drop(2);
         }
     };
-    logs_held = true;
+    logs_pinned = true;
     take(false);
     EXPECT_EQ("", warnings);
     EXPECT_FALSE(dir.set.unsure);

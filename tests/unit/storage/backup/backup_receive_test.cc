@@ -20,8 +20,8 @@ class Stream : public ::testing::Test
   protected:
     void SetUp() override
     {
-        for (const File &f : {write_file(head_of(BACKUP_BASE, 0), {"rows"}, end_of(10)),
-                              write_file(head_of(BACKUP_BASE, 1), {"more", "rows"}, end_of(20)),
+        for (const File &f : {write_file(head_of(BACKUP_FULL, 0), {"rows"}, end_of(10)),
+                              write_file(head_of(BACKUP_FULL, 1), {"more", "rows"}, end_of(20)),
                               write_file(head_of(BACKUP_LOG, 1, 21, 3), {"entries"}, end_of(25))}) {
             files += f.bytes;
             sent.add(f);
@@ -59,7 +59,7 @@ class Stream : public ::testing::Test
     std::string manifest;
 };
 
-TEST_F(Stream, KeepsWhatABaseLacks)
+TEST_F(Stream, KeepsWhatAFullBackupLacks)
 {
     Folder to;
     Why why;

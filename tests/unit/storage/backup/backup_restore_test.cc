@@ -57,10 +57,10 @@ TEST(BackupRestore, AShardComesBackAtEveryTimeThatTheBackupReaches)
         for (int i = 0; i < 120; i++) {
             src.something();
         }
-        uint64_t base_ms = src.last_ms;
-        at[base_ms] = src.state();
-        ends[base_ms] = src.index();
-        dir.add(src.base(base_ms));
+        uint64_t full_ms = src.last_ms;
+        at[full_ms] = src.state();
+        ends[full_ms] = src.index();
+        dir.add(src.full(full_ms));
         for (int logs = 0; logs < 3; logs++) {
             for (int i = 0; i < 25; i++) {
                 uint64_t before = src.last_ms;
@@ -96,7 +96,7 @@ TEST(BackupRestore, AShardGoesOnFarAboveWhatWasSaved)
     Dir dir;
     src.make_account(5);
     src.something();
-    dir.add(src.base(1000));
+    dir.add(src.full(1000));
     for (int i = 0; i < 10; i++) {
         src.something();
     }
@@ -138,7 +138,7 @@ TEST(BackupRestore, ANewClusterHasNoneOfTheOldNodes)
         ASSERT_EQ(OK, dir_pin_put(&s, &pin));
         ASSERT_EQ(OK, kv_commit(t));
     }
-    dir.add(src.base(1000));
+    dir.add(src.full(1000));
     for (bool fresh : {false, true}) {
         Restored r(dir, 0, BACKUP_NOW, fresh);
         ASSERT_EQ(OK, r.status) << r.why;
@@ -169,7 +169,7 @@ TEST(BackupRestore, MailboxesOfANewClusterGoOnAheadOfWhatClientsSaw)
     for (int i = 0; i < 60; i++) {
         src.something();
     }
-    dir.add(src.base(1000));
+    dir.add(src.full(1000));
     Restored r(dir, 1, BACKUP_NOW, true);
     ASSERT_EQ(OK, r.status) << r.why;
     EXPECT_FALSE(r.state(1).empty()) << "and storage_check finds nothing";
@@ -213,7 +213,7 @@ TEST(BackupRestore, WhatALaterVersionWroteIsRefused)
             ASSERT_EQ(OK, dir_cluster_put(&s, &later));
             ASSERT_EQ(OK, kv_commit(t));
         }
-        dir.add(src.base(1000));
+        dir.add(src.full(1000));
         if (in_log) {
             Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
             op.name = const_cast<char *>("example.test");
@@ -288,7 +288,7 @@ TEST_F(MovedMail, AnArrivalInALogNamesItsFence)
     arrival_is_saved_with_its_cause();
 }
 
-TEST_F(MovedMail, AnArrivalInABaseNamesItsFence)
+TEST_F(MovedMail, AnArrivalInAFullBackupNamesItsFence)
 {
     short_logs = true;
     arrival_is_saved_with_its_cause();
@@ -356,44 +356,44 @@ class Clocks : public MovedMail
         tick(20000);
         take(true);
     }
-    uint64_t base_ms(uint32_t shard) const
+    uint64_t full_ms(uint32_t shard) const
     {
         struct backup_plan plan = {};
         Why unused;
         EXPECT_EQ(OK, backup_set_plan(&dir.set, {shard}, BACKUP_NOW, &plan, &unused.b));
         backup_plan_fini(&plan);
-        return plan.base->wall_ms;
+        return plan.full->wall_ms;
     }
-    void base_has_a_departure()
+    void full_has_a_departure()
     {
         at(2).now_ms += 5000;
         move_until(1, 2, MOVE_OVER);
         append(2);
         log_drop(1);
         take_twice();
-        EXPECT_EQ(Owners({{mail, 1}}), restored(base_ms(1))) << "shard 2 goes on up to the arrival, and no further";
-        EXPECT_EQ(1, messages_alone(1, base_ms(1)));
+        EXPECT_EQ(Owners({{mail, 1}}), restored(full_ms(1))) << "shard 2 goes on up to the arrival, and no further";
+        EXPECT_EQ(1, messages_alone(1, full_ms(1)));
     }
-    void arrival_is_in_a_gap(bool departure_is_in_a_base)
+    void arrival_is_in_a_gap(bool departure_is_in_a_full_backup)
     {
         at(2).now_ms += 5000;
         take(true);
         const uint64_t until_ms = backup_set_tip(&dir.set, {2})->wall_ms;
         move_until(1, 2, MOVE_OVER);
         log_drop(2);
-        if (departure_is_in_a_base) {
+        if (departure_is_in_a_full_backup) {
             log_drop(1);
         }
         take_twice();
         char later[BACKUP_TIME_BYTES];
-        backup_time_text(base_ms(2), later);
+        backup_time_text(full_ms(2), later);
         const RestoredCluster refused(dir, until_ms);
         EXPECT_EQ(ERR_INVAL, refused.status);
         EXPECT_NE(std::string::npos, refused.why.text().find(std::string("the next time that works is ") + later))
             << refused.why.text();
         EXPECT_EQ(-1, messages_alone(1, until_ms));
         EXPECT_EQ(refused.why.text(), why.text());
-        EXPECT_EQ(Owners({{mail, 1}}), restored(base_ms(2) / 1000 * 1000 + 999));
+        EXPECT_EQ(Owners({{mail, 1}}), restored(full_ms(2) / 1000 * 1000 + 999));
     }
 };
 
@@ -406,37 +406,37 @@ TEST_F(Clocks, ALogEndsBeforeAStepWhoseCauseIsLater)
     EXPECT_EQ(Owners({{mail, 1}}), restored(until_ms));
 }
 
-TEST_F(Clocks, ALogGoesOnToTheCauseOfAStepInABase)
+TEST_F(Clocks, ALogGoesOnToTheCauseOfAStepInAFullBackup)
 {
     at(1).now_ms += 5000;
     cross_move(1, 2);
     log_drop(2);
     take_twice();
-    EXPECT_EQ(Owners({{mail, 2}}), restored(base_ms(2)));
+    EXPECT_EQ(Owners({{mail, 2}}), restored(full_ms(2)));
 }
 
-TEST_F(Clocks, AnAccountThatHasLeftABaseHasArrived)
+TEST_F(Clocks, AnAccountThatHasLeftAFullBackupHasArrived)
 {
-    base_has_a_departure();
+    full_has_a_departure();
 }
 
-TEST_F(Clocks, AnAccountThatHasLeftABaseHasArrivedInARunningCluster)
+TEST_F(Clocks, AnAccountThatHasLeftAFullBackupHasArrivedInARunningCluster)
 {
-    base_has_a_departure();
-    RestoredCluster r(dir, base_ms(1), true);
+    full_has_a_departure();
+    RestoredCluster r(dir, full_ms(1), true);
     ASSERT_EQ(OK, r.status) << r.why.text();
     EXPECT_EQ(Owners({{mail, 1}}), r.finish());
 }
 
-TEST_F(Clocks, AnAccountThatHasLeftABaseOfAnOlderLevelHasArrived)
+TEST_F(Clocks, AnAccountThatHasLeftAFullBackupOfAnOlderLevelHasArrived)
 {
     for (shard_test::Shard *s : shards) {
         s->level = LEVEL_SIEVE;
     }
-    base_has_a_departure();
+    full_has_a_departure();
 }
 
-TEST_F(Shards, AnAccountThatHasLeftABaseHasArrivedInAnAddedShard)
+TEST_F(Shards, AnAccountThatHasLeftAFullBackupHasArrivedInAnAddedShard)
 {
     const uint32_t mail = append(1);
     dir.set.shards = 2;
@@ -454,7 +454,7 @@ TEST_F(Clocks, ATimeIsRefusedIfTheArrivalAfterALogMayLieInAGap)
     arrival_is_in_a_gap(false);
 }
 
-TEST_F(Clocks, ATimeIsRefusedIfTheArrivalAfterABaseMayLieInAGap)
+TEST_F(Clocks, ATimeIsRefusedIfTheArrivalAfterAFullBackupMayLieInAGap)
 {
     arrival_is_in_a_gap(true);
 }
@@ -470,7 +470,7 @@ TEST_F(Clocks, ATimeBeforeAGapWorksIfEveryMoveIsWhole)
     EXPECT_EQ(Owners({{mail, 1}}), restored(until_ms));
 }
 
-/* A base and a log, and what is wrong with one of them. */
+/* A full backup and a log, and what is wrong with one of them. */
 class BadBackup : public ::testing::Test
 {
   protected:
@@ -483,7 +483,7 @@ class BadBackup : public ::testing::Test
         for (int i = 0; i < 10; i++) {
             src.something();
         }
-        base = src.base(1000);
+        full = src.full(1000);
         for (int i = 0; i < 10; i++) {
             src.something();
         }
@@ -516,14 +516,14 @@ class BadBackup : public ::testing::Test
         return n == std::string::npos ? why : why.substr(n + 2);
     }
     Source src;
-    File base;
+    File full;
     std::vector<std::string> log;
 };
 
 TEST_F(BadBackup, IsFineWhenNothingIsWrong)
 {
     Dir dir;
-    dir.add(base);
+    dir.add(full);
     dir.add(log_file(log));
     EXPECT_EQ("", restore(dir));
 }
@@ -549,7 +549,7 @@ TEST(BackupRestore, AChunkThatWasBrokenInTheStoreIsFoundAndLeftOut)
     end.index = src.index();
     end.term = src.s.term;
     end.records = records.size();
-    dir.add(write_file(head_of(BACKUP_BASE, 1), records, end));
+    dir.add(write_file(head_of(BACKUP_FULL, 1), records, end));
 
     EXPECT_EQ(OK, backup_verify_from(dir.path.c_str(), &dir.set, 0, &verified, &why.b)) << why.text();
     EXPECT_EQ(1u, verified.broken);
@@ -562,7 +562,7 @@ TEST(BackupRestore, AChunkThatWasBrokenInTheStoreIsFoundAndLeftOut)
 TEST_F(BadBackup, AMissingEntryIsFound)
 {
     Dir dir;
-    dir.add(base);
+    dir.add(full);
     log.erase(log.begin() + 3);
     dir.add(log_file(log));
     EXPECT_EQ("in the block at byte 68: an entry that cannot be applied: corrupt data", at(restore(dir)));
@@ -571,7 +571,7 @@ TEST_F(BadBackup, AMissingEntryIsFound)
 TEST_F(BadBackup, EntriesThatAreCutAreFound)
 {
     Dir dir;
-    dir.add(base);
+    dir.add(full);
     log.back().pop_back();
     dir.add(log_file(log));
     EXPECT_EQ("in the block at byte 68: not whole entries: corrupt data", at(restore(dir)));
@@ -583,15 +583,15 @@ TEST_F(BadBackup, RowsThatAreNoneAreFound)
     struct backup_end end = {};
     end.index = 5;
     end.term = 1;
-    dir.add(write_file(head_of(BACKUP_BASE, 1), {row("Mx", "y")}, end));
+    dir.add(write_file(head_of(BACKUP_FULL, 1), {row("Mx", "y")}, end));
     EXPECT_EQ("in the block at byte 68: rows that cannot be restored: corrupt data", at(restore(dir)));
 }
 
 TEST_F(BadBackup, AnotherShardsFileIsFound)
 {
     Dir dir;
-    base.entry.shard = {2};
-    dir.add(base);
+    full.entry.shard = {2};
+    dir.add(full);
     Restored r(dir, 2, BACKUP_NOW);
     EXPECT_EQ(ERR_CORRUPT, r.status);
     EXPECT_EQ("at byte 0: another file than the manifest says", at(r.why));
@@ -600,7 +600,7 @@ TEST_F(BadBackup, AnotherShardsFileIsFound)
 TEST_F(BadBackup, AnOlderFileUnderTheSameNameIsFound)
 {
     Dir dir;
-    dir.add(base);
+    dir.add(full);
     dir.set.files[0].crc ^= 1;
     EXPECT_EQ("another file than the manifest says", at(restore(dir)));
 }
@@ -608,7 +608,7 @@ TEST_F(BadBackup, AnOlderFileUnderTheSameNameIsFound)
 TEST_F(BadBackup, AFileThatIsGoneOrEmptyIsFound)
 {
     Dir dir;
-    dir.add(base);
+    dir.add(full);
     dir.put(dir.set.files[0].name, "");
     EXPECT_EQ("at byte 0: the file is empty", at(restore(dir)));
     unlink((dir.path + "/" + dir.set.files[0].name).c_str());
@@ -618,9 +618,9 @@ TEST_F(BadBackup, AFileThatIsGoneOrEmptyIsFound)
 TEST_F(BadBackup, ADamagedBlockIsFoundWithItsPlace)
 {
     Dir dir;
-    std::string bytes = base.bytes;
+    std::string bytes = full.bytes;
     bytes[100] = static_cast<char>(bytes[100] ^ 4);
-    dir.add(base);
+    dir.add(full);
     dir.put(dir.set.files[0].name, bytes);
     EXPECT_EQ("at byte 68: a block is damaged: its checksum is wrong", at(restore(dir)));
 }

@@ -14,7 +14,7 @@ struct backup_entry file(enum backup_kind kind, uint32_t shard, uint64_t first, 
 {
     struct backup_entry f = {};
     snprintf(f.name, sizeof(f.name), "%05u-%llu.%s", shard, static_cast<unsigned long long>(wall_ms),
-             kind == BACKUP_BASE ? "base" : "log");
+             kind == BACKUP_FULL ? "base" : "log");
     f.kind = kind;
     f.shard = {shard};
     f.first = first;
@@ -43,14 +43,14 @@ class Set : public ::testing::Test
     {
         ASSERT_EQ(OK, backup_set_add(&set, &f));
     }
-    /* Shard 1: a base and two logs, a gap, a base and a log; shard 0: a base. */
+    /* Shard 1: a full backup and two logs, a gap, a full backup and a log; shard 0: a full backup. */
     void fill()
     {
-        add(file(BACKUP_BASE, 0, 0, 7, 1000));
-        add(file(BACKUP_BASE, 1, 0, 100, 2000));
+        add(file(BACKUP_FULL, 0, 0, 7, 1000));
+        add(file(BACKUP_FULL, 1, 0, 100, 2000));
         add(file(BACKUP_LOG, 1, 101, 150, 3000));
         add(file(BACKUP_LOG, 1, 151, 150, 4000)); /* nothing happened */
-        add(file(BACKUP_BASE, 1, 0, 500, 9000));
+        add(file(BACKUP_FULL, 1, 0, 500, 9000));
         add(file(BACKUP_LOG, 1, 501, 600, 10000));
     }
     std::string text()
@@ -81,7 +81,7 @@ class Set : public ::testing::Test
         if (e != OK) {
             return std::string(err_name(e)) + " " + why.text();
         }
-        std::string s = std::to_string(p.base->index);
+        std::string s = std::to_string(p.full->index);
         for (size_t i = 0; i < p.n_logs; i++) {
             s += "," + std::to_string(p.logs[i]->index);
         }
@@ -141,7 +141,7 @@ TEST_F(Set, ItSaysWhatIsWrongAndWhere)
     EXPECT_EQ("manifest: line 4: the manifest is cut short", why);
 }
 
-TEST_F(Set, APlanTakesTheLatestBaseAndTheLogsBehindIt)
+TEST_F(Set, APlanTakesTheLatestFullBackupAndTheLogsBehindIt)
 {
     fill();
     EXPECT_EQ("500,600", plan(BACKUP_NOW));

@@ -37,7 +37,7 @@ constexpr uint64_t kAccounts = 4; /* the odd ones begin in shard 1, the even one
 /* Messages are told apart by their sizes. */
 using Owners = std::multimap<uint32_t, uint64_t>;
 
-inline enum err shards_count(const struct backup_link *, uint32_t *out)
+inline enum err shards_count(const struct backup_connection *, uint32_t *out)
 {
     *out = kShards;
     return OK;
@@ -318,9 +318,9 @@ class SavedCluster : public Cluster
     }
     enum err try_take(bool incremental)
     {
-        struct backup_link link = {this, nullptr, backup_each_in_order, nullptr, nullptr};
-        link.call = [](const struct backup_link *l, struct shard_id shard, enum method method,
-                       const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach) {
+        struct backup_connection connection = {this, nullptr, backup_each_in_order, nullptr, nullptr};
+        connection.call = [](const struct backup_connection *l, struct shard_id shard, enum method method,
+                             const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach) {
             SavedCluster *me = static_cast<SavedCluster *>(l->ctx);
             Source &from = *me->sources_[shard.v];
             if (method == METHOD_HANDOFFS_ENDED) {
@@ -334,14 +334,14 @@ class SavedCluster : public Cluster
             }
             return me->log_answer(from, reinterpret_cast<const Pb__ReadBackupLog *>(request)->index, reply, attach);
         };
-        link.shards = shards_count;
+        connection.shards = shards_count;
         struct backup_take_config cfg = {};
         struct backup_taken taken;
         cfg.set = &dir.set;
         cfg.dir = dir.path.c_str();
         cfg.incremental = incremental;
         cfg.wall_ms = at(0).now_ms;
-        cfg.logs_held = logs_held;
+        cfg.logs_pinned = logs_pinned;
         cfg.level = at(0).level;
         cfg.ctx = this;
         cfg.wanted = [](void *ctx, struct shard_id shard) {
@@ -350,7 +350,7 @@ class SavedCluster : public Cluster
         cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
             static_cast<SavedCluster *>(ctx)->warnings += std::to_string(shard.v) + ": " + reason + "\n";
         };
-        return backup_take(&link, &cfg, &taken, &why.b);
+        return backup_take(&connection, &cfg, &taken, &why.b);
     }
 
     /* What a restore of that account finds. -1: it fails, and `why` has the reason. */
@@ -377,7 +377,7 @@ class SavedCluster : public Cluster
     std::string warnings;
     std::function<void(uint32_t)> before = [](uint32_t) {}; /* a backup asks this shard */
     bool short_logs = false;                                /* they keep no entry */
-    bool logs_held = false;
+    bool logs_pinned = false;
     uint32_t left_out = UINT32_MAX; /* a shard that a run is not asked for */
 
   private:
@@ -491,19 +491,19 @@ class RestoredCluster : public Cluster
   private:
     void load(const Dir &dir, uint64_t until_ms)
     {
-        struct backup_link link = {this, nullptr, backup_each_in_order, nullptr, nullptr};
-        link.call = [](const struct backup_link *l, struct shard_id shard, enum method method,
-                       const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *) {
+        struct backup_connection connection = {this, nullptr, backup_each_in_order, nullptr, nullptr};
+        connection.call = [](const struct backup_connection *l, struct shard_id shard, enum method method,
+                             const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *) {
             return static_cast<RestoredCluster *>(l->ctx)->answer(shard.v, method, request, reply);
         };
-        link.shards = shards_count;
+        connection.shards = shards_count;
         struct backup_load_config cfg = {};
         struct backup_loaded loaded;
         cfg.set = &dir.set;
         cfg.dir = dir.path.c_str();
         cfg.until_ms = until_ms;
         cfg.dedupe_ms = 900000;
-        status = backup_load(&link, &cfg, &loaded, &why.b);
+        status = backup_load(&connection, &cfg, &loaded, &why.b);
         totals = loaded.totals;
     }
     /* As a leader without other replicas does. */

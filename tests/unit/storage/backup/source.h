@@ -119,7 +119,7 @@ class Source
     {
         return s.index - 1;
     }
-    File base(uint64_t wall_ms)
+    File full(uint64_t wall_ms)
     {
         std::vector<std::string> records;
         struct backup_end end = {};
@@ -132,7 +132,7 @@ class Source
         end.records = records.size();
         log.clear();
         first = s.index;
-        return write_file(head_of(BACKUP_BASE, shard, 0, 0, shards), records, end);
+        return write_file(head_of(BACKUP_FULL, shard, 0, 0, shards), records, end);
     }
     File logged(uint64_t wall_ms)
     {

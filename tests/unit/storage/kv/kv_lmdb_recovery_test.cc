@@ -244,7 +244,7 @@ TEST_F(Recovery, ACheckpointWithoutItsLogIsRefused)
     EXPECT_EQ(read_key(kv, "a"), "1");
 }
 
-/* The power went between the first checkpoint and the stamp. */
+/* The power went between the first checkpoint and the store id. */
 TEST_F(Recovery, AStoreWhoseMakingWasCutShortIsMadeAnew)
 {
     open();

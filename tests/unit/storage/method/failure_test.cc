@@ -70,7 +70,7 @@ struct node_info facts_of(Shard *s)
         memcpy(i->prefix, static_cast<Shard *>(ctx)->prefix, 5);
     };
     info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
-    info.logs_hold = [](void *, uint64_t, uint32_t) { return OK; };
+    info.logs_pin = [](void *, uint64_t, uint32_t) { return OK; };
     info.scrub = [](void *, const Pb__ReadScrub *, struct arena *, Pb__ReadScrubResult *) { return OK; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {

@@ -39,13 +39,13 @@ class ProxyLeases : public ::testing::Test
         op.account = account;
         op.action = action;
         op.source = const_cast<char *>("old");
-        op.hold_id = 7;
+        op.freeze_id = 7;
         EXPECT_EQ(OK, s.apply(METHOD_REMOTE_SET, &op.base, account).status);
     }
 
-    void hold(uint64_t account)
+    void freeze(uint64_t account)
     {
-        change(account, PB__OP_REMOTE_SET__ACTION__HOLD);
+        change(account, PB__OP_REMOTE_SET__ACTION__FREEZE);
     }
 
     Result call(uint64_t account, uint64_t id, bool wanted)
@@ -82,9 +82,9 @@ class ProxyLeases : public ::testing::Test
     Shard s;
 };
 
-TEST_F(ProxyLeases, are_only_for_remote_accounts_that_are_not_held)
+TEST_F(ProxyLeases, are_only_for_remote_accounts_that_are_not_frozen)
 {
-    hold(kBob);
+    freeze(kBob);
     EXPECT_EQ(kGranted, take(kAlice, 1));
     EXPECT_EQ(kRefused, take(kBob, 2));
     EXPECT_EQ(kRefused, take(kLocal, 3));
@@ -95,12 +95,12 @@ TEST_F(ProxyLeases, are_only_for_remote_accounts_that_are_not_held)
     EXPECT_EQ(kGranted, take(kBob, 2));
 }
 
-TEST_F(ProxyLeases, keep_a_held_account_busy_until_the_last_is_given_back)
+TEST_F(ProxyLeases, keep_a_frozen_account_busy_until_the_last_is_given_back)
 {
     EXPECT_EQ(kGranted, take(kAlice, 1));
     EXPECT_EQ(kGranted, take(kAlice, 2));
-    hold(kAlice);
-    hold(kBob);
+    freeze(kAlice);
+    freeze(kBob);
     EXPECT_EQ(kRefused, take(kAlice, 1));
     EXPECT_EQ(OK, call(kAlice, 1, false).status);
     EXPECT_EQ(Accounts{kAlice}, busy({kAlice, kBob}));
@@ -113,7 +113,7 @@ TEST_F(ProxyLeases, of_a_silent_frontend_are_outwaited_from_their_last_renewal)
     EXPECT_EQ(kGranted, take(kAlice, 1));
     s.mono_ms += 5000;
     EXPECT_EQ(kGranted, take(kAlice, 1));
-    hold(kAlice);
+    freeze(kAlice);
     s.mono_ms += PROXY_LEASE_WAIT_MS - 1;
     EXPECT_EQ(Accounts{kAlice}, busy({kAlice}));
     s.mono_ms++;
@@ -122,7 +122,7 @@ TEST_F(ProxyLeases, of_a_silent_frontend_are_outwaited_from_their_last_renewal)
 
 TEST_F(ProxyLeases, of_an_earlier_leader_or_shard_are_outwaited)
 {
-    hold(kAlice);
+    freeze(kAlice);
     for (bool arrival : {false, true}) {
         if (arrival) {
             proxy_table_arrival(s.proxies, s.shard, s.mono_ms);
@@ -137,7 +137,7 @@ TEST_F(ProxyLeases, of_an_earlier_leader_or_shard_are_outwaited)
     }
 }
 
-TEST_F(ProxyLeases, are_not_granted_from_a_snapshot_before_the_hold)
+TEST_F(ProxyLeases, are_not_granted_from_a_snapshot_before_the_freeze)
 {
     EXPECT_FALSE(proxy_table_busy(s.proxies, s.shard, {{kAlice}, 5}, s.mono_ms));
     proxy_table_release(s.proxies, {kAlice}, 0);
@@ -145,9 +145,9 @@ TEST_F(ProxyLeases, are_not_granted_from_a_snapshot_before_the_hold)
     EXPECT_EQ(OK, proxy_table_grant(s.proxies, {{kAlice}, 6}, 1, s.mono_ms));
 }
 
-TEST_F(ProxyLeases, are_granted_again_when_a_hold_has_ended_by_itself)
+TEST_F(ProxyLeases, are_granted_again_when_a_freeze_has_ended_by_itself)
 {
-    hold(kAlice);
+    freeze(kAlice);
     EXPECT_EQ(Accounts{}, busy({kAlice}));
     s.now_ms += 6 * 60 * 1000;
     EXPECT_EQ(kGranted, take(kAlice, 1));

@@ -4,7 +4,7 @@
 extern "C" {
 #include "replication/log/saved.h"
 #include "replication/offline/restore.h"
-#include "storage/node/requests/log_holds.h"
+#include "storage/node/requests/log_pins.h"
 }
 
 #include "node_fixture.hh"
@@ -137,23 +137,23 @@ TEST_F(Copies, ANodeThatIsAloneKeepsAsMuchLogAsItIsTold)
     }
 }
 
-TEST_F(Copies, TheLogsAreHeldUntilTheLastBackupsHoldHasEnded)
+TEST_F(Copies, TheLogsArePinnedUntilTheLastBackupsPinHasEnded)
 {
-    const auto hold = [this](uint64_t run, uint32_t ms) {
+    const auto pin = [this](uint64_t run, uint32_t ms) {
         Pb__ReadBackupHold q = PB__READ_BACKUP_HOLD__INIT;
         q.run = run;
-        q.hold_ms = ms;
+        q.pin_ms = ms;
         return call(0, 0, METHOD_BACKUP_HOLD, &q.base).e();
     };
     sole_log_bytes = 1 << 20;
     up();
-    EXPECT_EQ(ERR_INVAL, hold(1, LOG_HOLD_MS_MAX + 1));
-    for (uint64_t run = 1; run <= LOG_HOLDS_MAX; run++) {
-        ASSERT_EQ(OK, hold(run, LOG_HOLD_MS_MAX));
+    EXPECT_EQ(ERR_INVAL, pin(1, LOG_PIN_MS_MAX + 1));
+    for (uint64_t run = 1; run <= LOG_PINS_MAX; run++) {
+        ASSERT_EQ(OK, pin(run, LOG_PIN_MS_MAX));
     }
-    EXPECT_EQ(ERR_LIMIT, hold(0, 1));
-    for (uint64_t run = 2; run <= LOG_HOLDS_MAX; run++) {
-        ASSERT_EQ(OK, hold(run, 0));
+    EXPECT_EQ(ERR_LIMIT, pin(0, 1));
+    for (uint64_t run = 2; run <= LOG_PINS_MAX; run++) {
+        ASSERT_EQ(OK, pin(run, 0));
     }
     Batch b;
     while (!b.last) {
@@ -165,7 +165,7 @@ TEST_F(Copies, TheLogsAreHeldUntilTheLastBackupsHoldHasEnded)
     q.index = b.index + 1;
     q.term_before = b.term;
     EXPECT_EQ(OK, call(1, 0, METHOD_BACKUP_LOG, &q.base).e());
-    ASSERT_EQ(OK, hold(1, 50)); /* and is not renewed */
+    ASSERT_EQ(OK, pin(1, 50)); /* and is not renewed */
     EXPECT_TRUE(eventually([&] { return call(1, 0, METHOD_BACKUP_LOG, &q.base).e() == ERR_NOTFOUND; }));
 }
 

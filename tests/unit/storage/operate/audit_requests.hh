@@ -39,16 +39,16 @@ struct Words {
     Words(const Words &) = delete;
 
     /* What stands in front of a write. */
-    std::string stamp(uint64_t keep_bytes = 0)
+    std::string prefix(uint64_t keep_bytes = 0)
     {
         Pb__Audit words = audit;
-        Pb__AuditStamp stamp = PB__AUDIT_STAMP__INIT;
-        Pb__AuditStamped front = PB__AUDIT_STAMPED__INIT;
+        Pb__AuditPrefix prefix = PB__AUDIT_PREFIX__INIT;
+        Pb__AuditPrefixed front = PB__AUDIT_PREFIXED__INIT;
         words.changes = &changes;
         words.n_changes = 1;
-        stamp.audit = &words;
-        stamp.keep_bytes = keep_bytes;
-        front.stamp = &stamp;
+        prefix.audit = &words;
+        prefix.keep_bytes = keep_bytes;
+        front.prefix = &prefix;
         return bytes_of(&front.base);
     }
 

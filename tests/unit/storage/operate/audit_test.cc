@@ -77,11 +77,11 @@ class AuditLines : public ::testing::Test
 TEST_F(AuditLines, a_change_has_one_line_however_often_it_is_sent_and_a_refusal_has_none)
 {
     const struct entry_head head = directory.head_of(METHOD_DOMAIN_SET, 0, {});
-    const std::string op = Words("a.test", 0, "a.test").stamp() + domain_set("a.test");
+    const std::string op = Words("a.test", 0, "a.test").prefix() + domain_set("a.test");
     EXPECT_EQ(OK, directory.apply_head(head, op).status);
     EXPECT_EQ(OK, directory.apply_head(head, op).status);
     EXPECT_EQ(ERR_NOTFOUND,
-              write(directory, METHOD_DOMAIN_SET, Words("b.test", 0, "").stamp() + domain_set("b.test", true)));
+              write(directory, METHOD_DOMAIN_SET, Words("b.test", 0, "").prefix() + domain_set("b.test", true)));
     EXPECT_EQ(Subjects{"a.test"}, list());
     EXPECT_EQ("", directory.check());
 }
@@ -89,10 +89,10 @@ TEST_F(AuditLines, a_change_has_one_line_however_often_it_is_sent_and_a_refusal_
 TEST_F(AuditLines, a_write_whose_line_cannot_be_stored_is_not_made)
 {
     const auto before = directory.state();
-    EXPECT_EQ(ERR_INVAL,
-              write(directory, METHOD_DOMAIN_SET, Words(std::string(4000, 's'), 0, "").stamp() + domain_set("a.test")));
-    EXPECT_EQ(ERR_INVAL,
-              write(directory, METHOD_DOMAIN_SET, Words("s", 0, std::string(600, 'd')).stamp() + domain_set("a.test")));
+    EXPECT_EQ(ERR_INVAL, write(directory, METHOD_DOMAIN_SET,
+                               Words(std::string(4000, 's'), 0, "").prefix() + domain_set("a.test")));
+    EXPECT_EQ(ERR_INVAL, write(directory, METHOD_DOMAIN_SET,
+                               Words("s", 0, std::string(600, 'd')).prefix() + domain_set("a.test")));
     EXPECT_EQ(ERR_INVAL, write(directory, METHOD_DOMAIN_SET, std::string("\xea\x7f\x00", 3) + domain_set("a.test")));
     EXPECT_EQ(before, directory.state());
 }
@@ -100,7 +100,7 @@ TEST_F(AuditLines, a_write_whose_line_cannot_be_stored_is_not_made)
 TEST_F(AuditLines, an_entry_of_an_older_level_stores_what_an_older_program_does)
 {
     directory.level = LEVEL_AUDIT - 1;
-    EXPECT_EQ(OK, write(directory, METHOD_DOMAIN_SET, Words("a.test", 0, "").stamp() + domain_set("a.test")));
+    EXPECT_EQ(OK, write(directory, METHOD_DOMAIN_SET, Words("a.test", 0, "").prefix() + domain_set("a.test")));
     EXPECT_EQ(Subjects{}, list());
 }
 
@@ -110,11 +110,11 @@ TEST_F(AuditLines, an_outbox_can_be_sent_again_and_drops_only_what_was_sent)
     size_t lines;
     op.account = 7;
     ASSERT_EQ(OK, s.create_account(7));
-    ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("first", 1, "a.test").stamp() + packed(&op.base), 7));
+    ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("first", 1, "a.test").prefix() + packed(&op.base), 7));
     s.now_ms += 1000;
     const uint64_t between = audit_outbox_position(s.now_ms);
     s.now_ms += 1000;
-    ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("second", 1, "a.test").stamp() + packed(&op.base), 7));
+    ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("second", 1, "a.test").prefix() + packed(&op.base), 7));
     for (int i = 0; i < 2; i++) {
         EXPECT_EQ(OK, write(directory, METHOD_AUDIT_ADD, outbox(&lines)));
         EXPECT_EQ((Subjects{"second", "first"}), list());
@@ -206,7 +206,7 @@ TEST_F(AuditLines, a_line_goes_to_an_unknown_domain_only_if_its_write_adds_that_
         Words words(subject, tenant, domain);
         words.scope.unresolved = true;
         directory.now_ms += 1000;
-        ASSERT_EQ(OK, write(directory, METHOD_DOMAIN_SET, words.stamp() + domain_set(domain)));
+        ASSERT_EQ(OK, write(directory, METHOD_DOMAIN_SET, words.prefix() + domain_set(domain)));
     };
     add("added", 0, "a.test");
     add("late", 0, "a.test");

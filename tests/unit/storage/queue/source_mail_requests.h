@@ -1,4 +1,4 @@
-/* Requests that make an account remote, held or local, and a relay's results for its mail. */
+/* Requests that make an account remote, frozen or local, and a relay's results for its mail. */
 #pragma once
 
 extern "C" {
@@ -11,17 +11,17 @@ namespace queue_requests
 {
 
 constexpr auto kMakeRemote = PB__OP_REMOTE_SET__ACTION__BACK;
-constexpr auto kHoldAccount = PB__OP_REMOTE_SET__ACTION__HOLD;
+constexpr auto kFreeze = PB__OP_REMOTE_SET__ACTION__FREEZE;
 constexpr auto kReleaseAccount = PB__OP_REMOTE_SET__ACTION__RELEASE;
 constexpr auto kMakeLocal = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
 
-inline std::string remote_op(uint64_t account, Pb__OpRemoteSet__Action action, uint64_t hold_id, bool lasting = false)
+inline std::string remote_op(uint64_t account, Pb__OpRemoteSet__Action action, uint64_t freeze_id, bool lasting = false)
 {
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     op.account = account;
     op.action = action;
     op.source = const_cast<char *>("old");
-    op.hold_id = hold_id;
+    op.freeze_id = freeze_id;
     op.lasting = lasting;
     return wire(op.base);
 }
@@ -57,7 +57,7 @@ inline std::vector<Step> source_mail_story(uint64_t account, const std::string &
         {METHOD_QUEUE_REPORT, deferral_op({account, 1, 1, 1}, Deferral::kPassable)},
         {METHOD_QUEUE_BEGIN, begin_op({{account, 2, 1, 0}})},
         {METHOD_QUEUE_REPORT, report_op({{account, 2, 1, 1}, {{kDelivered, {0}}}})},
-        {METHOD_REMOTE_SET, remote_op(account, kHoldAccount, 5)},
+        {METHOD_REMOTE_SET, remote_op(account, kFreeze, 5)},
         {METHOD_REMOTE_SET, remote_op(account, kMakeLocal, 5)},
         {METHOD_QUEUE_BEGIN, begin_op({{account, 1, 1, 1}})},
         {METHOD_SEND, send_op({{}, {{account, "user@here"}}, {{account, 1, 1, 2}}}, raw, record), raw},

@@ -1,4 +1,4 @@
-/* Mail for remote and held accounts: what is queued, whose turn it is, and how long it lives. */
+/* Mail for remote and frozen accounts: what is queued, whose turn it is, and how long it lives. */
 #include <random>
 #include <set>
 
@@ -20,7 +20,7 @@ class SourceMail : public OutcomeRig
 {
   protected:
     uint64_t user = kAlice;
-    uint64_t hold_id = 0;
+    uint64_t freeze_id = 0;
 
     SourceMail()
     {
@@ -29,8 +29,8 @@ class SourceMail : public OutcomeRig
 
     enum err set(Pb__OpRemoteSet__Action action, bool lasting = false)
     {
-        hold_id += action == kHoldAccount;
-        return apply(METHOD_REMOTE_SET, remote_op(user, action, hold_id, lasting), user).status;
+        freeze_id += action == kFreeze;
+        return apply(METHOD_REMOTE_SET, remote_op(user, action, freeze_id, lasting), user).status;
     }
 
     void arrive(const std::vector<std::string> &addresses, uint32_t flags = kProven)
@@ -120,7 +120,7 @@ TEST_F(SourceMail, what_a_script_has_prepared_is_not_sent_beside_it)
     reply.pending = true;
     const Result prepared = request(reply, mail);
     const uint64_t id = UNPACK(Pb__OpDeliverResult, pb__op_deliver_result, prepared)->pending_id;
-    ASSERT_EQ(OK, set(kHoldAccount));
+    ASSERT_EQ(OK, set(kFreeze));
     ASSERT_EQ(OK, deliver({{{user, {}, {id}}}}));
     EXPECT_EQ("waiting user@example.test", queue());
     EXPECT_TRUE(handoffs().empty());
@@ -169,13 +169,13 @@ TEST_F(SourceMail, a_message_that_the_operator_holds_lets_the_others_pass)
     EXPECT_EQ("ready a@here, waiting c@here", queue());
 }
 
-TEST_F(SourceMail, no_attempt_begins_during_a_hold)
+TEST_F(SourceMail, no_attempt_begins_during_a_freeze)
 {
     remote_with({"a@here"});
-    ASSERT_EQ(OK, set(kHoldAccount));
+    ASSERT_EQ(OK, set(kFreeze));
     command(PB__OP_QUEUE_CHANGE__HOW__RETRY, 0);
     EXPECT_FALSE(begin(parcel().ref));
-    one.now_ms += REMOTE_HOLD_MS;
+    one.now_ms += REMOTE_FREEZE_MS;
     EXPECT_TRUE(begin(parcel().ref));
 }
 
@@ -191,7 +191,7 @@ TEST_F(SourceMail, the_switch_waits_for_an_attempt_and_remembers_that_it_had_no_
     remote_with({"a@here", "b@here"});
     lease();
     EXPECT_EQ(uint32_t{QUEUE_REMOTE_LEASE_MS_MAX}, parcel().row.lease_ms);
-    ASSERT_EQ(OK, set(kHoldAccount));
+    ASSERT_EQ(OK, set(kFreeze));
     EXPECT_EQ(ERR_LOCKED, set(kMakeLocal));
     lapse(parcel());
     EXPECT_EQ(OK, set(kMakeLocal));
@@ -209,7 +209,7 @@ TEST_F(SourceMail, a_late_delivery_counts_only_if_no_switch_has_begun_since)
     EXPECT_EQ("ready b@here", queue());
     stalled = lease();
     lapse(parcel());
-    for (const auto action : {kHoldAccount, kMakeLocal, kMakeRemote}) {
+    for (const auto action : {kFreeze, kMakeLocal, kMakeRemote}) {
         ASSERT_EQ(OK, set(action));
         report({stalled, {{kDelivered, {0}}}});
         ASSERT_EQ(1u, parcels().size()) << "after action " << action;
@@ -223,7 +223,7 @@ TEST_F(SourceMail, after_the_switch_the_oldest_is_due_at_once_and_no_quota_appli
     remote_with({"a@here", "b@here", "c@here"});
     defer(lease(0), Deferral::kPassable);
     defer(lease(1));
-    ASSERT_EQ(OK, set(kHoldAccount));
+    ASSERT_EQ(OK, set(kFreeze));
     ASSERT_EQ(OK, set(kMakeLocal));
     EXPECT_EQ("ready a@here, waiting b@here, waiting c@here", queue());
     for (int i = 0; i < 3; i++) {
@@ -245,11 +245,11 @@ TEST_F(SourceMail, mail_that_was_never_tried_is_warned_of_and_expires_with_the_r
     EXPECT_EQ("ACCEPTED ACCEPTED EXPIRED EXPIRED", history());
 }
 
-TEST_F(SourceMail, time_spent_held_does_not_expire_it)
+TEST_F(SourceMail, time_spent_frozen_does_not_expire_it)
 {
     remote_with({"a@here", "b@here"});
     defer(lease());
-    ASSERT_EQ(OK, set(kHoldAccount, true));
+    ASSERT_EQ(OK, set(kFreeze, true));
     for (int day = 0; day < 3; day++) {
         age(kDayMs + kHourMs);
     }
@@ -283,7 +283,7 @@ TEST_F(SourceMail, moves_with_its_account)
     one.purge_all();
     EXPECT_EQ(0u, rows_in(ACCOUNT_SOURCE_QUEUE, user));
     at = &two;
-    ASSERT_EQ(OK, set(kHoldAccount));
+    ASSERT_EQ(OK, set(kFreeze));
     EXPECT_EQ(ERR_LOCKED, set(kMakeLocal));
     EXPECT_EQ(kTaken, report({leased, {{kDelivered, {0}}}}));
     EXPECT_EQ(OK, set(kMakeLocal));
@@ -333,7 +333,7 @@ TEST_F(SourceMail, each_message_arrives_once_whatever_happens)
             accepted += remote;
             arrive(std::vector<std::string>(remote, "a@here"));
         } else if (choice == 2) {
-            ASSERT_EQ(OK, set(remote ? kHoldAccount : kMakeRemote));
+            ASSERT_EQ(OK, set(remote ? kFreeze : kMakeRemote));
             remote = true;
         } else if (choice == 3) {
             remote = set(kMakeLocal) != OK && remote;
@@ -342,7 +342,7 @@ TEST_F(SourceMail, each_message_arrives_once_whatever_happens)
         }
     }
     for (size_t round = 0; round < accepted + 2; round++) {
-        one.now_ms += REMOTE_HOLD_MS;
+        one.now_ms += REMOTE_FREEZE_MS;
         work(6);
     }
     EXPECT_EQ("", queue());

@@ -52,7 +52,7 @@ struct Message {
 struct Folder {
     bool noselect;
     uint32_t use;
-    std::string stamp;
+    std::string change_token;
     std::string failure;
     uint32_t uidvalidity;
     uint32_t uidnext;
@@ -186,7 +186,7 @@ class Home : public ::testing::Test
         TRY(r->ops->account(r, &arena, &a, why));
         for (const struct reader_folder *f = a.folders; f != a.folders + a.n_folders; f++) {
             EXPECT_EQ(to->folders.count(f->name), 0u);
-            Folder &folder = to->folders[f->name] = {f->noselect, f->special_use, text_of(f->stamp)};
+            Folder &folder = to->folders[f->name] = {f->noselect, f->special_use, text_of(f->change_token)};
             if (!f->noselect && read_folder(r, f, &folder, why) != OK) {
                 folder.failure = "failed: " + text_of(*why);
                 buf_reset(why);

@@ -392,7 +392,7 @@ TEST_F(Reader, MissesNoMessageWhileFlagsChange)
     server.join();
 }
 
-TEST_F(Reader, AStampChangesWithItsFolderOnceThatIsSettled)
+TEST_F(Reader, AChangeTokenChangesWithItsFolderOnceThatIsSettled)
 {
     for (const std::string path : {".", ".Flag", ".New", ".Keyword", ".Uid"}) {
         mailbox(path, "1 :a\n");
@@ -401,7 +401,7 @@ TEST_F(Reader, AStampChangesWithItsFolderOnceThatIsSettled)
     }
     const auto settled = [&] {
         Account a = read();
-        const auto lacks = [](auto &folder) { return folder.second.stamp.empty(); };
+        const auto lacks = [](auto &folder) { return folder.second.change_token.empty(); };
         for (unsigned i = 0; i < 100 && std::any_of(a.folders.begin(), a.folders.end(), lacks); i++) {
             usleep(200000);
             a = read();
@@ -415,11 +415,11 @@ TEST_F(Reader, AStampChangesWithItsFolderOnceThatIsSettled)
     put(".Uid/dovecot-uidlist", "3 V8 N1\n1 :a\n");
     const Account after = settled();
     for (const auto &[name, folder] : after.folders) {
-        EXPECT_NE(folder.stamp, "");
-        EXPECT_EQ(folder.stamp == before.folders.at(name).stamp, name == "INBOX") << name;
+        EXPECT_NE(folder.change_token, "");
+        EXPECT_EQ(folder.change_token == before.folders.at(name).change_token, name == "INBOX") << name;
     }
     take_unrecorded = true;
-    EXPECT_NE(inbox().stamp, before.folders.at("INBOX").stamp);
+    EXPECT_NE(inbox().change_token, before.folders.at("INBOX").change_token);
 }
 
 TEST_F(Reader, LackOfMemoryNeverLooksLikeLessMail)

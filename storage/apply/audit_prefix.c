@@ -1,30 +1,30 @@
-#include "storage/apply/audit_stamp.h"
+#include "storage/apply/audit_prefix.h"
 
 #include "storage/apply/restoring.h"
 #include "storage/audit/audit_outbox.h"
 #include "storage/directory/tenants.h"
 
-#define STAMP_FIELD 2045   /* AuditStamped.stamp */
+#define PREFIX_FIELD 2045  /* AuditPrefixed.prefix */
 #define RESOLVED_BYTES 128 /* that looking up its scope may add to a line */
 
-bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp)
+bool audit_prefix_split(struct slice *io_request, struct slice *out_prefix)
 {
-    return pb_front_split(io_request, STAMP_FIELD, out_stamp);
+    return pb_front_split(io_request, PREFIX_FIELD, out_prefix);
 }
 
-/* A line, and the parts that it does not share with the stamp. */
-struct stamped_line {
+/* A line, and the parts that it does not share with the prefix. */
+struct prefixed_line {
     Pb__AuditLine line;
     Pb__Audit audit;
     Pb__AuditChange change;
     Pb__AuditScope scope;
 };
 
-static void stamped_line_make(const struct op_context *ox, const Pb__AuditStamp *stamp, size_t number,
-                              struct stamped_line *l)
+static void prefixed_line_make(const struct op_context *ox, const Pb__AuditPrefix *prefix, size_t number,
+                               struct prefixed_line *l)
 {
-    *l = (struct stamped_line){PB__AUDIT_LINE__INIT, *stamp->audit, *stamp->audit->changes[number],
-                               PB__AUDIT_SCOPE__INIT};
+    *l = (struct prefixed_line){PB__AUDIT_LINE__INIT, *prefix->audit, *prefix->audit->changes[number],
+                                PB__AUDIT_SCOPE__INIT};
     if (l->change.scope != NULL) {
         l->scope = *l->change.scope;
     }
@@ -35,31 +35,31 @@ static void stamped_line_make(const struct op_context *ox, const Pb__AuditStamp 
     l->line.number = (uint32_t)number;
     l->line.audit = &l->audit;
     l->line.change = &l->change;
-    l->line.peer = stamp->peer;
+    l->line.peer = prefix->peer;
 }
 
-enum err audit_stamp_take(struct op_context *ox, struct slice *io_op, Pb__AuditStamp **out)
+enum err audit_prefix_take(struct op_context *ox, struct slice *io_op, Pb__AuditPrefix **out)
 {
     ProtobufCMessage *message;
     struct slice packed;
-    if (ox->head.level < LEVEL_AUDIT || !audit_stamp_split(io_op, &packed)) {
+    if (ox->head.level < LEVEL_AUDIT || !audit_prefix_split(io_op, &packed)) {
         *out = NULL;
         return OK;
     }
-    TRY(pb_unpack(&pb__audit_stamp__descriptor, packed, ox->arena, &message));
-    Pb__AuditStamp *stamp = (Pb__AuditStamp *)(void *)message;
-    if (stamp->audit == NULL) {
+    TRY(pb_unpack(&pb__audit_prefix__descriptor, packed, ox->arena, &message));
+    Pb__AuditPrefix *prefix = (Pb__AuditPrefix *)(void *)message;
+    if (prefix->audit == NULL) {
         return ERR_INVAL;
     }
-    for (size_t i = 0; i < stamp->audit->n_changes; i++) {
-        struct stamped_line l;
-        stamped_line_make(ox, stamp, i, &l);
+    for (size_t i = 0; i < prefix->audit->n_changes; i++) {
+        struct prefixed_line l;
+        prefixed_line_make(ox, prefix, i, &l);
         if (!audit_line_is_valid(&l.line) ||
             pb__audit_line__get_packed_size(&l.line) > KV_CHUNK_BYTES - RESOLVED_BYTES) {
             return ERR_INVAL;
         }
     }
-    *out = stamp;
+    *out = prefix;
     return OK;
 }
 
@@ -109,7 +109,7 @@ static enum err scope_resolve(struct op_context *ox, Pb__AuditScope *io)
     return scope_name_tenant(ox, &tenant, io);
 }
 
-enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *stamp)
+enum err audit_prefix_store(struct op_context *ox, Pb__AuditPrefix *prefix)
 {
     struct restoring_row restoring;
     TRY(restoring_get(&ox->store, &restoring));
@@ -117,12 +117,12 @@ enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *stamp)
             &restoring)) { /* the backup's rows, with their sums of bytes, are taking the place of all */
         return OK;
     }
-    for (size_t i = 0; i < stamp->audit->n_changes; i++) {
-        struct stamped_line l;
-        stamped_line_make(ox, stamp, i, &l);
+    for (size_t i = 0; i < prefix->audit->n_changes; i++) {
+        struct prefixed_line l;
+        prefixed_line_make(ox, prefix, i, &l);
         TRY(store_optional(scope_resolve(ox, &l.scope)));
         if (ox->head.shard.v == 0) {
-            TRY(audit_rows_add(&ox->store, &l.line, stamp->keep_bytes));
+            TRY(audit_rows_add(&ox->store, &l.line, prefix->keep_bytes));
         } else {
             TRY(audit_outbox_add(&ox->store, &l.line, ox->head.entry_ms));
         }

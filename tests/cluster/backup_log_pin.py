@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Backups of three nodes whose logs have 16 entries: backup_hold.py.
+"""Backups of three nodes whose logs have 16 entries: backup_log_pin.py.
 
-Each message goes to two users, who have moved to each other's shard. ctl is stopped between the bases of the two shards. Meanwhile mail
-comes, and all nodes are killed and started again; then ctl goes on under load. The hold makes every log last. If the nodes lose it, the run
+Each message goes to two users, who have moved to each other's shard. ctl is stopped between the full backups of the two shards. Meanwhile mail
+comes, and all nodes are killed and started again; then ctl goes on under load. The log pin makes every log last. If the nodes lose it, the run
 saves the shards again. Either way a restore has each message once for both users."""
 # Covers: storage/backup/** deploy/admin/backup replication/log
 
@@ -65,7 +65,7 @@ class Test:
                 assert not c.sendmail("sender@remote.test", USERS[::1 if self.sent % 2 else -1], mail.made(self.sent, author="sender@remote.test"))
                 self.sent += 1
 
-    def hold_files(self):
+    def pin_files(self):
         return glob.glob(os.path.join(self.cluster.dir, "node-*", "data", "node.hold"))
 
     def restart(self):
@@ -74,7 +74,7 @@ class Test:
             list(pool.map(lambda n: self.cluster.run("start-node", str(n)), NODES))
 
     def take(self, name, before_restart):
-        """Returns the number of bases."""
+        """Returns the number of full backups."""
         folder = os.path.join(self.cluster.folder, name)
         argv = [self.program, "ctl", "--data", self.cluster.data(1), "backup", folder, "--rate", RATE]
         with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as ctl, contextlib.ExitStack() as stack:
@@ -103,21 +103,21 @@ class Test:
             found = markers(server.ports, USERS[0])
         assert set(found.values()) == {1} and set(found) >= set(range(acknowledged)), found
 
-    def the_hold_outlasts_restarts(self):
+    def the_pin_outlasts_restarts(self):
         assert self.take("held", lambda: None) == 3, "a shard was saved again"
-        assert not self.hold_files()
+        assert not self.pin_files()
 
-    def a_lost_hold_costs_new_bases(self):
+    def a_lost_pin_costs_new_full_backups(self):
         def lose():
-            assert len(self.hold_files()) == len(NODES)
-            for path in self.hold_files():
+            assert len(self.pin_files()) == len(NODES)
+            for path in self.pin_files():
                 os.remove(path)
 
         assert self.take("lost", lose) > 3, "the logs were not trimmed"
 
     def run(self):
         try:
-            for story in (self.prepare, self.the_hold_outlasts_restarts, self.a_lost_hold_costs_new_bases):
+            for story in (self.prepare, self.the_pin_outlasts_restarts, self.a_lost_pin_costs_new_full_backups):
                 begun = time.monotonic()
                 story()
                 print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)

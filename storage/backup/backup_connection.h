@@ -1,5 +1,5 @@
 /* The way to a running cluster, for what takes a backup of it or restores one into it. ctl implements it by RPC, and
- * the simulator by stepping its nodes. All functions block. A link belongs to one thread. */
+ * the simulator by stepping its nodes. All functions block. A connection belongs to one thread. */
 #pragma once
 
 #include <protobuf-c/protobuf-c.h>
@@ -8,29 +8,29 @@
 #include "proto/base/id.h"
 #include "proto/rpc/method.h"
 
-struct backup_link;
+struct backup_connection;
 
-/* The work on one shard, with a link and a `why` of its own. */
-typedef enum err (*backup_step)(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why);
+/* The work on one shard, with a connection and a `why` of its own. */
+typedef enum err (*backup_step)(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why);
 
-struct backup_link {
+struct backup_connection {
     void *ctx;
     /* Asks the shard's leader, and asks again for some minutes after a temporary error or ERR_LOCKED. The reply is
      * valid until the next call. attach (may be NULL) is emptied, and gets the reply's attachment. */
-    enum err (*call)(const struct backup_link *l, struct shard_id shard, enum method method,
+    enum err (*call)(const struct backup_connection *l, struct shard_id shard, enum method method,
                      const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
     /* Runs the step for the shards from `first` to `last`, maybe in several threads. It gives the first error and its
      * reason, and no step begins after that. */
-    enum err (*each)(const struct backup_link *l, uint32_t first, uint32_t last, backup_step step, void *user,
+    enum err (*each)(const struct backup_connection *l, uint32_t first, uint32_t last, backup_step step, void *user,
                      struct buf *why);
     /* The number of account shards now. */
-    enum err (*shards)(const struct backup_link *l, uint32_t *out);
+    enum err (*shards)(const struct backup_connection *l, uint32_t *out);
     /* Lets a quarter of a second pass. */
-    void (*pause)(const struct backup_link *l);
+    void (*pause)(const struct backup_connection *l);
 };
 
 /* As backup_link.each, one shard after the other. */
-static inline MUST_CHECK enum err backup_each_in_order(const struct backup_link *l, uint32_t first, uint32_t last,
+static inline MUST_CHECK enum err backup_each_in_order(const struct backup_connection *l, uint32_t first, uint32_t last,
                                                        backup_step step, void *user, struct buf *why)
 {
     for (struct shard_id shard = {first}; shard.v <= last; shard.v++) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A backup of a node whose logs have 16 entries, while mail comes: sound if the node holds its logs, else unsure, and never silently."""
+"""A backup of a node whose logs have 16 entries, while mail comes: sound if the node pins its logs, else unsure, and never silently."""
 # Covers: storage/backup/** deploy/admin/backup replication/log
 
 import os
@@ -30,7 +30,7 @@ class Busy(rpc_proxy.Proxy):
         return rpc_proxy.UNKNOWN if rpc_wire.method_of(frame) in self.unknown else None
 
 
-class Hold(case.ServerCase):
+class LogPin(case.ServerCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.rpc, peer = ports.block()[:2]
@@ -64,7 +64,7 @@ class Hold(case.ServerCase):
     def restore(self) -> str:
         return self.ctl("--data", tempfile.mkdtemp(dir=self.scratch), "--set", "storage.map_size=1 GiB", "restore", "--from", self.dir)[1]
 
-    def test_held_logs_last_for_a_run_and_a_stream(self) -> None:
+    def test_pinned_logs_last_for_a_run_and_a_stream(self) -> None:
         self.assertRegex(self.backup(self.dir, older=False)[0], rb"^3 bases")
         self.assertRegex(self.backup("-", older=False)[1], r"^3 bases")
         self.assertNotIn("node.hold", os.listdir(self.server.data))

@@ -1,4 +1,4 @@
-#include "linked.h"
+#include "connected.h"
 
 #include <optional>
 
@@ -53,19 +53,19 @@ bool is_temporary(enum err e)
 
 } // namespace
 
-Linked::Ctl::Ctl(Linked *w, uint64_t calls) : link(), world(w), calls_left(calls)
+Connected::Ctl::Ctl(Connected *w, uint64_t calls) : connection(), world(w), calls_left(calls)
 {
-    link.ctx = this;
-    link.call = link_call;
-    link.each = backup_each_in_order;
-    link.shards = [](const struct backup_link *l, uint32_t *out) {
+    connection.ctx = this;
+    connection.call = connection_call;
+    connection.each = backup_each_in_order;
+    connection.shards = [](const struct backup_connection *l, uint32_t *out) {
         *out = static_cast<Ctl *>(l->ctx)->world->shards_told_;
         return OK;
     };
-    link.pause = [](const struct backup_link *l) { static_cast<Ctl *>(l->ctx)->world->step_ms(PAUSE_MS); };
+    connection.pause = [](const struct backup_connection *l) { static_cast<Ctl *>(l->ctx)->world->step_ms(PAUSE_MS); };
 }
 
-bool Linked::look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at)
+bool Connected::look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at)
 {
     struct store s = {};
     if (n == nullptr || !n->alive() || kv_mem_crashed(n->disk) ||
@@ -77,7 +77,7 @@ bool Linked::look(cluster::Node *n, uint32_t shard, const std::function<void(con
     return true;
 }
 
-post::Answer Linked::group_of(cluster::Node *n, uint32_t shard)
+post::Answer Connected::group_of(cluster::Node *n, uint32_t shard)
 {
     Pb__ReadShardResult result = PB__READ_SHARD_RESULT__INIT;
     Pb__ShardServer servers[RAFT_SERVERS_MAX];
@@ -102,7 +102,7 @@ post::Answer Linked::group_of(cluster::Node *n, uint32_t shard)
     return a;
 }
 
-void Linked::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply)
+void Connected::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply)
 {
     if (c->method == METHOD_SHARD) {
         return reply(group_of(n, c->shard));
@@ -132,7 +132,7 @@ void Linked::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &re
 }
 
 /* Some writes arrive once more, much later. */
-post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account)
+post::Answer Connected::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account)
 {
     const post::CallRef c = own_call(nodes[0].get(), shard, m, account, mail::pack(request));
     for (const uint64_t until = now() + TIMEOUT_MS; now() < until && !testing::Test::HasFailure(); step_ms(AGAIN_MS)) {
@@ -158,7 +158,7 @@ post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *
     return {};
 }
 
-struct backup_taken Linked::back_up(Saved *saved, bool incremental, uint64_t ctl_ms)
+struct backup_taken Connected::back_up(Saved *saved, bool incremental, uint64_t ctl_ms)
 {
     Ctl ctl(this);
     struct backup_take_config cfg = {};
@@ -168,21 +168,21 @@ struct backup_taken Linked::back_up(Saved *saved, bool incremental, uint64_t ctl
     cfg.dir = saved->dir.c_str();
     cfg.incremental = incremental;
     cfg.wall_ms = ctl_ms;
-    cfg.logs_held = true;
+    cfg.logs_pinned = true;
     cfg.level = level();
     cfg.ctx = this;
     cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
-        Linked *me = static_cast<Linked *>(ctx);
-        /* With long time nobody holds the logs, and they end by their age. The caller looks at the set. */
+        Connected *me = static_cast<Connected *>(ctx);
+        /* With long time nobody pins the logs, and they end by their age. The caller looks at the set. */
         EXPECT_TRUE(me->has_long_time()) << "the run is unsure of shard " << shard.v << ": " << reason;
         me->happened[std::string("unsure backups: ") + reason]++;
     };
-    EXPECT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
+    EXPECT_EQ(backup_take(&ctl.connection, &cfg, &taken, &why.b), OK) << why.str();
     return taken;
 }
 
-enum err Linked::link_call(const struct backup_link *l, struct shard_id shard, enum method m,
-                           const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+enum err Connected::connection_call(const struct backup_connection *l, struct shard_id shard, enum method m,
+                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
 {
     Ctl *ctl = static_cast<Ctl *>(l->ctx);
     if (ctl->calls_left == 0) {

@@ -1,4 +1,4 @@
-#include "deploy/admin/migration/hold.h"
+#include "deploy/admin/migration/freeze.h"
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/clock.h"
@@ -9,56 +9,57 @@
 #define RENEW_MS 60000
 #define DELIVERY_WAIT_MS 20000 /* logins wait for 30 s */
 
-static uint64_t hold_clock_ms(void)
+static uint64_t freeze_clock_ms(void)
 {
     return clock_mono_ms(clock_system());
 }
 
-static const char *hold_words(bool held)
+static const char *freeze_words(bool frozen)
 {
-    if (held) {
+    if (frozen) {
         return "held=yes";
     }
     return "held=no";
 }
 
-enum err hold_begin(struct account_job *j, bool lasting, struct hold *out)
+enum err freeze_begin(struct account_job *j, bool lasting, struct freeze *out)
 {
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
-    const Pb__OpRemoteSetResult *held;
-    op.action = PB__OP_REMOTE_SET__ACTION__HOLD;
+    const Pb__OpRemoteSetResult *frozen;
+    op.action = PB__OP_REMOTE_SET__ACTION__FREEZE;
     op.lasting = lasting;
-    j->hold_id = rng_u64(rng_system()) | 1;
-    verb_audit(j->verb, j->account->name, hold_words(j->account->state.held), lasting ? "held=lasting" : "held=yes");
-    TRY(job_fail(j, job_remote_set(j, op, &held), NULL, "it cannot be held"));
+    j->freeze_id = rng_u64(rng_system()) | 1;
+    verb_audit(j->verb, j->account->name, freeze_words(j->account->state.frozen),
+               lasting ? "held=lasting" : "held=yes");
+    TRY(job_fail(j, job_remote_set(j, op, &frozen), NULL, "it cannot be held"));
     /* Also a source without IMAP, POP3 and ManageSieve may have sessions, from before `source add --replace`. */
-    const bool remote = held->remote != NULL && held->remote->remote;
-    *out = (struct hold){.job = j,
-                         .begun_ms = hold_clock_ms(),
-                         .renewed_ms = hold_clock_ms(),
-                         .remote = remote,
-                         .delivering = held->deliveries > 0,
-                         .proxying = remote};
+    const bool remote = frozen->remote != NULL && frozen->remote->remote;
+    *out = (struct freeze){.job = j,
+                           .begun_ms = freeze_clock_ms(),
+                           .renewed_ms = freeze_clock_ms(),
+                           .remote = remote,
+                           .delivering = frozen->deliveries > 0,
+                           .proxying = remote};
     return OK;
 }
 
-static enum err hold_renewal_send(struct hold *h)
+static enum err freeze_renewal_send(struct freeze *h)
 {
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
-    const Pb__OpRemoteSetResult *held;
+    const Pb__OpRemoteSetResult *frozen;
     op.action = PB__OP_REMOTE_SET__ACTION__RENEW;
-    h->renewed_ms = hold_clock_ms();
-    TRY(job_fail(h->job, job_remote_set(h->job, op, &held), NULL, "its hold cannot be renewed"));
-    h->delivering = held->deliveries > 0;
+    h->renewed_ms = freeze_clock_ms();
+    TRY(job_fail(h->job, job_remote_set(h->job, op, &frozen), NULL, "its hold cannot be renewed"));
+    h->delivering = frozen->deliveries > 0;
     return OK;
 }
 
-enum err hold_renew(struct hold *h)
+enum err freeze_renew(struct freeze *h)
 {
-    if (hold_clock_ms() < h->renewed_ms + RENEW_MS) {
+    if (freeze_clock_ms() < h->renewed_ms + RENEW_MS) {
         return OK;
     }
-    return hold_renewal_send(h);
+    return freeze_renewal_send(h);
 }
 
 /* Without an answer, or after a move of the account, the leases are waited out. */
@@ -75,15 +76,15 @@ static bool sessions_may_write(struct account_job *j)
     return answer->n_busy + answer->n_elsewhere > 0;
 }
 
-enum err hold_poll(struct hold *h, bool *out_quiet)
+enum err freeze_poll(struct freeze *h, bool *out_quiet)
 {
-    const uint64_t held_ms = hold_clock_ms() - h->begun_ms;
+    const uint64_t frozen_ms = freeze_clock_ms() - h->begun_ms;
     arena_reset(&h->job->verb->arena);
-    h->proxying = h->proxying && held_ms < PROXY_LEASE_WAIT_MS && sessions_may_write(h->job);
+    h->proxying = h->proxying && frozen_ms < PROXY_LEASE_WAIT_MS && sessions_may_write(h->job);
     if (h->delivering) {
-        TRY(hold_renewal_send(h));
+        TRY(freeze_renewal_send(h));
     }
-    if (h->delivering && held_ms > DELIVERY_WAIT_MS) {
+    if (h->delivering && frozen_ms > DELIVERY_WAIT_MS) {
         job_problem(h->job, "a delivery to the source has not ended (see `pillarbox ctl queue list`); try again later");
         return ERR_LOCKED;
     }
@@ -91,11 +92,11 @@ enum err hold_poll(struct hold *h, bool *out_quiet)
     return OK;
 }
 
-void hold_release(struct account_job *j)
+void freeze_release(struct account_job *j)
 {
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     op.action = PB__OP_REMOTE_SET__ACTION__RELEASE;
     verb_audit(j->verb, j->account->name, "held=yes", "held=no");
     job_fail(j, job_remote_set(j, op, NULL), NULL, "its hold cannot be ended");
-    j->hold_id = 0;
+    j->freeze_id = 0;
 }

@@ -1,4 +1,4 @@
-/* A simulated cluster that `ctl` calls (storage/backup/backup_link.h). Time passes, with its faults, while a call
+/* A simulated cluster that `ctl` calls (storage/backup/backup_connection.h). Time passes, with its faults, while a call
  * waits. */
 #pragma once
 
@@ -13,19 +13,19 @@ namespace restoring
 
 struct Saved;
 
-class Linked : public virtual post::Post
+class Connected : public virtual post::Post
 {
   public:
-    Linked(uint64_t seed, const post::PostOptions &o) : Post(seed, o), shards_told_(o.shards - 1)
+    Connected(uint64_t seed, const post::PostOptions &o) : Post(seed, o), shards_told_(o.shards - 1)
     {
     }
 
   protected:
     /* One process of ctl. Once it has made its last call, every call is ERR_CLOSED. */
     struct Ctl {
-        explicit Ctl(Linked *w, uint64_t calls = UINT64_MAX);
-        struct backup_link link;
-        Linked *world;
+        explicit Ctl(Connected *w, uint64_t calls = UINT64_MAX);
+        struct backup_connection connection;
+        Connected *world;
         uint64_t calls_left;
         std::shared_ptr<ProtobufCMessage> reply;
     };
@@ -46,8 +46,8 @@ class Linked : public virtual post::Post
     uint32_t shards_told_; /* the account shards that the cluster has, as far as ctl can know */
 
   private:
-    static enum err link_call(const struct backup_link *l, struct shard_id shard, enum method m,
-                              const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
+    static enum err connection_call(const struct backup_connection *l, struct shard_id shard, enum method m,
+                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
     void serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply);
     post::Answer group_of(cluster::Node *n, uint32_t shard);
 };
