@@ -100,4 +100,14 @@ def includes(tree):
         yield f"{circle[0]}:1: is in a circle of includes: {', '.join(circle)}"
 
 
-ALL = [calls, includes]
+def folders(tree):
+    """No folder includes its own files through other folders."""
+    graph = {}
+    for path, headers in include_graph(tree).items():
+        folder = os.path.dirname(path)
+        graph.setdefault(folder, set()).update({os.path.dirname(header) for header in headers} - {folder})
+    for circle in circles_in(graph):
+        yield f"{circle[0]}: is in a circle of folders: {', '.join(circle)}"
+
+
+ALL = [calls, includes, folders]

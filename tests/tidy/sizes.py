@@ -2,11 +2,15 @@
 
 import os
 import re
+from collections import Counter
 
 from tree import line_of
 
 FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
+FOLDER_FILES_MAX = 44
+FOLDER_REASON = "This is one folder because"
+TABLE_FOLDERS = ("cmd", "op", "read")  # each file is a row of a table
 BASELINE = "tests/tidy/baseline.txt"
 
 # The format of our code (function braces in the first column, all others not) makes functions easy to find.
@@ -58,3 +62,12 @@ def sizes(tree):
             yield f"{BASELINE}: {key} shrank from {known[key]} to {n}: lower its entry"
     for key in known.keys() - over.keys():
         yield f"{BASELINE}: {key} is not over its limit any more: remove its entry"
+
+
+def folders(tree):
+    """A folder with many C files of its own gives the reason in its README."""
+    for folder, n in sorted(Counter(map(os.path.dirname, tree.program_code())).items()):
+        readme = f"{folder}/README.md"
+        if n > FOLDER_FILES_MAX and os.path.basename(folder) not in TABLE_FOLDERS:
+            if readme not in tree.paths or FOLDER_REASON not in tree.text(readme):
+                yield f'{folder}: has {n} files; split it by job, or begin a paragraph of its README with "{FOLDER_REASON}"'

@@ -28,7 +28,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def problems_of(tree, what, argument):
     if what == "text":
-        for rule in rules.ALL + circles.ALL + covers.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + covers.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
             yield from rule(tree)
     elif what == "layout":
         yield from tools.layout(tree)

@@ -76,7 +76,7 @@ class Case(unittest.TestCase):
 
 class Rules(Case):
     def test_a_sound_tree_has_no_problems(self):
-        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
             self.assertEqual(self.found(rule), [], rule.__name__)
 
     def test_every_edge_of_the_architecture_is_enforced(self):
@@ -364,6 +364,22 @@ class Circles(Case):
     def test_headers_that_include_each_other_are_found_in_any_folder(self):
         self.put("proto/b.h", '#include "proto/a.h"\n')
         self.fails(circles.includes, "proto/a.h", '#include "proto/b.h"\n', "proto/a.h, proto/b.h")
+
+    def test_folders_that_include_each_other_are_found_though_their_files_do_not(self):
+        self.put("storage/a/low.h", "")
+        self.put("storage/b/middle.h", '#include "storage/a/low.h"\n')
+        self.assertEqual(self.found(circles.folders), [])
+        self.put("storage/a/high.c", '#include "storage/b/middle.h"\n')
+        self.assertEqual(self.found(circles.folders), ["storage/a: is in a circle of folders: storage/a, storage/b"])
+
+    def test_a_large_folder_needs_a_reason_unless_it_is_a_table(self):
+        for i in range(sizes.FOLDER_FILES_MAX + 1):
+            self.assertEqual(self.found(sizes.folders), [])
+            self.put(f"storage/a/{i}.c", "")
+            self.put(f"storage/a/cmd/{i}.c", "")
+        self.assertEqual([problem.split(";")[0] for problem in self.found(sizes.folders)], ["storage/a: has 45 files"])
+        self.put("storage/a/README.md", "This is one folder because each file has one kind of row.\n")
+        self.assertEqual(self.found(sizes.folders), [])
 
     def test_in_a_layered_folder_a_source_counts_with_its_header(self):
         self.put("storage/b.c", '#include "storage/a.h"\n')
