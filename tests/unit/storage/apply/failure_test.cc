@@ -150,7 +150,7 @@ std::vector<Case> special_folder_cases()
     std::vector<Entry> before;
     for (Entry e : {rename("Junk", "Trash/1/Junk"), delivery_entry({{spam}}), rename("Junk", "Trash/2"),
                     delivery_entry({{kept}}), rename("Junk", "Old"), rename("Trash/2", "Junk"), entry(run.create()),
-                    entry(run.hold()), entry(run.remove("Junk")), entry(run.make_local())}) {
+                    entry(run.freeze()), entry(run.remove("Junk")), entry(run.make_local())}) {
         e.level = LEVEL_SPECIAL_FOLDERS;
         all.push_back({e, {}, before});
         before.push_back(e);

@@ -169,7 +169,7 @@ struct Answer {
 static Answer thing_put(const char *path, const std::string &body, uint64_t failing_allocation = 0)
 {
     static struct api api;
-    static struct verb_def def = {"thing set", "", thing_params, nullptr, nullptr, thing_fields};
+    static struct verb_def def = {"thing set", GROUP_UNSET, "", thing_params, nullptr, nullptr, thing_fields};
     def.run = thing_run;
     const struct api_route route = {&def, slice_str("PUT"), slice_str("/v1/things/{name}")};
     const struct network_address address = {};
