@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { launch, PHONE } from './browser.js';
 import { require, ROOT } from './packages.js';
 
@@ -21,6 +21,22 @@ const SEARCHES = {
   upgrade: 'upgrading.html#',
   'add user': 'commands.html#ctl-user-add',
   fail2ban: 'fail2ban.html#',
+};
+
+// Questions in an operator's own words, and a place that is among the first three results.
+const QUESTIONS = {
+  'how do I reset a password': 'users.html#resetting-a-password',
+  'why is my mail stuck in the queue': 'queue.html#',
+  'restoring a mailbox': 'backup.html#restore-an-account',
+  'create a user': 'commands.html#ctl-user-add',
+  'delete a domain': 'commands.html#ctl-domain-remove',
+  graylisting: 'abuse.html#greylisting',
+  'out of office': 'vacation.html#',
+  'whitelist a sender': 'recipients.html#blocking-and-allowing-senders',
+  'where are the logs': 'trouble.html#logs',
+  'PUT users': 'routes.html#put-v1-users-address',
+  '/v1/domains': 'routes.html#get-v1-domains',
+  queue_oldest: 'metrics.html#pillarbox_queue_oldest_seconds',
 };
 
 process.env.PB_CHROMIUM ??= '/usr/bin/chromium';
@@ -44,10 +60,12 @@ try {
   };
 
   await open('operating/install');
-  for (const [words, place] of Object.entries(SEARCHES)) {
-    await typed(words);
-    const first = await page.locator('#results a').first().getAttribute('href');
-    assert.ok(first.includes(`/operating/${place}`), `${words}: ${first}`);
+  for (const [table, count] of [[SEARCHES, 1], [QUESTIONS, 3]]) {
+    for (const [words, place] of Object.entries(table)) {
+      await typed(words);
+      const best = (await page.locator('#results a').evaluateAll((links) => links.map((link) => link.href))).slice(0, count);
+      if (!best.some((url) => url.includes(`/operating/${place}`))) faults.push(`"${words}" finds ${best.map((url) => basename(url))}`);
+    }
   }
   await typed('<b>(nosuchword');
   assert.equal(await page.getByRole('status').innerText(), 'Nothing found');
@@ -69,6 +87,15 @@ try {
   for (const name of ['first-cluster', 'keys', 'commands', 'routes', 'metrics', 'log-events']) {
     await open(`operating/${name}`);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), PHONE.width, name);
+  }
+
+  // Code wraps, and is copied as it was written.
+  await open('operating/users');
+  for (const block of await page.locator('pre').all()) {
+    await block.selectText();
+    const { hidden, copied, written } = await block.evaluate((pre) => (
+      { hidden: pre.scrollWidth - pre.clientWidth, copied: String(getSelection()), written: pre.textContent }));
+    assert.deepEqual([hidden, copied.trimEnd()], [0, written.trimEnd()]);
   }
   assert.deepEqual(faults, []);
 } finally {

@@ -1,7 +1,10 @@
-// The search. It looks for parts of words, so that "undelete_ret" finds its key, and a line from the log its row.
+// The search. The manual and the query are both reduced to stems, and the parts of the manual are ranked much as by BM25.
 const RESULTS_MAX = 30;
 const SNIPPET_CHARS = 180;
-const KIND_SCORES = { entry: 6, row: 2, section: 0 };
+const STOP_WORDS = /^(a|an|and|are|be|can|do|does|for|from|how|i|if|in|is|it|me|my|of|on|or|should|the|this|to|up|we|what|when|where|which|why|with)$/;
+const LIKE_A_ROUTE = /\bv1\b|^(GET|DELETE|PUT|POST|PATCH|put|post|patch)\b/;
+// Only words that mean the same on every page. Any other word that operators search for belongs on its page.
+const SYNONYMS = new Map(Object.entries({ creat: 'add', delet: 'remov', cert: 'certificat', ssl: 'tls', graylist: 'greylist' }));
 
 const root = new URL('.', document.currentScript.src);
 const form = document.querySelector('form[role=search]');
@@ -9,44 +12,81 @@ const input = form.querySelector('input');
 const results = form.querySelector('#results');
 let loading;
 
+/** "restore", "restores" and "restoring" become "restor", and "stopped" becomes "stop". */
+function stemOf(word) {
+  const stem = word.toLowerCase().replace(/(?<=[a-z]{3})(ing|ed|(?<=t)ion|[eisy])+$/, '').replace(/(?<=[a-z]{2})([a-z])\1$/, '$1');
+  return SYNONYMS.get(stem) ?? stem;
+}
+
+/** "imap.idle_timeout" becomes " imap idl timeout ", in which includes() finds whole words and runs of them. */
+function stemsOf(text) {
+  return ` ${(text.match(/[a-z0-9]+/gi) ?? []).map(stemOf).join(' ')} `;
+}
+
 function loadIndex() {
   loading ??= new Promise((resolve, reject) => {
     document.head.append(Object.assign(document.createElement('script'), { src: new URL('search-index.js', root), onload: resolve, onerror: reject }));
-  }).then(() => window.searchIndex.map((part) => ({ part, page: part.page.toLowerCase(), title: part.title.toLowerCase(), text: part.text.toLowerCase() })));
+  }).then(() => window.searchIndex.map((part) => ({ part, page: stemsOf(part.page), title: stemsOf(part.title), text: stemsOf(part.text) })));
   return loading;
 }
 
-/** Of a line from the log only the event counts. Plain words lose their endings, so that "upgrade" finds "upgrading". */
-function queryOf(typed) {
-  const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed).toLowerCase().replace(/^\s*(sudo )?(pillarbox )?ctl (?=\S)/, '');
-  const whole = wanted.match(/[^\s"`]+/g) ?? [];
+function has({ page, title, text }, stems) {
+  return title.includes(stems) || text.includes(stems) || page.includes(stems);
+}
+
+/** A word that the manual lacks may be unfinished, like "undelete_ret" or "upgradin". Rare words weigh more. */
+function termOf(index, word) {
+  const whole = stemsOf(word);
+  const stems = [whole, whole.trimEnd(), whole.replace(/(?<=\w{5})\w\w $/, '')].find((tried) => index.some((row) => has(row, tried))) ?? whole;
+  return { stems, weight: Math.log(1 + index.length / (1 + index.filter((row) => has(row, stems)).length)) };
+}
+
+/** Of a line from the log only the event counts. */
+function queryOf(index, typed) {
+  const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed).trim().replace(/^(sudo )?(pillarbox )?ctl (?=\S)/, '');
+  const all = wanted.split(/\s+/).filter((word) => /[a-z0-9]/i.test(word));
+  const telling = all.filter((word) => !STOP_WORDS.test(word.toLowerCase()));
+  const terms = (telling.length > 0 ? telling : all).map((word) => termOf(index, word));
   return {
-    phrase: whole.join(' '),
-    pairs: whole.slice(1).map((word, i) => `${whole[i]} ${word}`),
-    words: whole.map((word) => word.replace(/^([a-z]{4,}?)(ing|ed|es|e|s)$/, '$1')),
+    terms,
+    weight: terms.reduce((sum, term) => sum + term.weight, 0),
+    name: wanted.toLowerCase(),
+    isRoute: LIKE_A_ROUTE.test(wanted),
+    pairs: all.slice(1).map((word, i) => stemsOf(`${all[i]} ${word}`)),
   };
 }
 
-/** A title counts more than a text, and words in the query's order more than single ones. */
-function scoreOf({ part, page, title, text }, { phrase, pairs, words }) {
-  let score = KIND_SCORES[part.kind];
-  if (title.replace(/^ctl |^pillarbox[ _]/, '') === phrase || title === phrase) score += 40;
-  else if (words.every((word) => title.includes(word))) score += (title === page ? 42 : 12) + 16 * phrase.length / title.length;
-  score += 15 * pairs.filter((pair) => title.includes(pair) || text.includes(pair)).length;
-  for (const word of words) {
-    score += 5 * title.includes(word) + 4 * page.includes(word) + Math.min(text.split(word).length - 1, 4);
-  }
-  // Pages on the design come later, and so do routes unless the query has a path.
-  const wanted = part.url.startsWith('operating/routes') ? phrase.includes('/') : part.url.startsWith('operating/');
-  return wanted ? score : score * 0.4;
+/** Near 1 for a word that is frequent in a short text. */
+function densityOf(text, stems) {
+  const count = text.split(stems).length - 1;
+  return count / (count + 0.6 + text.length / 1500);
 }
 
-/** A part may lack a third of the words, since a pasted message has addresses and numbers that the manual does not have. */
+/** Routes repeat the commands, so they come late unless the query looks like one. Pages on the design always do. */
+function rankOf({ url }, { isRoute }) {
+  if (url.startsWith('operating/routes')) return isRoute ? 3 : 0.5;
+  return url.startsWith('operating/') ? 1 : 0.5;
+}
+
+/** A key or command that is typed in full comes first. Then count a title with few other words, the text, and words in the query's order. */
+function scoreOf(row, query) {
+  const { part, page, title, text } = row;
+  const mean = (valueOf) => query.terms.reduce((sum, term) => sum + term.weight * valueOf(term.stems), 0) / query.weight;
+  const isNamed = part.kind !== 'section' && [query.name, `ctl ${query.name}`, `pillarbox_${query.name}`].includes(part.title.toLowerCase());
+  const inTitle = mean((stems) => title.includes(stems));
+  const titleFilled = query.terms.filter(({ stems }) => title.includes(stems)).map(({ stems }) => stems.trimEnd()).join('').length / title.length;
+  const inOrder = query.pairs.filter((pair) => has(row, pair)).length / (query.pairs.length || 1);
+  const inText = query.isRoute ? 0 : mean((stems) => densityOf(text, stems));
+  const score = 10 * isNamed + inTitle * (1 + 2 * titleFilled) + 0.6 * mean((stems) => page.includes(stems)) + 2 * inText + 0.7 * inOrder;
+  return score * mean((stems) => has(row, stems)) * rankOf(part, query);
+}
+
+/** A part may lack half of the words, since a pasted message has addresses and numbers that the manual does not have. */
 function find(index, query) {
-  const lacks = ({ page, title, text }) => query.words.filter((word) => !title.includes(word) && !text.includes(word) && !page.includes(word)).length;
-  return index.filter((row) => lacks(row) <= query.words.length / 3)
-    .map((row) => ({ ...row, score: scoreOf(row, query) - 10 * lacks(row) }))
-    .sort((a, b) => b.score - a.score);
+  return index.filter((row) => query.terms.filter(({ stems }) => has(row, stems)).length >= query.terms.length / 2)
+    .map((row) => ({ part: row.part, score: scoreOf(row, query) }))
+    .sort((a, b) => b.score - a.score)
+    .map(({ part }) => part);
 }
 
 function element(tag, properties, ...children) {
@@ -55,16 +95,21 @@ function element(tag, properties, ...children) {
   return made;
 }
 
-function marked(text, words) {
-  const pattern = new RegExp(`(${words.map((word) => word.replace(/\W/g, '\\$&') + '[a-z]*').join('|')})`, 'i');
-  return text.split(pattern).map((piece, i) => (i % 2 ? element('mark', {}, piece) : piece));
+function isWanted(word, terms) {
+  return terms.some(({ stems }) => stems.includes(stemsOf(word)) || stemsOf(word).startsWith(stems));
 }
 
-function snippet({ part, title, text }, { phrase, pairs, words }) {
-  const longestFirst = [phrase, ...pairs, ...words].filter((word) => !title.includes(word)).sort((a, b) => b.length - a.length);
-  const at = longestFirst.map((word) => text.indexOf(word)).find((i) => i >= 0) ?? 0;
+function marked(text, { terms }) {
+  return text.split(/([a-z0-9]+)/i).map((piece, i) => (i % 2 && isWanted(piece, terms) ? element('mark', {}, piece) : piece));
+}
+
+/** Shows the place of the rarest word that the title lacks. */
+function snippet({ title, text }, { terms }) {
+  const words = [...text.matchAll(/\S+/g)];
+  const rarestFirst = terms.filter(({ stems }) => !stemsOf(title).includes(stems)).sort((a, b) => b.weight - a.weight);
+  const at = rarestFirst.map(({ stems }) => words.find(([word]) => stemsOf(word).includes(stems))).find(Boolean)?.index ?? 0;
   const start = at < SNIPPET_CHARS / 2 ? 0 : text.lastIndexOf(' ', at - SNIPPET_CHARS / 4) + 1;
-  return (start > 0 ? '… ' : '') + part.text.slice(start, start + SNIPPET_CHARS) + (start + SNIPPET_CHARS < text.length ? ' …' : '');
+  return (start > 0 ? '… ' : '') + text.slice(start, start + SNIPPET_CHARS) + (start + SNIPPET_CHARS < text.length ? ' …' : '');
 }
 
 function statusOf(count) {
@@ -74,16 +119,15 @@ function statusOf(count) {
 
 async function search() {
   const index = await loadIndex();
-  const query = queryOf(input.value);
-  const { words } = query;
-  results.hidden = words.length === 0;
-  const found = words.length > 0 ? find(index, query) : [];
+  const query = queryOf(index, input.value);
+  results.hidden = query.terms.length === 0;
+  const found = results.hidden ? [] : find(index, query);
   results.querySelector('p').textContent = statusOf(found.length);
-  results.querySelector('ol').replaceChildren(...found.slice(0, RESULTS_MAX).map((row) => element('li', {},
-    element('a', { href: new URL(row.part.url, root) },
-      element('b', {}, ...marked(row.part.title, words)),
-      element('small', {}, row.page === row.title ? '' : row.part.page),
-      element('span', {}, ...marked(snippet(row, query), words))))));
+  results.querySelector('ol').replaceChildren(...found.slice(0, RESULTS_MAX).map((part) => element('li', {},
+    element('a', { href: new URL(part.url, root) },
+      element('b', {}, ...marked(part.title, query)),
+      element('small', {}, part.page === part.title ? '' : part.page),
+      element('span', {}, ...marked(snippet(part, query), query))))));
   results.scrollTop = 0;
 }
 
