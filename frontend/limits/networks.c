@@ -1,4 +1,5 @@
 #include "frontend/limits/networks.h"
+#include "proto/base/piece.h"
 
 #include <arpa/inet.h>
 
@@ -119,9 +120,7 @@ enum err networks_parse(const char *text, struct networks *out, struct buf *why)
     struct slice rest = slice_str(text);
     out->n = 0;
     while (rest.n > 0) {
-        size_t end = slice_find(rest, ',');
-        struct slice piece = slice_trim(slice_sub(rest, 0, end));
-        rest = slice_sub(rest, end + 1, rest.n);
+        struct slice piece = piece_take(&rest, ',');
         if (piece.n == 0) {
             continue;
         }

@@ -78,17 +78,9 @@ static bool next_line(struct parsing *p, struct slice *out)
 }
 
 /* Takes the next word off a line, in which single spaces divide words. */
-static struct slice word(struct slice *line)
-{
-    size_t n = slice_find(*line, ' ');
-    struct slice w = slice_sub(*line, 0, n);
-    *line = slice_sub(*line, n + 1, line->n);
-    return w;
-}
-
 static bool number(struct slice *line, uint64_t max, uint64_t *out)
 {
-    return slice_u64(word(line), out) == OK && *out <= max;
+    return slice_u64(piece_cut(line, ' '), out) == OK && *out <= max;
 }
 
 static bool parse_name(struct slice w, char out[BACKUP_NAME_BYTES_MAX + 1])
@@ -121,11 +113,11 @@ static bool parse_fields(struct slice line, uint32_t shards, struct backup_entry
 {
     uint64_t shard;
     uint64_t crc;
-    if (!parse_name(word(&line), f->name) || !parse_kind(word(&line), &f->kind) || !number(&line, shards, &shard) ||
-        !number(&line, UINT64_MAX, &f->first) || !number(&line, UINT64_MAX, &f->index) ||
-        !number(&line, UINT64_MAX, &f->term) || !number(&line, UINT64_MAX, &f->wall_ms) ||
-        !number(&line, UINT64_MAX, &f->bytes) || !number(&line, UINT32_MAX, &crc) ||
-        (line.n > 0 && !number(&line, UINT64_MAX, &f->left_out)) || line.n != 0) {
+    if (!parse_name(piece_cut(&line, ' '), f->name) || !parse_kind(piece_cut(&line, ' '), &f->kind) ||
+        !number(&line, shards, &shard) || !number(&line, UINT64_MAX, &f->first) ||
+        !number(&line, UINT64_MAX, &f->index) || !number(&line, UINT64_MAX, &f->term) ||
+        !number(&line, UINT64_MAX, &f->wall_ms) || !number(&line, UINT64_MAX, &f->bytes) ||
+        !number(&line, UINT32_MAX, &crc) || (line.n > 0 && !number(&line, UINT64_MAX, &f->left_out)) || line.n != 0) {
         return false;
     }
     f->shard.v = (uint32_t)shard;
@@ -155,7 +147,8 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     struct slice line = {NULL, 0};
     uint64_t version;
     uint64_t shards;
-    if (!next_line(p, &line) || !slice_eq_str(word(&line), VERSION_LINE) || !number(&line, UINT32_MAX, &version)) {
+    if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), VERSION_LINE) ||
+        !number(&line, UINT32_MAX, &version)) {
         return damaged(p, "this is no backup's manifest");
     }
     if (version < BACKUP_MANIFEST_VERSION ||
@@ -163,10 +156,11 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
         (void)damaged(p, "written by another version of Pillarbox");
         return ERR_UNSUPPORTED;
     }
-    if (!next_line(p, &line) || !slice_eq_str(word(&line), "cluster") || u128_from_hex(line, &s->cluster) != OK) {
+    if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), "cluster") ||
+        u128_from_hex(line, &s->cluster) != OK) {
         return damaged(p, "the cluster's id is expected");
     }
-    if (!next_line(p, &line) || !slice_eq_str(word(&line), "shards") || !number(&line, SHARDS_MAX, &shards) ||
+    if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), "shards") || !number(&line, SHARDS_MAX, &shards) ||
         shards == 0 || line.n != 0) {
         return damaged(p, "the number of shards is expected");
     }
@@ -198,12 +192,12 @@ static enum err parse_lines(struct parsing *p, struct backup_set *s)
         if (!next_line(p, &line)) {
             return damaged(p, "the manifest is cut short");
         }
-        struct slice kind = word(&line);
+        struct slice kind = piece_cut(&line, ' ');
         if (slice_eq_str(kind, "end")) {
             return parse_end(p, line, crc32c(0, p->text.p, at), s);
         }
         if (slice_eq_str(kind, "lacks")) {
-            const struct slice file = word(&line);
+            const struct slice file = piece_cut(&line, ' ');
             TRY(backup_set_lack_add(s, file, line));
             continue;
         }

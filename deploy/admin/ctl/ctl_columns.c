@@ -4,6 +4,7 @@
 
 #include "proto/base/assert.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/message/width.h"
 
 #define WAITING_BYTES (16 * 1024 * 1024)
@@ -57,9 +58,7 @@ static void rows_print(struct ctl_columns *t)
 {
     struct slice rest = buf_slice(&t->rows);
     while (rest.n > 0) {
-        struct slice row = slice_sub(rest, 0, slice_find(rest, '\n'));
-        row_print(t, row);
-        rest = slice_sub(rest, row.n + 1, rest.n);
+        row_print(t, piece_cut(&rest, '\n'));
     }
     buf_reset(&t->rows);
 }

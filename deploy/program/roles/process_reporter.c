@@ -5,6 +5,7 @@
 #include "frontend/backend/backend_node.h"
 #include "frontend/backend/gateways.h"
 #include "proto/base/clock.h"
+#include "proto/base/compare.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/cluster/figures.h"
@@ -24,20 +25,13 @@ struct round {
     struct attempt calls[PROCESS_REPORT_NODES];
 };
 
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* All processes choose the same nodes: those with the lowest ids that have a link. */
 static void nodes_send(const struct process_reporter *r, const ProtobufCMessage *report, struct arena *arena,
                        struct round *io)
 {
     uint64_t ids[NODES_MAX];
     const size_t n = backend_node_ids(r->backend, ids);
-    qsort(ids, n, sizeof(ids[0]), by_id);
+    qsort(ids, n, sizeof(ids[0]), compare_u64s);
     for (size_t i = 0; i < n && io->n < PROCESS_REPORT_NODES; i++) {
         const struct backend_node_request req = {
             .node = ids[i], .method = METHOD_PROCESS_REPORT, .message = report, .timeout_ms = CALL_MS};

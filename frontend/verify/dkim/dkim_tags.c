@@ -2,6 +2,7 @@
 
 #include "frontend/verify/lexical.h"
 #include "proto/base/b64.h"
+#include "proto/base/piece.h"
 
 /* tag-name = ALPHA *ALNUMPUNC */
 static bool is_tag_name(struct slice name)
@@ -60,9 +61,7 @@ bool dkim_list_take(struct slice *rest, struct slice *out)
     if (rest->n == 0) {
         return false;
     }
-    size_t colon = slice_find(*rest, ':');
-    *out = slice_trim(slice_sub(*rest, 0, colon));
-    *rest = slice_sub(*rest, colon + 1, rest->n);
+    *out = piece_take(rest, ':');
     return true;
 }
 

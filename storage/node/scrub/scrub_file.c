@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "proto/base/piece.h"
+
 #define FORMAT 1
 
 static enum err line_put(const char *name, const uint64_t *numbers, size_t n, struct buf *out)
@@ -30,21 +32,12 @@ enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged,
     return OK;
 }
 
-/* Cuts off the text up to the next `end`, and that too. */
-static struct slice word_take(struct slice *io_text, uint8_t end)
-{
-    const size_t n = slice_find(*io_text, end);
-    const struct slice word = slice_sub(*io_text, 0, n);
-    *io_text = slice_sub(*io_text, word.n + 1, io_text->n);
-    return word;
-}
-
 static enum err line_take(struct slice *io_text, const char *name, size_t n, uint64_t *out_numbers)
 {
-    struct slice line = word_take(io_text, '\n');
-    bool good = slice_eq_str(word_take(&line, ' '), name);
+    struct slice line = piece_cut(io_text, '\n');
+    bool good = slice_eq_str(piece_cut(&line, ' '), name);
     for (size_t i = 0; i < n; i++) {
-        good = good && slice_u64(word_take(&line, ' '), &out_numbers[i]) == OK;
+        good = good && slice_u64(piece_cut(&line, ' '), &out_numbers[i]) == OK;
     }
     if (!good || line.n > 0) {
         return ERR_CORRUPT;

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/sieve/sieve_test.h"
 #include "proto/base/bom.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/field.h"
@@ -24,8 +25,7 @@ static void line_ends_fix(struct buf *file)
 /* The line comes without its end. */
 static struct slice message_line_take(struct slice *io)
 {
-    struct slice line = slice_sub(*io, 0, slice_find(*io, '\n'));
-    *io = slice_sub(*io, line.n + 1, io->n);
+    struct slice line = piece_cut(io, '\n');
     if (line.n > 0 && line.p[line.n - 1] == '\r') {
         line.n--;
     }
