@@ -8,7 +8,7 @@
 /* "* 12 FETCH (UID 7 FLAGS ())" CRLF */
 void imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row);
 
-/* Fetches the messages (UIDs of the view) and writes the responses. *out_missing: how many of them storage no longer
- * has. */
+/* Fetches the messages (UIDs of the view) and writes the responses. *out_missing: how many of them are gone from
+ * storage. */
 MUST_CHECK enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch *f,
                                         const struct uidset *uids, uint32_t *out_missing);
