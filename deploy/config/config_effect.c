@@ -40,6 +40,7 @@ static const struct {
     const char *needs;
 } needs[] = {
     {"tls.key", "tls.certificate"},
+    {"tls.certificate", "tls.key"},
     {"acme.contact", "acme.directory"},
     {"acme.directory", "acme.contact"},
     {"acme.names", "acme.directory"},
@@ -58,6 +59,16 @@ static const struct {
     {"relay.tls", "relay.smarthost"},
     {"relay.pod_uid", "relay.pod_name"},
     {"relay.pod_namespace", "relay.pod_uid"},
+};
+
+/* Texts that must be there, and the characters that they cannot have. "$" is left of a variable that is not set. */
+static const struct {
+    const char *key;
+    const char *unfit;
+    const char *effect;
+} names[] = {
+    {"hostname", "$ \t", "it is no host name, so other servers may refuse our greeting and our mail"},
+    {"data_dir", "$", "it is empty, or has a variable that is not set"},
 };
 
 static const struct config_key *key_of(const char *name)
@@ -92,6 +103,11 @@ static void key_check(struct config_loader *l, const struct config_key *k)
         if (k == key_of(bounds[i].key) && number_of(l->c, k) > number_of(l->c, key_of(bounds[i].bound))) {
             snprintf(text, sizeof(text), "it is above %s, and %s", bounds[i].bound, bounds[i].effect);
             config_warn(l, k->key, text);
+        }
+    }
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (k == key_of(names[i].key) && (is_off(l->c, k) || strpbrk(config_text(l->c, k), names[i].unfit) != NULL)) {
+            config_warn(l, k->key, names[i].effect);
         }
     }
     for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++) {

@@ -128,7 +128,15 @@ static bool walk_event(struct config_loader *l, struct yaml_walk *w, const char 
     return true;
 }
 
-/* libyaml's messages do not name the two most common mistakes. */
+/* libyaml's messages do not name the most common mistakes. */
+static const char *mistake_of(const yaml_parser_t *parser, const char *problem)
+{
+    if (parser->context != NULL && strstr(parser->context, "alias") != NULL) {
+        return " (a value that begins with * needs quotes)";
+    }
+    return strstr(problem, "cannot start any token") != NULL ? " (a tab? lines are indented by spaces)" : "";
+}
+
 static void parser_explain(struct config_loader *l, const char *file, const yaml_parser_t *parser)
 {
     char where[512];
@@ -139,9 +147,8 @@ static void parser_explain(struct config_loader *l, const char *file, const yaml
         config_problem(l, file, text);
         return;
     }
-    bool token = strstr(problem, "cannot start any token") != NULL;
     snprintf(where, sizeof(where), "%s:%zu", file, parser->problem_mark.line + 1);
-    snprintf(text, sizeof(text), "%s%s", problem, token ? " (a tab? lines are indented by spaces)" : "");
+    snprintf(text, sizeof(text), "%s%s", problem, mistake_of(parser, problem));
     config_problem(l, where, text);
 }
 

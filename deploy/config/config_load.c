@@ -17,7 +17,8 @@ static void env_load(struct config_loader *l)
     for (size_t i = 0; i < config_keys_n; i++) {
         config_env_name(config_keys[i].key, name, sizeof(name));
         const char *v = getenv(name);
-        if (v != NULL) {
+        /* Compose makes an empty variable of one that is not set. Only a text can be empty. */
+        if (v != NULL && (v[0] != '\0' || config_keys[i].kind == CONFIG_STR)) {
             char where[160];
             snprintf(where, sizeof(where), "environment %s", name);
             config_assign(l, where, config_keys[i].key, v);

@@ -490,7 +490,8 @@ class Configuration(case.unittest.TestCase):
     def test_settings_that_cannot_serve_are_refused_at_the_start(self):
         with case.pillarbox.tempfile.TemporaryDirectory() as folder:
             for sets, words in ((["storage.map_size=64 MiB", "storage.reserve=40 MiB"], "hardly any mail would fit"),
-                                (["smtp.listen=localhost"], "expected address:port"), (["tls.certificate=/nowhere"], "/nowhere"),
+                                (["smtp.listen=localhost"], "expected address:port"), (["tls.certificate=/nowhere", "tls.key=/nowhere"], "/nowhere"),
+                                (["tls.certificate=/nowhere"], "tls.key is empty"), (["data_dir="], "data_dir is empty"),
                                 (["tls.certificate=/nowhere", "tls.more=x"], "chain:key pairs"), (["imap.listen=300.0.0.1:1"], "IPv4")):
                 argv = [pillarbox.binary(), "all", "--set", f"data_dir={folder}/d"] + [w for s in sets for w in ("--set", s)]
                 r = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60)

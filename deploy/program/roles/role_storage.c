@@ -20,6 +20,7 @@
 #include "deploy/program/service/signals.h"
 #include "frontend/health/admin.h"
 #include "frontend/net/server.h"
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
@@ -56,6 +57,9 @@ static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_
 
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
+    if (c->data_dir[0] == '\0') {
+        return EXPLAIN(why, ERR_INVAL, "data_dir is empty: a storage node needs a folder");
+    }
     TRY(config_check_storage(c, why));
     TRY(open_ports_storage(c, cluster_is_new(c), why));
     TRY(cluster_certificates_open(&s->certificates, c, true, why));

@@ -57,6 +57,12 @@ TEST(Config, AValueThatIsNotHonouredIsWarnedOfAndTaken)
         {{"storage.sole_log=4KiB"}, "storage.sole_log: less than 1 MiB"},
         {{"relay.retry_first=5h"}, "relay.retry_first: it is above relay.retry_max"},
         {{"relay.user=me"}, "relay.user: it has no effect without relay.smarthost"},
+        {{"tls.certificate=a.pem"}, "tls.certificate: it has no effect without tls.key"},
+        {{"hostname="}, "hostname: it is no host name"},
+        {{"hostname=a b"}, "hostname: it is no host name"},
+        {{"hostname=$(NOT_SET).test"}, "hostname: it is no host name"},
+        {{"data_dir=/srv/$(NOT_SET)"}, "data_dir: it is empty, or has a variable"},
+        {{"hostname=mx.example.test", "data_dir=/srv/my mail"}, ""},
         {{"milter.on_failure=accept"}, "milter.on_failure: it has no effect without milter.servers"},
         {{"auth.cache_lifetime=1h", "auth.cache_entries=0"}, "auth.cache_lifetime: it has no effect without"},
         {{"storage.dedupe_window=10min", "relay.lifetime=1h", "relay.smarthost=a.test", "relay.tls=may"}, ""},
@@ -130,6 +136,8 @@ TEST(Config, BrokenYamlIsRefusedWithItsLine)
     l = load("hostname: a\nimap:\n\tlisten: x\n");
     EXPECT_NE(l.why.find(":3: "), std::string::npos) << l.why;
     EXPECT_NE(l.why.find("a tab?"), std::string::npos) << l.why;
+    l = load("imap.listen: *:143\n");
+    EXPECT_NE(l.why.find("begins with * needs quotes"), std::string::npos) << l.why;
     l = load("hostname: m\xfcller.test\n"); /* Latin-1 */
     EXPECT_NE(l.why.find("octet 12: save the file as UTF-8"), std::string::npos) << l.why;
     EXPECT_EQ(load("- a\n").e, ERR_INVAL);
@@ -193,6 +201,25 @@ TEST(Config, EnvironmentBeatsFileAndSetBeatsEnvironment)
     ASSERT_EQ(l.e, OK) << l.why;
     EXPECT_STREQ(l.c.imap_listen, "127.0.0.1:1");
     EXPECT_STREQ(l.c.pop3_listen, "127.0.0.1:3");
+    config_fini(&l.c);
+}
+
+TEST(Config, AnEmptyVariableEmptiesATextAndLeavesAnyOtherValue)
+{
+    const char *const variables[] = {"PILLARBOX_IMAP_LISTEN", "PILLARBOX_STORAGE_SHARDS", "PILLARBOX_AUTH_INSECURE",
+                                     "PILLARBOX_LOG_LEVEL"};
+    for (const char *name : variables) {
+        setenv(name, "", 1);
+    }
+    Loaded l = load("storage.shards: 7\n");
+    for (const char *name : variables) {
+        unsetenv(name);
+    }
+    ASSERT_EQ(l.e, OK) << l.why;
+    EXPECT_STREQ(l.c.imap_listen, "");
+    EXPECT_EQ(l.c.storage_shards, 7u);
+    EXPECT_FALSE(l.c.insecure_auth);
+    EXPECT_STREQ(l.c.log_level, "info");
     config_fini(&l.c);
 }
 
