@@ -25,3 +25,6 @@ struct verb_quota_change {
  * nothing that is right already, so call it also if before equals after. Reports a tenant's limit
  * (directory/limits.h). */
 MUST_CHECK enum err verb_quota_store(struct verb *v, const struct verb_quota_change *change);
+
+/* For verbs that take BYTES [MESSAGES], and always set both: warns if that has removed a limit of `had` messages. */
+void verb_quota_removal_warn(struct verb *v, uint64_t had);

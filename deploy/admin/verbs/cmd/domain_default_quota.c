@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/quota.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
@@ -86,6 +87,7 @@ static enum err domain_default_quota_run(struct verb *v)
     TRY(default_read(v, verb_text(v, "domain"), &d));
     if (verb_given(v, "bytes")) {
         TRY(default_write(v, &d));
+        verb_quota_removal_warn(v, d.old.messages);
     } else {
         d.now = d.old;
     }

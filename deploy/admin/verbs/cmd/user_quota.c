@@ -32,6 +32,7 @@ static enum err user_quota_run(struct verb *v)
     TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
     if (verb_given(v, "bytes")) {
         TRY(verb_user_quota_set(v, &user, (struct verb_quota){verb_number(v, "bytes"), verb_number(v, "messages")}));
+        verb_quota_removal_warn(v, user.row->quota_messages);
         TRY(verb_account_read(v, user.shard, user.account, &user.row));
     }
     const struct verb_usage usage = verb_usage_of(user.row);
