@@ -101,6 +101,19 @@ static int command_run(const struct command *c, int argc, char **argv)
     return rc;
 }
 
+/* `help COMMAND WORD...` is `COMMAND --help WORD...`. */
+static int help_run(int argc, char **argv)
+{
+    static char option[] = "--help";
+    const struct command *c = argc > 0 ? command_find(argv[0]) : NULL;
+    if (c == NULL) {
+        commands_print(stdout);
+        return 0;
+    }
+    argv[0] = option;
+    return command_run(c, c->run == ctl_command_run ? argc : 1, argv);
+}
+
 /* Opens descriptors 0 to 2 if they are closed. Otherwise the next file that is opened, such as the store, would get the
  * log lines. */
 static void standard_fds_open(void)
@@ -141,15 +154,15 @@ int main(int argc, char **argv)
         return 2;
     }
     if (strcmp(argv[1], "help") == 0 || is_help(argv[1])) {
-        commands_print(stdout);
-        return 0;
+        return help_run(argc - 2, argv + 2);
     }
     if (strcmp(argv[1], "--version") == 0) {
         return version_run(NULL, 0, NULL);
     }
     const struct command *c = command_find(argv[1]);
     if (c == NULL) {
-        fprintf(stderr, "pillarbox: unknown role '%s'\n\n", argv[1]);
+        fprintf(stderr, "pillarbox: unknown command '%s'; those for users, domains and the like follow `ctl`\n\n",
+                argv[1]);
         commands_print(stderr);
         return 2;
     }

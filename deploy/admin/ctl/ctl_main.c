@@ -85,23 +85,39 @@ static bool main_list(FILE *out, const char *head, int argc, char **argv)
     return any;
 }
 
-static void groups_print(void)
+static bool is_about(const struct verb_def *cmd, const char *topic)
 {
-    fputs(usage_text, stdout);
+    return strcasestr(cmd->name, topic) != NULL || strcasestr(cmd->help, topic) != NULL ||
+           strcasestr(ctl_group_titles[cmd->group], topic) != NULL;
+}
+
+/* The commands that mention the topic, by group; false when there is none. All mention the empty one. */
+static bool groups_print(const char *topic)
+{
+    const char *last = NULL;
     for (enum verb_group group = GROUP_START; group < GROUP_COUNT; group++) {
-        printf("%s%s:\n", group == GROUP_START ? "" : "\n", ctl_group_titles[group]);
         for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-            if (p->group == group) {
-                command_print(stdout, p);
+            if (p->group != group || !is_about(p, topic)) {
+                continue;
             }
+            if (last != ctl_group_titles[group]) {
+                printf("%s%s:\n", last == NULL ? usage_text : "\n", ctl_group_titles[group]);
+                last = ctl_group_titles[group];
+            }
+            command_print(stdout, p);
         }
     }
+    return last != NULL;
 }
 
 static int main_help(int argc, char **argv)
 {
-    if (argc == 0 || !main_list(stdout, usage_text, argc, argv)) {
-        groups_print();
+    if (argc == 0) {
+        groups_print("");
+    } else if (!main_list(stdout, usage_text, argc, argv) && !groups_print(argv[0])) {
+        groups_print("");
+        fflush(stdout);
+        fprintf(stderr, "pillarbox ctl: no command mentions '%s'\n", argv[0]);
     }
     return fflush(stdout) != 0 || ferror(stdout);
 }
