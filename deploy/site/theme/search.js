@@ -4,7 +4,7 @@ const SNIPPET_CHARS = 180;
 const STOP_WORDS = /^(a|an|and|are|be|can|do|does|for|from|how|i|if|in|is|it|me|my|of|on|or|should|the|this|to|up|we|what|when|where|which|why|with)$/;
 const LIKE_A_ROUTE = /\bv1\b|^(GET|DELETE|PUT|POST|PATCH|put|post|patch)\b/;
 // Only words that mean the same on every page. Any other word that operators search for belongs on its page.
-const SYNONYMS = new Map(Object.entries({ creat: 'add', delet: 'remov', cert: 'certificat', ssl: 'tls', graylist: 'greylist' }));
+const SYNONYMS = new Map(Object.entries({ creat: 'add', delet: 'remov', cert: 'certificat', catchal: 'catch all', ssl: 'tls', graylist: 'greylist' }));
 
 const root = new URL('.', document.currentScript.src);
 const form = document.querySelector('form[role=search]');
@@ -41,9 +41,10 @@ function termOf(index, word) {
   return { stems, weight: Math.log(1 + index.length / (1 + index.filter((row) => has(row, stems)).length)) };
 }
 
-/** Of a line from the log only the event counts. */
+/** Of a line from the log only the event counts, of a setting its key, and of a metric's line its name. */
 function queryOf(index, typed) {
-  const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed).trim().replace(/^(sudo )?(pillarbox )?ctl (?=\S)/, '');
+  const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed.match(/^\s*(\w+[._][\w.]+)(: |:$|[={])/)?.[1] ?? typed)
+    .trim().replace(/^(sudo )?(pillarbox )?ctl (?=\S)/, '');
   const all = wanted.split(/\s+/).filter((word) => /[a-z0-9]/i.test(word));
   const telling = all.filter((word) => !STOP_WORDS.test(word.toLowerCase()));
   const terms = (telling.length > 0 ? telling : all).map((word) => termOf(index, word));
