@@ -20,7 +20,7 @@ LASTING = ("bodies", "records", "message_rows", "rest")
 
 
 def table_of(key: bytes) -> str:
-    """replication/README.md and storage/README.md have the layout of keys."""
+    """replication/README.md and storage/FORMAT.md have the layout of keys."""
     if key[4:6] == b"Sa":
         return ACCOUNT_TABLES.get(key[14:15], "rest")
     if key[4:6] == b"St":

@@ -1,5 +1,5 @@
 /* The directory (shard 0): domains, accounts by name, aliases. Names are "local@domain" without regard to case in
- * either part; keys go by domain first, so that a domain's names are one range (storage/README.md has the tables).
+ * either part; keys go by domain first, so that a domain's names are one range (storage/FORMAT.md has the tables).
  * An address with an empty local part ("@example.test") names the domain's catch-all, or makes it an alias domain
  * (resolve.h): aliases only. */
 #pragma once

@@ -1,5 +1,5 @@
 /* The index of referrers: the aliases that have an address as a target, and the users who have a grant for it. A user
- * with grants also refers to its own address. storage/README.md has the keys.
+ * with grants also refers to its own address. storage/FORMAT.md has the keys.
  *
  * The index begins at LEVEL_REFERRERS, and is filled in steps. From the first step on, entries of every level keep it
  * exact. Reads use it only when it is whole.

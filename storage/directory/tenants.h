@@ -1,4 +1,4 @@
-/* Tenants, the rows of domains with their owners, and the quotas that are reserved for users (storage/README.md has the
+/* Tenants, the rows of domains with their owners, and the quotas that are reserved for users (storage/FORMAT.md has the
  * tables). Operations change the counts through ledger.h. */
 #pragma once
 

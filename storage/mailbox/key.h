@@ -1,5 +1,5 @@
 /* The key space of one shard's state: 5 bytes of prefix (replica number and 'S'), a table byte, then big-endian fields.
- * storage/README.md is the reference. Rows of an account lie together (prefix 'a' account table ...), so that an
+ * storage/FORMAT.md is the reference. Rows of an account lie together (prefix 'a' account table ...), so that an
  * account is one range and a delivery touches few pages.
  *
  * struct store is a transaction and a prefix: a view, owns nothing. One thread at a time. */

@@ -27,7 +27,7 @@ const enum method NEXT_STEPS[] = {METHOD_HANDOFF_DONE,   METHOD_HANDOFF_DONE,   
                                   METHOD_MOVE_STEP,      METHOD_ARRIVE_END,       METHOD_DIR_ACCOUNT_MOVE,
                                   METHOD_CROSS_COPY_END, METHOD_CROSS_COPY_FINISH};
 
-/* The tables that may have rows at rest (storage/README.md). Without a relay that includes the queue. */
+/* The tables that may have rows at rest (storage/FORMAT.md). Without a relay that includes the queue. */
 const std::string LASTING_IN_SHARDS = {SHARD_BODY_REFS,    SHARD_DIRECTORY, SHARD_QUEUE_INDEX, SHARD_QUEUE_TOTAL,
                                        SHARD_CROSS_COPIES, SHARD_RESTORE,   SHARD_HOLDS};
 const std::string LASTING_IN_ACCOUNTS = {
