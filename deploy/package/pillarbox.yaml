@@ -1,5 +1,5 @@
 # The configuration of Pillarbox. `man pillarbox.yaml` explains every key.
-# `pillarbox setup DOMAIN` adds the host name and a certificate. After a change, restart Pillarbox.
+# `pillarbox setup DOMAIN` adds the host name and a certificate. After a change, run `pillarbox reload`.
 
 data_dir: /var/lib/pillarbox
 
