@@ -4,9 +4,10 @@ A label over its budget is named; at twice its budget it fails the run, since a 
 
 import re
 
-# Minutes on two processors. A test can have several labels; `quick` and `full` together are the short run, and so are `basic` and `rest`.
-# A larger piece of work may add four.
-BUDGET_MIN = {"basic": 10, "rest": 32, "quick": 10, "full": 30, "fuzz": 3, "e2e": 15, "cluster": 9, "sim": 3}
+# Minutes of the two processors that the tests ask for. The clock shows four sevenths of that, since run.sh starts more tests than fit.
+# A test can have several labels; `quick` and `full` together are the short run, and so are `basic` and `rest`.
+# A slow machine takes up to 1.7 times as long as the one that these fit.
+BUDGET_MIN = {"basic": 10, "rest": 38, "quick": 10, "full": 34, "fuzz": 3, "e2e": 22, "cluster": 9, "sim": 3}
 PROCESSORS = 2
 HALVES = 2  # ctest counts halves of a processor (load.py)
 
