@@ -1,6 +1,7 @@
 #include "frontend/source/source_search.h"
 
 #include "frontend/imap_syntax/imap_parse.h"
+#include "frontend/imap_syntax/response_list.h"
 #include "frontend/source/source_internal.h"
 #include "frontend/source/source_steps.h"
 #include "proto/base/calendar.h"
@@ -93,7 +94,7 @@ static enum err folder_examine(struct source_dialogue *d)
 
 /* --- the list of folders --- */
 
-/* An astring or NIL. Servers also leave names without quotes that would need them. */
+/* A string, or a word such as NIL. */
 static bool loose_astring_parse(struct imap_cursor *c, struct slice *out)
 {
     if (imap_peek(c) == '"' || imap_peek(c) == '{') {
@@ -116,7 +117,7 @@ static enum err folder_keep(struct source_search_dialogue *s, struct slice rest)
     flags = slice_sub(flags, 1, flags.n);
     imap_cursor_init(&c, rest, &arena, &imap_limits_default);
     if (!imap_parse_sp(&c) || !loose_astring_parse(&c, &separator) || !imap_parse_sp(&c) ||
-        !loose_astring_parse(&c, &name)) {
+        !response_list_name_parse(&c, &name)) {
         return ERR_PROTOCOL;
     }
     if (source_has_word(flags, "\\Noselect") || source_has_word(flags, "\\NonExistent") ||

@@ -2,6 +2,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/imap_syntax/imap_date.h"
+#include "frontend/imap_syntax/response_list.h"
 #include "proto/mail/flags.h"
 
 #define RIGHTS_MAX 10000 /* lines of one ACL */
@@ -137,7 +138,7 @@ static bool status_response_parse(struct imap_cursor *c, struct imap_response *r
             return false;
         }
     }
-    return imap_take(c, ')');
+    return imap_take(c, ')') && !value_follows(c); /* or that list was a part of the name */
 }
 
 /* mailbox-list = "(" [mbx-list-flags] ")" SP (DQUOTE QUOTED-CHAR DQUOTE / nil) SP mailbox [SP mbox-list-extended] */
@@ -154,10 +155,7 @@ static bool list_response_parse(struct imap_cursor *c, struct imap_response *r)
             r->listed.special_use = folders_use_of(slice_sub(attribute, 1, attribute.n));
         }
     }
-    if (!imap_take(c, ')') || !separator_parse(c, &r->listed.separator) || !loose_astring(c, &r->mailbox)) {
-        return false;
-    }
-    return c->p == c->end || *c->p == ' '; /* else the name would be only a part of itself */
+    return imap_take(c, ')') && separator_parse(c, &r->listed.separator) && response_list_name_parse(c, &r->mailbox);
 }
 
 /* Namespace = nil / "(" 1*("(" string SP (DQUOTE QUOTED-CHAR DQUOTE / nil) *(Namespace-Response-Extension) ")") ")" */

@@ -194,6 +194,13 @@ TEST(SourceSearch, names_of_folders_come_quoted_as_literals_or_bare)
     EXPECT_EQ("", examined("* LIST () \"/\" {4}\r\na\r\nb\r\n", ERR_PROTOCOL));
 }
 
+TEST(SourceSearch, a_badly_quoted_name_is_not_cut_down_to_another_folders)
+{
+    for (const std::string name : {"Old Mail", "Old (2019)", "\"Old\"Mail\""}) {
+        EXPECT_EQ("", examined("* LIST () \"/\" " + name + "\r\n", ERR_PROTOCOL));
+    }
+}
+
 TEST(SourceSearch, the_literal_of_another_response_does_not_end_the_list)
 {
     EXPECT_EQ("ps EXAMINE INBOX\r\nps EXAMINE \"a\"\r\n",

@@ -150,11 +150,31 @@ TEST_F(ImapResponse, ABadDateOrKeywordDoesNotCostTheMessage)
     EXPECT_EQ(r.fetched.message.uid, 3u);
 }
 
+TEST_F(ImapResponse, ABadlyQuotedNameIsNotCutDownToAnotherFolders)
+{
+    for (const char *name : {"Old Mail", "Old (2019)", "Old (May 2019)", "Old (a) b", "Old )", "Old (", "Old \"Mail\"",
+                             "\"Old\" Mail\"", "\"Old\" (2019)\"", "\"Old\" (a (b)", "{3}\r\nOld Mail"}) {
+        EXPECT_EQ(parse("* LIST () \"/\" "s + name), ERR_PROTOCOL) << name;
+        EXPECT_EQ(parse("* LSUB () \"/\" "s + name), ERR_PROTOCOL) << name;
+        EXPECT_EQ(parse("* STATUS "s + name + " (MESSAGES 1)"), ERR_PROTOCOL) << name;
+    }
+}
+
+TEST_F(ImapResponse, SpacesAndExtendedDataMayFollowAListedName)
+{
+    for (const char *rest : {"Old  ", "Old ()", "Old (CHILDINFO (\"SUBSCRIBED\")) ", "Old (\"OLDNAME\" ({1}\r\n)))",
+                             "\"Old\" (x-a 1:* x-b (c (d \")\")) x-e ())"}) {
+        ASSERT_EQ(parse("* LIST () \"/\" "s + rest), OK) << rest;
+        EXPECT_EQ(text_of(r.mailbox), "Old");
+    }
+}
+
 TEST_F(ImapResponse, ListHasNamesInEveryForm)
 {
     const std::pair<const char *, const char *> names[] = {{"INBOX.[a]%", "INBOX.[a]%"},
                                                            {"\"a \\\"b\\\\\" (CHILDINFO (\"SUBSCRIBED\"))", "a \"b\\"},
                                                            {"{3}\r\na b", "a b"},
+                                                           {"a(b)", "a(b)"},
                                                            {"NIL", "NIL"}};
     for (auto [sent, name] : names) {
         ASSERT_EQ(parse("* LIST (\\HasChildren \\Junk \\Trash) \".\" "s + sent), OK) << sent;
@@ -204,7 +224,7 @@ TEST_F(ImapResponse, WhatIsBrokenIsRefused)
     for (const std::string &broken :
          {""s, "+ go on"s, "c1 FETCH (UID 1)"s, "c1 MAYBE"s, "* EXISTS"s, "* 4294967296 EXISTS"s, "* 1 FETCH (UID 0)"s,
           "* 1 FETCH (UID 1"s, "* 1 FETCH (UID)"s, "* 1 FETCH (BODY[] {9}\r\nab)"s, "* 1 FETCH (UID 1) UID 2)"s,
-          "* 1 FETCH (X " + std::string(99, '(') + std::string(100, ')'), "* LIST () \".\" a(b)"s,
+          "* 1 FETCH (X " + std::string(99, '(') + std::string(100, ')'), "* LIST () \".\" \"a\"(b)"s,
           "* LIST () \"..\" a"s, "* OK [UIDVALIDITY 4294967296] x"s, "* NAMESPACE NIL"s, "* ACL a bob"s,
           "* ACL a {5}\r\nbob\0x lr"s}) {
         EXPECT_EQ(parse(broken), ERR_PROTOCOL) << broken;
