@@ -207,7 +207,7 @@ const struct health_check health_checks[CHECKS] = {
          "pillarbox ctl shard status"},
     [CHECK_NO_BACKUP] = {"no_backup", NULL, HEALTH_NOTE, "backup",
                          "All users, if the stores are lost and you have no other backup.",
-                         "Run `pillarbox ctl backup rotate FOLDER` every day, and set storage.backup_age_max to be "
+                         "Run `pillarbox ctl backup rotate FOLDER` every hour, and set storage.backup_age_max to be "
                          "warned when it fails.",
                          NULL},
 };
