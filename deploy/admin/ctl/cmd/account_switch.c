@@ -10,7 +10,7 @@ static const struct verb_param params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
-    {"force", PARAM_FLAG, PARAM_OPTION, "also if the last import has problems", .excludes = "hold|back|status"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "switch even if the last import had problems", .excludes = "hold|back|status"},
     {"hold", PARAM_FLAG, PARAM_OPTION, "keep logins and mail waiting until the next switch", .excludes = "back|status"},
     {"back", PARAM_FLAG, PARAM_OPTION, "make the accounts remote again", .excludes = "status"},
     {"status", PARAM_FLAG, PARAM_OPTION, "list the accounts that have a source"},

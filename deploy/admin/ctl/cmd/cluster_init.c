@@ -12,7 +12,7 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param params[] = {
-    {"shards", PARAM_NUMBER, PARAM_OPTION, "in place of storage.shards", .label = "N", .min = 1},
+    {"shards", PARAM_NUMBER, PARAM_OPTION, "the number of shards, instead of storage.shards", .label = "N", .min = 1},
     {NULL},
 };
 

@@ -8,7 +8,7 @@
 #define SELECTION_PARAMS \
     {"who", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "a user, or a domain", .label = "ADDRESS|DOMAIN", .excludes = "all|file"}, \
     {"all", PARAM_FLAG, PARAM_OPTION, "the accounts of all domains", .excludes = "file"}, \
-    {"file", PARAM_INPUT, PARAM_OPTION, "the users and domains that it has, one a line", .label = "FILE"}
+    {"file", PARAM_INPUT, PARAM_OPTION, "a file of users and domains, one per line", .label = "FILE"}
 // clang-format on
 #define SELECTION_USAGE "(ADDRESS | DOMAIN | --all | --file FILE)"
 

@@ -8,7 +8,7 @@
 /* The verbs that call verb_kept_open have these. */
 // clang-format off
 #define VERB_KEPT_PARAMS \
-    {"mailbox", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those that were in this one", .label = "NAME", \
+    {"mailbox", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only messages from this mailbox", .label = "NAME", \
      .otherwise = ""}, \
     {"since", PARAM_TIME, PARAM_OPTION, "only those that were expunged then or later", .label = "TIME"}, \
     {"until", PARAM_TIME, PARAM_OPTION, "only those that were expunged until then", .label = "TIME"}

@@ -21,10 +21,11 @@ static enum err format_check(struct verb *v, const struct verb_param *p, const c
 }
 
 static const struct verb_param params[] = {
-    {"file", PARAM_OUTPUT, PARAM_POSITION, "where it goes", .otherwise = "-"},
-    {"format", PARAM_CHOICE, PARAM_OPTION, "otherwise by the file's name, or csv",
+    {"file", PARAM_OUTPUT, PARAM_POSITION, "the file to write", .otherwise = "-"},
+    {"format", PARAM_CHOICE, PARAM_OPTION, "the file's format; by default its name decides, or it is csv",
      .choices = "csv|tsv|jsonl|passwd|virtual", .check = format_check},
-    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_IS_SUBJECT | PARAM_STRICT, "only its users and aliases"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_IS_SUBJECT | PARAM_STRICT,
+     "only the users and aliases of this domain"},
     {NULL},
 };
 

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only its users"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only the users of this domain"},
     {"weak", PARAM_FLAG, PARAM_OPTION, "only hashes that are quick to guess"},
     {NULL},
 };

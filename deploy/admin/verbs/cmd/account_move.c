@@ -9,7 +9,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user", .needs = "to_shard", .excludes = "status"},
-    {"to_shard", PARAM_NUMBER, PARAM_OPTION, "where the account is to live", .label = "SHARD", .needs = "address",
+    {"to_shard", PARAM_NUMBER, PARAM_OPTION, "the shard to move the account to", .label = "SHARD", .needs = "address",
      .check = verb_account_shard_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the move"},
     {"status", PARAM_FLAG, PARAM_OPTION, "list the moves that are under way"},

@@ -29,8 +29,8 @@ static const struct verb_param params[] = {
     VERB_KEPT_PARAMS,
     {"id", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
      "only these, as `deleted messages` lists them", .excludes = "list", .member = "ids"},
-    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "put them there, not where they were", .label = "FOLDER",
-     .otherwise = "", .check = folder_check},
+    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "restore the messages into this folder instead of their own",
+     .label = "FOLDER", .otherwise = "", .check = folder_check},
     {NULL},
 };
 

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
 static const struct verb_param params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "a user who lies in the scope"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user, who must belong to the scope"},
     {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what the user may do in the console",
      .choices = "operator|provider|tenant|domain"},
     VERB_SCOPE_PARAMS,

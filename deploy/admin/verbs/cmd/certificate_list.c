@@ -7,7 +7,7 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only this one's names"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the host names of this domain"},
     {NULL},
 };
 

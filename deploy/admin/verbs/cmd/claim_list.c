@@ -6,7 +6,7 @@
 
 static const struct verb_param params[] = {
     VERB_CLAIM_TENANT_PARAM,
-    {"check", PARAM_FLAG, PARAM_OPTION, "look whether DNS has the records"},
+    {"check", PARAM_FLAG, PARAM_OPTION, "check whether DNS has the records"},
     {NULL},
 };
 

@@ -12,7 +12,7 @@ static enum err nodes_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param params[] = {
-    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "how many have a replica of the directory", .check = nodes_check},
+    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "the number of nodes with a replica of the directory", .check = nodes_check},
     {NULL},
 };
 

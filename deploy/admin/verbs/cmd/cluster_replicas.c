@@ -11,7 +11,8 @@ static enum err odd_number_check(struct verb *v, const struct verb_param *p, con
 }
 
 static const struct verb_param params[] = {
-    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "of each shard", .label = "1|3|5", .check = odd_number_check},
+    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "the number of replicas of each shard", .label = "1|3|5",
+     .check = odd_number_check},
     {NULL},
 };
 

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
 static const struct verb_param params[] = {
-    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "as the list of the console's sessions has it"},
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the session's id, from `console sessions`"},
     {NULL},
 };
 

@@ -9,10 +9,10 @@
 #define VALID_MS_MAX (UINT64_C(7) * 24 * 3600 * 1000)
 
 static const struct verb_param params[] = {
-    {"role", PARAM_CHOICE, PARAM_OPTION, "of the session that it gives", .choices = VERB_ROLES,
+    {"role", PARAM_CHOICE, PARAM_OPTION, "the role that the link signs in with", .choices = VERB_ROLES,
      .otherwise = "operator"},
     VERB_SCOPE_PARAMS,
-    {"valid", PARAM_DURATION, PARAM_OPTION, "how long it waits to be used, up to 7 days", .label = "AGE",
+    {"valid", PARAM_DURATION, PARAM_OPTION, "how long the link is valid, up to 7 days", .label = "AGE",
      .otherwise = "60s"},
     {"url", PARAM_WORD, PARAM_OPTION, "the console's address, in place of the key api.url", .role = ROLE_OPERATOR},
     {NULL},

@@ -11,7 +11,7 @@
 static const struct verb_param params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_TEXT, PARAM_POSITION | PARAM_UNSCOPED, "this key instead of all pending ones"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "without a look into DNS"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "do not check that DNS has the keys"},
     {NULL},
 };
 

@@ -3,7 +3,7 @@
 #include "proto/base/clock.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only this one's keys"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the keys of this domain"},
     {NULL},
 };
 

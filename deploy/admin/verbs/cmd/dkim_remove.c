@@ -4,7 +4,7 @@
 static const struct verb_param params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_TEXT, PARAM_ARG | PARAM_UNSCOPED, "the key"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "also if it signs or is retired"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "remove the key even if it is active or retired"},
     {NULL},
 };
 

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "its name, in either spelling"},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys"},
     {"pending", PARAM_FLAG, PARAM_OPTION, "other customers' mail follows its MX records until DNS proves it"},
     {NULL},

@@ -11,7 +11,7 @@ static enum err alias_domain_check(struct verb *v, const struct verb_param *p, c
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the alias domain", .check = alias_domain_check},
     {"other_domain", PARAM_DOMAIN, PARAM_ARG, "where its mail goes", .excludes = "off"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "it is an alias domain no more"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "make it an ordinary domain again"},
     {NULL},
 };
 

@@ -12,7 +12,7 @@
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none", .member = "quota_bytes"},
-    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes",
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes",
      .member = "quota_messages"},
     {"existing", PARAM_FLAG, PARAM_OPTION, "users with no quota, or with the old default, get it too",
      .needs = "bytes"},

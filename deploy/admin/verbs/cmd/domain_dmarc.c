@@ -3,7 +3,8 @@
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"policy", PARAM_CHOICE, PARAM_POSITION, "sets it", .choices = VERB_DMARC_CHOICES},
+    {"policy", PARAM_CHOICE, PARAM_POSITION, "the strictest action for mail that fails DMARC",
+     .choices = VERB_DMARC_CHOICES},
     {NULL},
 };
 

@@ -10,12 +10,12 @@
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"url", PARAM_TEXT, PARAM_OPTION, "it is asked whether a password is right", .check = verb_external_url_check},
-    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token for it", .label = "FILE", .needs = "url",
+    {"url", PARAM_TEXT, PARAM_OPTION, "the URL that checks passwords", .check = verb_external_url_check},
+    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token to send to the URL", .label = "FILE", .needs = "url",
      .member = "token"},
     {"ca_file", PARAM_INPUT, PARAM_OPTION, "the CA certificates to trust for it, in place of the system's",
      .label = "FILE", .needs = "url", .member = "ca"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "the stored passwords count again", .excludes = "url"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "check the stored passwords again", .excludes = "url"},
     {NULL},
 };
 

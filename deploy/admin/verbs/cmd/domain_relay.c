@@ -19,9 +19,9 @@ static const struct verb_param params[] = {
     {"only", PARAM_FLAG, PARAM_OPTION, "relay these alone", .needs = "address|file", .excludes = "add|remove"},
     {"add", PARAM_FLAG, PARAM_OPTION, "put these on the list", .needs = "address|file", .excludes = "remove"},
     {"remove", PARAM_FLAG, PARAM_OPTION, "take these off the list", .needs = "address|file"},
-    {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "for the list", .needs = "only|add|remove",
-     .member = "addresses"},
-    {"file", PARAM_INPUT, PARAM_OPTION, "more of them, one a line", .needs = "only|add|remove"},
+    {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "the addresses to relay, add or remove",
+     .needs = "only|add|remove", .member = "addresses"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "more addresses, one per line", .needs = "only|add|remove"},
     {"list", PARAM_FLAG, PARAM_OPTION, "give the list as rows, in place of the fields"},
     {NULL},
 };

@@ -13,15 +13,15 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "its name, in either spelling; only a provider adds one"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode; only a provider adds one"},
     {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "its owner; only a provider changes it",
      .label = "TENANT"},
     {"default_quota", PARAM_BYTES, PARAM_OPTION | PARAM_NULLABLE, "the quota of new users; 0: none", .label = "BYTES",
      .member = "default_quota_bytes"},
-    {"dmarc", PARAM_CHOICE, PARAM_OPTION, "the most that is done with mail that fails DMARC",
+    {"dmarc", PARAM_CHOICE, PARAM_OPTION, "the strictest action for mail that fails DMARC",
      .choices = VERB_DMARC_CHOICES},
     {"alias_of", PARAM_DOMAIN, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
-     "its unknown addresses stand for those there", .label = "DOMAIN"},
+     "deliver mail for unknown addresses to the same names in this other domain", .label = "DOMAIN"},
     {"relayed", PARAM_CHOICE, PARAM_OPTION | PARAM_NULLABLE,
      "which unknown addresses go on to another server; only an operator changes it", .choices = "no|all|listed"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys for a new domain"},

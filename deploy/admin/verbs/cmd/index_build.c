@@ -7,7 +7,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
-    {"wait", PARAM_FLAG, PARAM_OPTION, "until it is indexed"},
+    {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the mail is indexed"},
     {NULL},
 };
 

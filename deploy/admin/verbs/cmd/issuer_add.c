@@ -26,7 +26,7 @@ static enum err issuer_text_check(struct verb *v, const struct verb_param *p, co
 }
 
 static const struct verb_param params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "what it is called here"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "a name for the issuer"},
     {"issuer", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "its URL, exactly as its tokens have it in `iss`",
      .label = "URL", .check = verb_external_url_check},
     {"audience", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "what tokens for mail have in `aud`", .label = "TEXT",
@@ -40,12 +40,12 @@ static const struct verb_param params[] = {
      .excludes = "introspect", .check = verb_external_url_check},
     {"introspect", PARAM_TEXT, PARAM_OPTION, "tokens are checked there, and need not be JWTs", .label = "URL",
      .needs = "client", .check = verb_external_url_check},
-    {"client", PARAM_TEXT, PARAM_OPTION, "the login there", .label = "ID", .needs = "password_file",
+    {"client", PARAM_TEXT, PARAM_OPTION, "the client id for introspection", .label = "ID", .needs = "password_file",
      .check = issuer_text_check},
-    {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .label = "FILE", .needs = "introspect"},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "the client's secret", .label = "FILE", .needs = "introspect"},
     {"ca_file", PARAM_INPUT, PARAM_OPTION, "the CA certificates to trust for it, in place of the system's",
      .label = "FILE"},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "an issuer of this name"},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "replace an existing issuer of this name"},
     {NULL},
 };
 

@@ -6,10 +6,10 @@ static const struct verb_param params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
     {"messages_hour", PARAM_FLAG, PARAM_OPTION, "the limit of messages in an hour"},
-    {"messages_day", PARAM_FLAG, PARAM_OPTION, "that of messages in a day"},
-    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "that of recipients in an hour"},
-    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "that of recipients in a day"},
-    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "that of recipients that fail"},
+    {"messages_day", PARAM_FLAG, PARAM_OPTION, "the limit of messages in a day"},
+    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "the limit of recipients in an hour"},
+    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "the limit of recipients in a day"},
+    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "the limit on the share of failed recipients"},
     {NULL},
 };
 

@@ -30,9 +30,9 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "older messages go", .label = "DATE|AGE",
+    {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "remove messages older than this", .label = "DATE|AGE",
      .check = past_check},
-    {"mailbox", PARAM_WORD, PARAM_OPTION, "only in this one", .label = "NAME"},
+    {"mailbox", PARAM_WORD, PARAM_OPTION, "only in this mailbox", .label = "NAME"},
     {"saved", PARAM_FLAG, PARAM_OPTION, "go by when a message was put into its mailbox"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count them"},
     {NULL},

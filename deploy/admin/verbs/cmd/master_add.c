@@ -27,11 +27,11 @@ static enum err master_networks_check(struct verb *v, const struct verb_param *p
 
 static const struct verb_param params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the master's login", .check = verb_label_check},
-    {"domains", PARAM_WORD, PARAM_OPTION, "whose users it may be, with commas between them; otherwise all"},
+    {"domains", PARAM_WORD, PARAM_OPTION, "the domains whose users it may log in as, with commas; all by default"},
     {"networks", PARAM_WORD, PARAM_OPTION, "from where it may connect; otherwise from anywhere",
      .check = master_networks_check},
-    {"protocols", PARAM_WORD, PARAM_OPTION, "of imap, pop3, managesieve and submission", .label = "LIST",
-     .otherwise = "imap,pop3,managesieve", .check = verb_protocols_check},
+    {"protocols", PARAM_WORD, PARAM_OPTION, "the allowed protocols: imap, pop3, managesieve, submission",
+     .label = "LIST", .otherwise = "imap,pop3,managesieve", .check = verb_protocols_check},
     VERB_PASSWORD_PARAM,
     {NULL},
 };

@@ -2,7 +2,7 @@
 
 static const struct verb_param params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
-    {"force", PARAM_FLAG, PARAM_OPTION, "although it has replicas"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "remove the node even if it has replicas"},
     {NULL},
 };
 

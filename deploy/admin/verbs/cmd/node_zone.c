@@ -3,7 +3,7 @@
 static const struct verb_param params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
     {"zone", PARAM_WORD, PARAM_ARG, "its rack or building", .excludes = "unset"},
-    {"unset", PARAM_FLAG, PARAM_OPTION, "its cluster.zone counts again"},
+    {"unset", PARAM_FLAG, PARAM_OPTION, "use the node's own cluster.zone again"},
     {NULL},
 };
 

@@ -5,11 +5,11 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "of the device or program that gets it",
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a name for the device or program that uses the password",
      .check = verb_label_check},
-    {"protocols", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "where it counts", .label = "LIST",
+    {"protocols", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the protocols that accept the password", .label = "LIST",
      .otherwise = "imap,pop3,managesieve,submission", .check = verb_protocols_check},
-    {"expires", PARAM_TIME, PARAM_OPTION, "when it ends, with its sessions", .label = "TIME|AGE",
+    {"expires", PARAM_TIME, PARAM_OPTION, "when the password expires and its sessions end", .label = "TIME|AGE",
      .check = verb_expires_check},
     {NULL},
 };

@@ -3,7 +3,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "as `password list` has it"},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the password's name, from `password list`"},
     {NULL},
 };
 

@@ -5,7 +5,8 @@
 #include "deploy/admin/zone/zone_public.h"
 
 static const struct verb_param params[] = {
-    {"source", PARAM_CHOICE, PARAM_SUBJECT, "whose values", .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
+    {"source", PARAM_CHOICE, PARAM_SUBJECT, "remove the operator's values, or those that frontends have stored",
+     .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
     {NULL},
 };
 

@@ -8,12 +8,13 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param params[] = {
-    {"hostname", PARAM_TEXT, PARAM_OPTION, "as the key public.hostname", .label = "HOST"},
-    {"ports", PARAM_TEXT, PARAM_OPTION, "as public.ports", .label = "LIST"},
-    {"spf", PARAM_TEXT, PARAM_OPTION, "as public.spf", .label = "TERMS"},
-    {"mx", PARAM_TEXT, PARAM_OPTION, "as public.mx", .label = "HOSTS"},
+    {"hostname", PARAM_TEXT, PARAM_OPTION, "the public host name, like the key public.hostname", .label = "HOST"},
+    {"ports", PARAM_TEXT, PARAM_OPTION, "the ports that clients use, like the key public.ports", .label = "LIST"},
+    {"spf", PARAM_TEXT, PARAM_OPTION, "the terms for SPF records, like the key public.spf", .label = "TERMS"},
+    {"mx", PARAM_TEXT, PARAM_OPTION, "the hosts for MX records, like the key public.mx", .label = "HOSTS"},
     {"https", PARAM_TEXT, PARAM_OPTION, "as public.https", .label = "on|off"},
-    {"mta_sts", PARAM_TEXT, PARAM_OPTION, "as public.mta_sts", .label = "MODE"},
+    {"mta_sts", PARAM_TEXT, PARAM_OPTION, "the mode of the MTA-STS policy, like the key public.mta_sts",
+     .label = "MODE"},
     {NULL},
 };
 

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the reports for this one"},
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the reports for this domain"},
     {NULL},
 };
 

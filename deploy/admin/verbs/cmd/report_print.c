@@ -24,9 +24,9 @@ static enum err day_check(struct verb *v, const struct verb_param *p, const char
 }
 
 static const struct verb_param params[] = {
-    {"day", PARAM_TIME, PARAM_ARG, "in UTC", .check = day_check},
-    {"kind", PARAM_CHOICE, PARAM_ARG, "of report", .label = "(dmarc | tls)", .choices = "dmarc|tls"},
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_STRICT, "the one that gets it"},
+    {"day", PARAM_TIME, PARAM_ARG, "the report's day, in UTC", .check = day_check},
+    {"kind", PARAM_CHOICE, PARAM_ARG, "the kind of report", .label = "(dmarc | tls)", .choices = "dmarc|tls"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_STRICT, "the domain that gets the report"},
     {NULL},
 };
 

@@ -26,20 +26,20 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 
 static const struct verb_param params[] = {
     {"name", PARAM_TEXT, PARAM_SUBJECT, "routes are looked at in the order of their names"},
-    {"from", PARAM_TEXT, PARAM_OPTION, "it is for these senders and their domains", .otherwise = ""},
-    {"to", PARAM_TEXT, PARAM_OPTION, "for these domains of recipients", .otherwise = ""},
-    {"site", PARAM_TEXT, PARAM_OPTION, "for these MX hosts", .otherwise = ""},
+    {"from", PARAM_TEXT, PARAM_OPTION, "match mail from these senders or domains", .otherwise = ""},
+    {"to", PARAM_TEXT, PARAM_OPTION, "match mail to these domains", .otherwise = ""},
+    {"site", PARAM_TEXT, PARAM_OPTION, "match mail for these MX hosts", .otherwise = ""},
     {"direct", PARAM_FLAG, PARAM_OPTION, "the mail goes to the MX hosts"},
-    {"smarthost", PARAM_TEXT, PARAM_OPTION, "it goes to these servers", .otherwise = ""},
-    {"tls", PARAM_TEXT, PARAM_OPTION, "with them: verify, require, may or off", .otherwise = "verify"},
-    {"user", PARAM_TEXT, PARAM_OPTION, "the login there", .otherwise = ""},
+    {"smarthost", PARAM_TEXT, PARAM_OPTION, "send the mail through these servers", .otherwise = ""},
+    {"tls", PARAM_TEXT, PARAM_OPTION, "TLS to the smarthosts: verify, require, may or off", .otherwise = "verify"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "the login name at the smarthosts", .otherwise = ""},
     {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .otherwise = ""},
-    {"source", PARAM_TEXT, PARAM_OPTION, "it leaves from these IP addresses", .otherwise = ""},
+    {"source", PARAM_TEXT, PARAM_OPTION, "send from these IP addresses", .otherwise = ""},
     {"helo", PARAM_TEXT, PARAM_OPTION, "the name in EHLO", .otherwise = ""},
     {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000, .check = limit_check},
     {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000, .check = limit_check},
     {"dkim", PARAM_TEXT, PARAM_OPTION, "the signatures that it gets: both, rsa or none", .otherwise = ""},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "a route of this name"},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "replace an existing route of this name"},
     {NULL},
 };
 

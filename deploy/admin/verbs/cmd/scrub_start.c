@@ -8,7 +8,7 @@
 
 static const struct verb_param params[] = {
     VERB_SCRUB_NODE_PARAM,
-    {"wait", PARAM_FLAG, PARAM_OPTION, "until all is read, and show the status then"},
+    {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the scrub ends, and show its status"},
     {NULL},
 };
 

@@ -6,7 +6,7 @@
 #define VOTERS_MAX 16
 
 static const struct verb_param params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "the shard; 0 is the directory", .check = verb_shard_check},
     {"from_node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
     {"to_node", PARAM_NUMBER, PARAM_ARG, "the node that takes its place", .check = verb_node_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the move"},

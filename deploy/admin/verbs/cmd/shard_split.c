@@ -29,7 +29,7 @@ static const struct verb_param params[] = {
      .check = split_shard_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the split", .needs = "shard"},
     {"status", PARAM_FLAG, PARAM_OPTION, "show the settings, and what goes on", .excludes = "size|stop|resume"},
-    {"size", PARAM_BYTES, PARAM_OPTION, "at which a shard is split", .label = "BYTES", .check = size_check},
+    {"size", PARAM_BYTES, PARAM_OPTION, "the size at which a shard is split", .label = "BYTES", .check = size_check},
     {"stop", PARAM_FLAG, PARAM_OPTION, "end the splits that go on, and begin none", .excludes = "resume"},
     {"resume", PARAM_FLAG, PARAM_OPTION, "let splits begin again"},
     {NULL},

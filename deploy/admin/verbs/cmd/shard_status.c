@@ -8,7 +8,7 @@ static enum err shard_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param params[] = {
-    {"shard", PARAM_NUMBER, PARAM_POSITION, "only this one; 0 is the directory", .check = shard_check},
+    {"shard", PARAM_NUMBER, PARAM_POSITION, "only this shard; 0 is the directory", .check = shard_check},
     {NULL},
 };
 

@@ -8,10 +8,10 @@
 #define SHARING PB__SETTING_KIND__SETTING_SHARING
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only in this one"},
-    {"max", PARAM_NUMBER, PARAM_OPTION, "how many users of a domain may do so; 0 forbids it", .label = "N",
+    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only in this domain"},
+    {"max", PARAM_NUMBER, PARAM_OPTION, "how many users of a domain may share with anyone; 0 forbids it", .label = "N",
      .max = SHARE_ANYONE_MAX},
-    {"default", PARAM_FLAG, PARAM_OPTION, "take back what --max has set", .excludes = "max"},
+    {"default", PARAM_FLAG, PARAM_OPTION, "go back to the default maximum", .excludes = "max"},
     {NULL},
 };
 

@@ -3,7 +3,7 @@
 static const struct verb_param params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
     {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user, or anyone"},
-    {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this one"},
+    {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this folder"},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
     {NULL},
 };

@@ -29,7 +29,7 @@ static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the team's address"},
     {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user of the same domain",
      .member = "members"},
-    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "to be made beside the usual ones",
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "a folder to create besides the usual ones",
      .label = "NAME", .check = folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
     {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},

@@ -4,7 +4,7 @@
 #include "proto/schema/tls_report.pb-c.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the results with this one"},
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the results for this domain"},
     {NULL},
 };
 

@@ -7,10 +7,10 @@ static const struct verb_param params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "what the audit log calls it", .check = verb_label_check},
     {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what it may do", .choices = VERB_ROLES},
     VERB_SCOPE_PARAMS,
-    {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when it ends; otherwise when its maker does",
+    {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when the token expires; by default when its creator does",
      .label = "TIME|AGE", .check = verb_expires_check},
     {"networks", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "from where it counts; otherwise from where its maker does", .label = "NETWORK"},
+     "the networks that may use the token; by default those of its creator", .label = "NETWORK"},
     {NULL},
 };
 

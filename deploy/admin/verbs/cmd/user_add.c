@@ -14,7 +14,8 @@ static enum err quota_check(struct verb *v, const struct verb_param *p, const ch
 
 static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
-    {"quota", PARAM_BYTES, PARAM_OPTION, "in place of the domain's default", .label = "BYTES", .check = quota_check},
+    {"quota", PARAM_BYTES, PARAM_OPTION, "the user's quota, instead of the domain's default", .label = "BYTES",
+     .check = quota_check},
     VERB_PASSWORD_PARAM,
     {NULL},
 };

@@ -6,8 +6,8 @@
 #include "deploy/admin/verbs/users/credentials.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "of the users"},
-    {"count", PARAM_NUMBER, PARAM_ARG, "how many there are to be", .min = 1, .max = 1000000},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain of the users"},
+    {"count", PARAM_NUMBER, PARAM_ARG, "the number of users", .min = 1, .max = 1000000},
     VERB_PASSWORD_PARAM,
     {NULL},
 };

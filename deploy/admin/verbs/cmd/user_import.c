@@ -5,7 +5,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
-    {"scheme", PARAM_TEXT, PARAM_OPTION, "of a hash that names none", .label = "NAME"},
+    {"scheme", PARAM_TEXT, PARAM_OPTION, "the scheme of a hash without a prefix", .label = "NAME"},
     {"hash", PARAM_SECRET, 0, "of the user's password", .label = "Password hash"},
     {NULL},
 };

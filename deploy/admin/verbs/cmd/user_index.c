@@ -6,7 +6,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"state", PARAM_CHOICE, PARAM_POSITION, "sets the switch", .choices = "on|off"},
+    {"state", PARAM_CHOICE, PARAM_POSITION, "turn the user's text index on or off", .choices = "on|off"},
     {NULL},
 };
 

@@ -18,7 +18,7 @@ static enum err login_name_check(struct verb *v, const struct verb_param *p, con
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "these replace the present ones",
+    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "login names that replace the present ones",
      .check = login_name_check, .member = "login_names"},
     {"off", PARAM_FLAG, PARAM_OPTION, "remove all", .excludes = "name"},
     {NULL},

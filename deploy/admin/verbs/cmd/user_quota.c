@@ -7,7 +7,7 @@
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the quota; 0: none"},
-    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes"},
     {NULL},
 };
 

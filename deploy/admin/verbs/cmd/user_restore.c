@@ -20,7 +20,7 @@
 #define LOCKED_PAUSE_MS 100
 
 static const struct verb_param params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "that the user had"},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the address of the removed user"},
     {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED, "the address that the user is to have",
      .label = "NEW-ADDRESS", .member = "to"},
     {"account", PARAM_NUMBER, PARAM_OPTION, "which one, as `user removed` lists it", .label = "ID", .min = 1},

@@ -16,8 +16,9 @@ static enum err moment_check(struct verb *v, const struct verb_param *p, const c
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"enabled", PARAM_BOOL, PARAM_OPTION, "no keeps the text, and sends no replies; a new reply is enabled"},
-    {"subject", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "of the reply; one line", .label = "TEXT"},
-    {"text", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "of the reply; up to 8,000 bytes"},
+    {"subject", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "the reply's subject; one line",
+     .label = "TEXT"},
+    {"text", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "the reply's text; up to 8,000 bytes"},
     {"from", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when replies begin", .label = "TIME", .check = moment_check},
     {"until", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when they end", .label = "TIME", .check = moment_check},
     {NULL},
