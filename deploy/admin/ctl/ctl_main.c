@@ -110,14 +110,69 @@ static bool groups_print(const char *topic)
     return last != NULL;
 }
 
+/* Tries the words as a phrase, such as a group's title, and then the first one alone. */
+static bool topic_print(int argc, char **argv)
+{
+    char phrase[CTL_USAGE_BYTES];
+    size_t n = (size_t)snprintf(phrase, sizeof(phrase), "%s", argv[0]);
+    for (int i = 1; i < argc && n < sizeof(phrase); i++) {
+        n += (size_t)snprintf(phrase + n, sizeof(phrase) - n, " %s", argv[i]);
+    }
+    return groups_print(phrase) || groups_print(argv[0]);
+}
+
+/* Names the commands that mention the word without beginning with it. */
+static void related_print(char *word)
+{
+    bool any = false;
+    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
+        if (!may_mean(p->name, 1, &word) && (strstr(p->name, word) != NULL || strstr(p->help, word) != NULL)) {
+            printf("%s%s", any ? ", " : "\nSee also: ", p->name);
+            any = true;
+        }
+    }
+    if (any) {
+        putchar('\n');
+    }
+}
+
+static void params_print(const struct verb_def *cmd)
+{
+    char room[CTL_USAGE_BYTES];
+    bool any = false;
+    for (const struct verb_param *p = cmd->params; p != NULL && p->name != NULL; p++) {
+        if (p->help == NULL || ctl_param_usage(p, room)[0] == '\0') {
+            continue;
+        }
+        if (!any) {
+            printf("\nArguments of %s:\n", cmd->name);
+        }
+        any = true;
+        printf("    %-24s  %s", room, p->help);
+        if (p->otherwise != NULL && p->otherwise[0] != '\0') {
+            printf(" (default: %s)", p->otherwise);
+        }
+        putchar('\n');
+    }
+}
+
+static const struct verb_def *command_find(int argc, char **argv, int *out_words);
+
 static int main_help(int argc, char **argv)
 {
+    int words;
+    const struct verb_def *cmd = command_find(argc, argv, &words);
     if (argc == 0) {
         groups_print("");
-    } else if (!main_list(stdout, usage_text, argc, argv) && !groups_print(argv[0])) {
-        groups_print("");
-        fflush(stdout);
-        fprintf(stderr, "pillarbox ctl: no command mentions '%s'\n", argv[0]);
+    } else if (main_list(stdout, usage_text, argc, argv)) {
+        if (cmd != NULL) {
+            params_print(cmd);
+        }
+        if (argc == 1) {
+            related_print(argv[0]);
+        }
+    } else if (!topic_print(argc, argv)) {
+        fprintf(stderr, "pillarbox ctl: no command mentions '%s' (`pillarbox ctl help` lists them all)\n", argv[0]);
     }
     return fflush(stdout) != 0 || ferror(stdout);
 }
@@ -228,7 +283,8 @@ static int command_run(struct verb *v, struct ctl *c, const struct verb_def *cmd
     return EXIT_USAGE;
 }
 
-static int main_run(struct verb *v, struct ctl *c, int argc, char **argv)
+/* NULL if the words do not begin with the whole name of a command. */
+static const struct verb_def *command_find(int argc, char **argv, int *out_words)
 {
     const struct verb_def *cmd = NULL;
     int words = 0;
@@ -240,6 +296,14 @@ static int main_run(struct verb *v, struct ctl *c, int argc, char **argv)
             words = n;
         }
     }
+    *out_words = words;
+    return cmd;
+}
+
+static int main_run(struct verb *v, struct ctl *c, int argc, char **argv)
+{
+    int words;
+    const struct verb_def *cmd = command_find(argc, argv, &words);
     if (cmd == NULL) {
         return unknown(argv);
     }

@@ -40,7 +40,7 @@ static enum err limit_list_run(struct verb *v)
 VERB(limit_list) = {
     .name = "limit list",
     .group = GROUP_SENDING,
-    .help = "list what `limit set` has set; * stands for --all",
+    .help = "list what `limit set` has set; * stands for all users",
     .rows = rows,
     .forms = FORMS_ALL,
     .run = limit_list_run,
