@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/context/wording.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -276,9 +277,11 @@ static json_t *operation_describe(json_t *schemas, const struct api_route *r)
 {
     const struct slice group = route_group(r);
     const char *role = verb_role_name(r->def->role);
+    char worded[VERB_WORDING_BYTES];
+    const char *summary = verb_wording_for_api(r->def, r->def->help, worded);
     json_t *operation =
         json_pack("{s:o, s:s, s:s++, s:[s%], s:s, s:s, s:o, s:o*, s:o}", "operationId", operation_id(r), "summary",
-                  r->def->help, "description", "The weakest role that may: ", role, ".", "tags", (const char *)group.p,
+                  summary, "description", "The weakest role that may: ", role, ".", "tags", (const char *)group.p,
                   group.n, "x-role", role, "x-verb", r->def->name, "parameters", parameters_describe(r), "requestBody",
                   body_describe(r), "responses", responses_describe(schemas, r));
     if (r->def->role == ROLE_ANYONE) {

@@ -32,7 +32,15 @@ static const char *member_of_option(const struct verb_def *def, struct slice wor
 
 const char *verb_wording(const struct verb *v, const char *text, char out[VERB_WORDING_BYTES])
 {
-    if (verb_form(v) != FORM_DATA || v->def == NULL || strstr(text, "--") == NULL) {
+    if (verb_form(v) != FORM_DATA || v->def == NULL) {
+        return text;
+    }
+    return verb_wording_for_api(v->def, text, out);
+}
+
+const char *verb_wording_for_api(const struct verb_def *def, const char *text, char out[VERB_WORDING_BYTES])
+{
+    if (strstr(text, "--") == NULL) {
         return text;
     }
     bool quoted = false; /* a whole command */
@@ -40,7 +48,7 @@ const char *verb_wording(const struct verb *v, const char *text, char out[VERB_W
         size_t word = strcspn(text, " (),:;`");
         word += word == 0;
         quoted = quoted != (*text == '`');
-        const char *member = member_of_option(v->def, slice_make(text, word - (word > 1 && text[word - 1] == '.')));
+        const char *member = member_of_option(def, slice_make(text, word - (word > 1 && text[word - 1] == '.')));
         if (member != NULL && !quoted) {
             n += (size_t)snprintf(out + n, VERB_WORDING_BYTES - n, "`%s`", member);
             word -= text[word - 1] == '.';
