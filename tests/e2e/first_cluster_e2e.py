@@ -2,6 +2,7 @@
 # Covers: deploy/scripts
 
 import glob
+import json
 import os
 import re
 import shutil
@@ -27,9 +28,13 @@ systemctl() {{
     [ "$1" = enable ] || return 0
     local unit=${{@: -1}}
     unshare --mount --uts setpriv --reuid pillarbox --regid pillarbox --init-groups --inh-caps +net_bind_service --ambient-caps +net_bind_service \\
-        pillarbox "${{unit#*@}}" --config {CONFIG} </dev/null &>"/run/$(hostname).log" &
+        pillarbox "${{unit#*@}}" --config {CONFIG} </dev/null &>>"/run/$(hostname).log" &
 }}
 """
+
+
+def findings():
+    return [found["id"] for found in json.loads(sh("pillarbox ctl health --json 2>/dev/null", check=False))["findings"] if found["severity"] != "note"]
 
 
 class FirstCluster(machine.PageCase):
@@ -91,12 +96,23 @@ class FirstCluster(machine.PageCase):
             return said.count("member") == 3 and re.search(r"mail.example.org\s+valid", said) and said
         print(eventually(ready, "three members and a certificate"))
         records = self.follow("5. Add a customer")
+        self.assertRegex(records, r"(?s)v=DMARC1.*rua=mailto:postmaster@acme.example.*v=TLSRPTv1")
+        sh(r"printf 'Subject: Hello\r\n\r\n' | curl -sS -T - smtp://mail.example.org/localhost --mail-rcpt postmaster")
         self.dns.publish("\n".join(line for line in records.splitlines() if " IN " in line))
         self.assertIn("It works.", self.follow("6. Receive the first mail"))
         os.mkdir("/run/backup")
-        eventually(lambda: "critical" not in (said := sh("pillarbox ctl health", check=False)) and "warning" not in said, "all replicas")
-        self.assertRegex(self.follow("7. Back up, and check"), r"status\s+ok")
+        eventually(lambda: findings() == ["backup_missing"], "all replicas")
+
+        def once_noticed(block):
+            if "ctl health" in block:
+                eventually(lambda: not findings(), "the nodes to learn of the backup")
+            return block
+        self.assertRegex(self.follow("7. Back up, and check", edit=once_noticed), r"status\s+ok")
         sh("pillarbox ctl backup verify /run/backup/2*")
+        sh("curl -fsS http://10.0.0.2:2081/metrics http://10.0.0.2:2081/readyz")
+        self.assertIn("http://127.0.0.1:2088/", self.follow("8. Open the console"))
+        machine.wait_port(2088)
+        sh("curl -fsS http://127.0.0.1:2088/")
 
 
 if __name__ == "__main__":

@@ -85,9 +85,9 @@ def journal(unit: str) -> str:
 
 
 def sections(page: str) -> dict[str, list[str]]:
-    """The blocks below each heading."""
+    """The indented blocks below each heading. Fenced ones are output or drawings."""
     with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", page)) as f:
-        parts = re.split(r"^#+ (.*)\n", f.read(), flags=re.M)
+        parts = re.split(r"^#+ (.*)\n", re.sub(r"(?ms)^```.*?^```$", "", f.read()), flags=re.M)
     return {heading: [textwrap.dedent(b) for b in re.findall(r"(?:^    .*\n)+", text, re.M)] for heading, text in zip(parts[1::2], parts[2::2])}
 
 
