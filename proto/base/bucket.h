@@ -1,0 +1,44 @@
+/* An object store, as an interface. frontend/s3 implements it for S3, and storage/backup for a folder and a stream.
+ *
+ * A bucket is opened at some prefix, and keys are relative to that. A key has no leading slash, and fewer than
+ * BUCKET_KEY_BYTES bytes. All functions block, and any number of threads may call them at once. They retry what may
+ * pass, so an error is final:
+ *
+ *   ERR_UNAVAILABLE  the store could not be reached, or has failed, for too long
+ *   ERR_PERM         it refuses the credentials or the operation, or its certificate is not valid
+ *   ERR_FULL         it has no space, or its quota is used up
+ *   ERR_IO           any other refusal, such as that there is no such bucket
+ *
+ * These append their reason to `why`, with the object's URL or path. ERR_NOMEM has none. */
+#pragma once
+
+#include "proto/base/buf.h"
+
+#define BUCKET_KEY_BYTES 1024
+
+struct bucket_item {
+    const char *key; /* whole, with the prefix that was listed. That of a folder ends with a slash */
+    uint64_t bytes;
+};
+
+/* An error ends the listing, and is its result. It may use the bucket, and delete items that it has been given. */
+typedef enum err (*bucket_visit_fn)(void *ctx, const struct bucket_item *item);
+
+struct bucket_listing {
+    const char *prefix; /* empty, or it ends with a slash */
+    bool shallow;       /* a folder below the prefix is one item. Some stores also list folders that are empty */
+    bucket_visit_fn visit;
+    void *ctx;
+};
+
+struct bucket {
+    /* The object appears whole or not at all. After an error it may still appear. */
+    enum err (*put)(struct bucket *b, const char *key, struct slice bytes, struct buf *why);
+    /* Replaces the content of `out`. Without a reason: ERR_NOTFOUND, and ERR_LIMIT if `out` is too small. */
+    enum err (*get)(struct bucket *b, const char *key, struct buf *out, struct buf *why);
+    /* It is no error if the object is not there. */
+    enum err (*remove)(struct bucket *b, const char *key, struct buf *why);
+    /* Visits each item once, in any order. Its memory does not grow with their number. */
+    enum err (*list)(struct bucket *b, const struct bucket_listing *listing, struct buf *why);
+    void (*close)(struct bucket *b);
+};
