@@ -3,9 +3,11 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "frontend/net/dial_traffic.h"
 #include "frontend/net/loop_internal.h"
 #include "frontend/net/tls_session.h"
 #include "proto/base/assert.h"
@@ -32,6 +34,7 @@ struct dial {
     struct buf out;  /* written, and not flushed */
     struct buf wire; /* the kernel's while `sending` */
     const char *failure;
+    uint64_t traffic_bytes; /* taken from the kernel, and given to it */
     int send_errno, receive_errno;
     bool sending;
     bool ended; /* nothing more will be received */
@@ -84,6 +87,8 @@ static void dial_on_received(void *user, const uint8_t *p, int n)
     if (n <= 0) {
         d->ended = true;
         d->receive_errno = -n;
+    } else {
+        d->traffic_bytes += (size_t)n;
     }
     if (d->ended || d->raw.len >= RAW_BYTES_HIGH) {
         io_recv_stop(d->io, d->sock);
@@ -106,6 +111,7 @@ static void dial_on_sent(void *user, int n)
         d->send_errno = -n;
     } else {
         buf_consume(&d->wire, (size_t)n);
+        d->traffic_bytes += (size_t)n;
     }
     send_wire(d);
     dial_wake(d);
@@ -285,6 +291,13 @@ void dial_cancel(struct dial *d)
 const char *dial_failure(const struct dial *d)
 {
     return d->failure;
+}
+
+uint64_t dial_traffic_bytes(const struct dial *d)
+{
+    int unacknowledged = 0;
+    (void)ioctl(d->fd, TIOCOUTQ, &unacknowledged);
+    return u64_minus(d->traffic_bytes, (uint64_t)unacknowledged);
 }
 
 /* --- output --- */
