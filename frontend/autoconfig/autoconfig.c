@@ -1,6 +1,6 @@
 #include "frontend/autoconfig/autoconfig.h"
 
-#include "frontend/autoconfig/autoconfig_xml.h"
+#include "frontend/http/http_xml.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
@@ -134,12 +134,12 @@ static enum err outlook_document(struct visit *v)
     const char *address, *domain;
     const struct slice request = buf_slice(&v->x->request.body);
     SCOPED_BUF(text, BODY_BYTES_MAX);
-    if (autoconfig_xml_text(request, "AcceptableResponseSchema", &text) == OK && text.len > 0 &&
+    if (http_xml_text(request, "AcceptableResponseSchema", &text) == OK && text.len > 0 &&
         memmem(buf_slice(&text).p, text.len, "/outlook/", strlen("/outlook/")) == NULL) {
         return autoconfig_outlook_error(601, "This server has IMAP, POP3 and SMTP only.", v->document);
     }
     buf_reset(&text);
-    if (autoconfig_xml_text(request, "EMailAddress", &text) != OK) {
+    if (http_xml_text(request, "EMailAddress", &text) != OK) {
         return ERR_INVAL;
     }
     TRY(hosted_address_take(v, buf_slice(&text), &address, &domain));

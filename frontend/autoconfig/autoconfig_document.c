@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "frontend/autoconfig/autoconfig_xml.h"
+#include "frontend/http/http_xml.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
 
@@ -66,7 +66,7 @@ bool autoconfig_is_complete(const struct autoconfig_settings *s)
 static enum err text_between(struct buf *out, const char *before, const char *text, const char *after)
 {
     TRY(buf_append_str(out, before));
-    TRY(autoconfig_xml_escape(slice_str(text), out));
+    TRY(http_xml_escape(slice_str(text), out));
     return buf_append_str(out, after);
 }
 

@@ -1,7 +1,10 @@
 #include "frontend/http/http_client.h"
 
 #include <inttypes.h>
+#include <netdb.h>
+#include <netinet/in.h>
 
+#include "frontend/net/dial_traffic.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "proto/base/clock.h"
@@ -11,7 +14,7 @@
 
 #define CONNECT_MS 5000
 #define WATCH_MS 100
-#define HEAD_BYTES_MAX 4096
+#define HEAD_BYTES_MAX 4096 /* without the path and further fields */
 #define FLUSH_BYTES (64 * 1024)
 
 struct fetch {
@@ -20,8 +23,13 @@ struct fetch {
     struct http_response *response;
     struct dial *dial;
     uint64_t deadline_ms;
-    bool cut_off; /* the server takes no more of the request */
+    bool cut_off;             /* the server takes no more of the request */
+    uint64_t unwritten_bytes; /* of the source */
     struct buf *why;
+
+    bool keeping; /* the connection is to stay open, and traffic moves the deadline */
+    uint64_t traffic_bytes;
+    uint64_t traffic_due_ms; /* when to look at the traffic again */
 };
 
 void http_request_address(struct http_client_request *r, struct ip ip)
@@ -33,6 +41,25 @@ void http_request_address(struct http_client_request *r, struct ip ip)
     if (n_family < HTTP_ADDRESSES_A_FAMILY) {
         r->addresses[r->n_addresses++] = ip;
     }
+}
+
+void http_request_resolve(struct http_client_request *r)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    if (getaddrinfo(r->host, NULL, &hints, &found) != 0) {
+        return; /* http_fetch says that there is no address */
+    }
+    for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
+        const struct sockaddr_in *v4 = (const void *)a->ai_addr;
+        const struct sockaddr_in6 *v6 = (const void *)a->ai_addr;
+        if (a->ai_family == AF_INET) {
+            http_request_address(r, ip_make(slice_make(&v4->sin_addr, sizeof(v4->sin_addr))));
+        } else if (a->ai_family == AF_INET6) {
+            http_request_address(r, ip_make(slice_make(&v6->sin6_addr, sizeof(v6->sin6_addr))));
+        }
+    }
+    freeaddrinfo(found);
 }
 
 /* Only the loop's own thread can cancel a dial, so it looks for the stop itself. */
@@ -60,6 +87,9 @@ static enum err dialed(const struct fetch *f, enum err e)
 static enum err connect_any(struct fetch *f)
 {
     const struct http_client_request *r = f->request;
+    if (r->n_addresses == 0) {
+        return EXPLAIN(f->why, ERR_NOTFOUND, "%s has no address in DNS", r->host);
+    }
     enum err e = ERR_CLOSED;
     for (size_t i = 0; i < r->n_addresses && (e == ERR_CLOSED || e == ERR_TIMEOUT); i++) {
         struct sockaddr_storage to = ip_socket_address(&r->addresses[i], r->port);
@@ -90,9 +120,31 @@ static uint64_t fetch_mono_ms(void)
     return loop != NULL ? loop_mono_ms(loop) : clock_mono_ms(clock_system());
 }
 
-static uint64_t left_ms(const struct fetch *f)
+static uint64_t left_ms(struct fetch *f)
 {
-    return u64_minus(f->deadline_ms, fetch_mono_ms());
+    const uint64_t mono_ms = fetch_mono_ms();
+    if (f->keeping && mono_ms >= f->traffic_due_ms) {
+        const uint64_t bytes = dial_traffic_bytes(f->dial);
+        if (bytes != f->traffic_bytes) {
+            f->deadline_ms = mono_ms + f->request->timeout_ms;
+        }
+        f->traffic_bytes = bytes;
+        f->traffic_due_ms = u64_min(mono_ms + WATCH_MS, f->deadline_ms);
+    }
+    return u64_minus(f->deadline_ms, mono_ms);
+}
+
+/* On a slow link the kernel may still be sending the request, which wakes nobody. */
+static enum err await_input(struct fetch *f)
+{
+    if (!f->keeping) {
+        return dial_read(f->dial, left_ms(f));
+    }
+    enum err e;
+    do {
+        e = dial_read(f->dial, WATCH_MS);
+    } while (e == ERR_TIMEOUT && left_ms(f) > 0);
+    return e;
 }
 
 static enum err take_input(const struct fetch *f)
@@ -107,10 +159,10 @@ static enum err take_input(const struct fetch *f)
     return OK;
 }
 
-static enum err read_response(const struct fetch *f)
+static enum err read_response(struct fetch *f)
 {
     while (f->response->stage != HTTP_COMPLETE) {
-        enum err e = dial_read(f->dial, left_ms(f));
+        enum err e = await_input(f);
         if (e == ERR_CLOSED && f->response->stage == HTTP_BODY_UNTIL_CLOSE) {
             return OK;
         }
@@ -137,14 +189,22 @@ enum err http_field_add(struct buf *fields, const char *name, struct slice value
 static enum err write_head(const struct fetch *f)
 {
     const struct http_client_request *r = f->request;
-    bool post = r->source != NULL || r->content.n > 0;
-    SCOPED_BUF(head, HEAD_BYTES_MAX);
-    TRY(buf_printf(&head, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: Pillarbox\r\nConnection: close\r\n",
-                   post ? "POST" : "GET", (int)r->path.n, (const char *)r->path.p, (int)r->host_field.n,
-                   (const char *)r->host_field.p));
-    if (post) {
-        TRY(buf_printf(&head, "Content-Type: %s\r\nContent-Length: %" PRIu64 "\r\n", r->content_type,
-                       r->source != NULL ? r->source->bytes : r->content.n));
+    const bool has_content = r->source != NULL || r->content.n > 0;
+    const char *method = r->method;
+    if (method == NULL) {
+        method = has_content ? "POST" : "GET";
+    }
+    SCOPED_BUF(head, HEAD_BYTES_MAX + r->path.n);
+    TRY(buf_printf(&head, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: Pillarbox\r\n", method, (int)r->path.n,
+                   (const char *)r->path.p, (int)r->host_field.n, (const char *)r->host_field.p));
+    if (!f->keeping) {
+        TRY(buf_append_str(&head, "Connection: close\r\n"));
+    }
+    if (has_content && r->content_type != NULL) {
+        TRY(buf_printf(&head, "Content-Type: %s\r\n", r->content_type));
+    }
+    if (has_content) {
+        TRY(buf_printf(&head, "Content-Length: %" PRIu64 "\r\n", r->source != NULL ? r->source->bytes : r->content.n));
     }
     TRY(dial_write(f->dial, buf_slice(&head)));
     TRY(dial_write(f->dial, r->fields));
@@ -188,6 +248,7 @@ static enum err write_source(struct fetch *f, const struct http_source *source)
         }
         TRY(dial_write(f->dial, piece));
         offset += piece.n;
+        f->unwritten_bytes = source->bytes - offset;
         waiting_bytes += piece.n;
         if (waiting_bytes >= FLUSH_BYTES) {
             TRY(flush_listening(f));
@@ -218,12 +279,18 @@ enum err http_exchange(struct dial *dial, const struct http_client_request *r, s
     return exchange(&f);
 }
 
-static enum err fetch_run(struct fetch *f)
+static enum err fetch_connect(struct fetch *f)
 {
     TRY(connect_any(f));
     if (f->request->tls != NULL) {
         TRY(tls_handshake(f));
     }
+    return OK;
+}
+
+static enum err fetch_run(struct fetch *f)
+{
+    TRY(fetch_connect(f));
     return exchange(f);
 }
 
@@ -232,13 +299,43 @@ enum err http_fetch(const struct http_client_request *r, struct http_response *r
     struct loop *loop = fiber_loop();
     struct fetch f = {
         .request = r, .response = response, .deadline_ms = loop_mono_ms(loop) + r->timeout_ms, .why = why};
-    if (r->n_addresses == 0) {
-        return EXPLAIN(why, ERR_NOTFOUND, "%s has no address in DNS", r->host);
-    }
     loop_timer_init(&f.watch, on_watch);
     loop_timer_arm(loop, &f.watch, WATCH_MS);
     enum err e = fetch_run(&f);
     loop_timer_cancel(loop, &f.watch);
     dial_free(f.dial);
+    return e;
+}
+
+/* --- kept connections --- */
+
+static enum err fetch_run_keeping(struct fetch *f, bool *out_reusable)
+{
+    struct http_response *response = f->response;
+    if (f->dial == NULL) {
+        TRY(fetch_connect(f));
+    }
+    f->deadline_ms = fetch_mono_ms() + f->request->timeout_ms;
+    response->framing.strict = true; /* else the line after the last chunk would begin the next response */
+    TRY(exchange(f));
+    const bool sent = f->unwritten_bytes == 0 && !dial_sending(f->dial);
+    if (!sent && response->status / 100 == 2) {
+        return EXPLAIN(f->why, ERR_PROTOCOL, "the server confirmed a request that it had not read");
+    }
+    *out_reusable = sent && !response->closing && response->stage == HTTP_COMPLETE && dial_quiet(f->dial);
+    return OK;
+}
+
+enum err http_fetch_keeping(struct dial **io_dial, const struct http_client_request *r, struct http_response *response,
+                            struct buf *why)
+{
+    struct fetch f = {.request = r, .response = response, .dial = *io_dial, .why = why, .keeping = true};
+    bool reusable = false;
+    const enum err e = fetch_run_keeping(&f, &reusable);
+    if (!reusable) {
+        dial_free(f.dial);
+        f.dial = NULL;
+    }
+    *io_dial = f.dial;
     return e;
 }

@@ -1,4 +1,4 @@
-/* One HTTP/1.1 request on a connection of its own. No redirect is followed. */
+/* One HTTP/1.1 request. No redirect is followed. */
 #pragma once
 
 #include "frontend/dns/endpoint.h"
@@ -20,13 +20,14 @@ struct http_client_request {
     const char *host;        /* which the certificate must have */
     struct slice host_field; /* the value of Host */
     uint16_t port;
+    const char *method; /* NULL: POST if there is content, else GET. Not HEAD */
     struct slice path;
     struct tls_client *tls; /* NULL: plain HTTP */
     struct slice fields;    /* further header fields, made by http_field_add */
 
-    struct slice content;             /* makes it a POST; without it, it is a GET */
+    struct slice content;
     const struct http_source *source; /* in the place of `content` */
-    const char *content_type;
+    const char *content_type;         /* NULL if `fields` has it */
 
     uint64_t timeout_ms; /* for all of it */
     const bool *stopped; /* atomic; ends it early */
@@ -37,6 +38,8 @@ struct http_client_request {
 
 /* Adds an address, unless the request has enough of its family. */
 void http_request_address(struct http_client_request *r, struct ip ip);
+/* Adds the addresses that the system's resolver has for the host, if any. Blocks the thread. */
+void http_request_resolve(struct http_client_request *r);
 
 /* Appends a header field. Control characters of the value become spaces. ERR_LIMIT and ERR_NOMEM leave `fields` as it
  * was. */
@@ -49,3 +52,7 @@ MUST_CHECK enum err http_fetch(const struct http_client_request *r, struct http_
  * tls, stopped and addresses. */
 MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r,
                                   struct http_response *response, struct buf *why);
+/* As http_fetch, for http_pool.h. It connects if *io_dial is NULL, and leaves there a connection that can take another
+ * request, or NULL. */
+MUST_CHECK enum err http_fetch_keeping(struct dial **io_dial, const struct http_client_request *r,
+                                       struct http_response *response, struct buf *why);

@@ -1,13 +1,16 @@
 #include "frontend/http/http_response.h"
 
 #include "frontend/http/http_field.h"
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
-#define LINES_BYTES_MAX 65536 /* header fields and chunk sizes together */
+#define LINES_BYTES_MAX 65536     /* header fields and chunk sizes together */
+#define BODY_BYTES_A_LINE_BYTE 64 /* a large document may have more chunk sizes */
 
 /* status-line = HTTP-version SP status-code SP [ reason-phrase ] */
 static enum err on_status_line(struct http_response *h, struct slice line)
 {
+    h->closing = !slice_istarts_with(line, "HTTP/1.1");
     if (!slice_istarts_with(piece_take(&line, ' '), "HTTP/1.") || slice_u64(piece_take(&line, ' '), &h->status) != OK) {
         return ERR_PROTOCOL;
     }
@@ -26,8 +29,12 @@ static enum http_stage stage_after_fields(struct http_response *h)
     if (h->status == 204) { /* No Content */
         return HTTP_COMPLETE;
     }
+    if (h->status >= 300 && h->error_body != NULL) {
+        h->body = h->error_body;
+    }
     if (h->chunked) {
-        http_body_in_chunks(&h->framing, LINES_BYTES_MAX - h->line_bytes);
+        http_body_in_chunks(&h->framing,
+                            size_max(LINES_BYTES_MAX - h->line_bytes, h->body->limit_bytes / BODY_BYTES_A_LINE_BYTE));
         return HTTP_BODY;
     }
     if (!h->has_length) {
@@ -61,6 +68,7 @@ static enum err on_field(struct http_response *h, struct slice line)
         TRY(buf_append_slice(h->fields, line));
         TRY(buf_append_u8(h->fields, '\n'));
     }
+    h->closing = h->closing || http_field_lists(line, "Connection", "close");
     struct slice name = piece_take(&line, ':');
     struct slice value = piece_take(&line, ';');
     if (slice_ieq_str(name, "Content-Length")) {
@@ -127,6 +135,11 @@ enum err http_response_feed(struct http_response *h, struct slice *input)
         TRY(take_next(h, input));
     }
     return OK;
+}
+
+bool http_response_body_overflowed(const struct http_response *h)
+{
+    return h->framing.stage == HTTP_BODY_BY_LENGTH || h->framing.stage == HTTP_CHUNK_DATA;
 }
 
 struct slice http_response_field(const struct http_response *h, const char *name)

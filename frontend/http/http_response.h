@@ -1,4 +1,4 @@
-/* A parser for an answer with a small document (RFC 9112). Pure and resumable. */
+/* A parser for an answer with a document of bounded size (RFC 9112). Pure and resumable. */
 #pragma once
 
 #include "frontend/http/http_body.h"
@@ -11,13 +11,15 @@ enum http_stage {
     HTTP_COMPLETE
 };
 
-/* Starts zeroed but for `body`, whose limit bounds the document, and `fields`. */
+/* Starts zeroed but for `body`, whose limit bounds the document, `error_body` and `fields`. */
 struct http_response {
     struct buf *body;
-    struct buf *fields; /* keeps the header for http_response_field; may be NULL */
+    struct buf *error_body; /* becomes `body` if the status is 300 or more; may be NULL */
+    struct buf *fields;     /* keeps the header for http_response_field; may be NULL */
     enum http_stage stage;
     uint64_t status;
     bool plain_text; /* by Content-Type */
+    bool closing;    /* the server takes no further request on this connection */
     bool chunked, has_length;
     uint64_t length;
     size_t line_bytes; /* of all lines so far */
@@ -27,5 +29,7 @@ struct http_response {
 /* Takes what it can off the input. The rest, a part of a line, must come again with what follows. ERR_PROTOCOL,
  * ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err http_response_feed(struct http_response *h, struct slice *input);
+/* After ERR_LIMIT: whether the document was too large, rather than the lines around it. */
+bool http_response_body_overflowed(const struct http_response *h);
 /* The value of the first field of this name; empty when there is none. It lies in `fields`. */
 struct slice http_response_field(const struct http_response *h, const char *name);

@@ -2,7 +2,7 @@
 #include <string>
 
 extern "C" {
-#include "frontend/autoconfig/autoconfig_xml.h"
+#include "frontend/http/http_xml.h"
 #include "frontend/http/http_field.h"
 #include "frontend/http/http_request.h"
 #include "proto/base/assert.h"
@@ -62,10 +62,10 @@ void xml_check(slice text)
 {
     SCOPED_BUF(element, 8 * text.n + 16);
     SCOPED_BUF(back, text.n);
-    (void)!autoconfig_xml_text(text, "EMailAddress", &back);
+    (void)!http_xml_text(text, "EMailAddress", &back);
     buf_reset(&back);
-    if (buf_append_str(&element, "<a>") == OK && autoconfig_xml_escape(text, &element) == OK) {
-        ASSERT(autoconfig_xml_text(buf_slice(&element), "a", &back) == OK);
+    if (buf_append_str(&element, "<a>") == OK && http_xml_escape(text, &element) == OK) {
+        ASSERT(http_xml_text(buf_slice(&element), "a", &back) == OK);
         ASSERT(slice_eq(buf_slice(&back), slice_trim(text)));
     }
 }

@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <netdb.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -84,26 +82,6 @@ enum err kubernetes_address(const struct config *c, const char *address, uint32_
 
 /* --- the request --- */
 
-/* The host is an IP address in most clusters. Some providers put a name there. */
-static void server_resolve(struct http_client_request *r)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *found;
-    if (getaddrinfo(r->host, NULL, &hints, &found) != 0) {
-        return; /* http_fetch says that there is no address */
-    }
-    for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
-        const struct sockaddr_in *v4 = (const void *)a->ai_addr;
-        const struct sockaddr_in6 *v6 = (const void *)a->ai_addr;
-        if (a->ai_family == AF_INET) {
-            http_request_address(r, ip_make(slice_make(&v4->sin_addr, sizeof(v4->sin_addr))));
-        } else if (a->ai_family == AF_INET6) {
-            http_request_address(r, ip_make(slice_make(&v6->sin6_addr, sizeof(v6->sin6_addr))));
-        }
-    }
-    freeaddrinfo(found);
-}
-
 static enum err server_find(struct http_client_request *r, struct buf *authority, struct buf *why)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
@@ -120,7 +98,7 @@ static enum err server_find(struct http_client_request *r, struct buf *authority
     r->host = host;
     r->port = (uint16_t)port;
     r->host_field = buf_slice(authority);
-    server_resolve(r);
+    http_request_resolve(r); /* the host is an IP address in most clusters, but some providers put a name there */
     return OK;
 }
 

@@ -1,4 +1,4 @@
-#include "frontend/autoconfig/autoconfig_xml.h"
+#include "frontend/http/http_xml.h"
 
 #include "proto/base/hex.h"
 #include "proto/base/piece.h"
@@ -25,7 +25,7 @@ static enum err xml_character_write(struct slice c, struct buf *out)
     return buf_append_slice(out, c);
 }
 
-enum err autoconfig_xml_escape(struct slice text, struct buf *out)
+enum err http_xml_escape(struct slice text, struct buf *out)
 {
     while (text.n > 0) {
         const size_t n = utf8_character_bytes(text);
@@ -71,7 +71,7 @@ static enum err xml_reference_read(struct slice name, struct buf *out)
     return ERR_INVAL;
 }
 
-static enum err xml_unescape(struct slice text, struct buf *out)
+enum err http_xml_unescape(struct slice text, struct buf *out)
 {
     while (slice_find(text, '&') < text.n) {
         TRY(buf_append_slice(out, piece_cut(&text, '&')));
@@ -80,7 +80,7 @@ static enum err xml_unescape(struct slice text, struct buf *out)
     return buf_append_slice(out, text);
 }
 
-enum err autoconfig_xml_text(struct slice document, const char *name, struct buf *out)
+enum err http_xml_text(struct slice document, const char *name, struct buf *out)
 {
     while (document.n > 0) {
         struct slice text = piece_cut(&document, '<');
@@ -90,8 +90,79 @@ enum err autoconfig_xml_text(struct slice document, const char *name, struct buf
             (void)piece_cut(&element, ':');
         }
         if (slice_ieq_str(element, name)) {
-            return xml_unescape(slice_trim(text), out);
+            return http_xml_unescape(slice_trim(text), out);
         }
     }
     return ERR_NOTFOUND;
+}
+
+/* Drops the text up to the end of the first `mark`, or all of it. */
+static struct slice xml_after(struct slice text, const char *mark)
+{
+    while (text.n > 0 && !slice_istarts_with(text, mark)) {
+        text = slice_sub(text, 1, text.n);
+    }
+    return slice_sub(text, strlen(mark), text.n);
+}
+
+/* Misc = Comment | PI | S */
+static struct slice xml_skip_misc(struct slice text)
+{
+    for (;;) {
+        text = slice_trim(text);
+        if (slice_istarts_with(text, "<?")) {
+            text = xml_after(text, "?>");
+        } else if (slice_istarts_with(text, "<!--")) {
+            text = xml_after(text, "-->");
+        } else {
+            return text;
+        }
+    }
+}
+
+/* ETag = '</' Name S? '>' */
+static enum err xml_take_content(struct slice *io_text, struct http_xml_element *element)
+{
+    for (struct slice rest = *io_text; rest.n > 0;) {
+        (void)piece_cut(&rest, '<');
+        const size_t from_tag = rest.n;
+        const struct slice tag = piece_cut(&rest, '>');
+        if (tag.n < from_tag && tag.p[0] == '/' && slice_eq(slice_trim(slice_sub(tag, 1, tag.n)), element->name)) {
+            element->content = slice_sub(*io_text, 0, io_text->n - from_tag - 1);
+            *io_text = rest;
+            return OK;
+        }
+    }
+    return ERR_INVAL;
+}
+
+/* element = EmptyElemTag | STag content ETag */
+enum err http_xml_next(struct slice *io_text, struct http_xml_element *out)
+{
+    struct slice rest = xml_skip_misc(*io_text);
+    if (rest.n == 0 || rest.p[0] != '<' || slice_find(rest, '>') == rest.n) {
+        return ERR_INVAL;
+    }
+    const struct slice tag = piece_cut(&rest, '>');
+    size_t name_end = 1;
+    while (name_end < tag.n && tag.p[name_end] > ' ' && tag.p[name_end] != '/') {
+        name_end++;
+    }
+    struct http_xml_element element = {.name = slice_sub(tag, 1, name_end)};
+    if (tag.p[tag.n - 1] != '/') {
+        TRY(xml_take_content(&rest, &element));
+    }
+    *io_text = xml_skip_misc(rest);
+    *out = element;
+    return OK;
+}
+
+struct slice http_xml_child(struct slice content, const char *name)
+{
+    for (struct http_xml_element child; http_xml_next(&content, &child) == OK;) {
+        if (slice_eq_str(child.name, name)) {
+            return child.content;
+        }
+    }
+    return slice_str("");
 }
