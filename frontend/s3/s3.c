@@ -1,0 +1,110 @@
+#include "frontend/s3/s3.h"
+
+#include <inttypes.h>
+
+#include "frontend/s3/s3_list.h"
+#include "frontend/s3/s3_retry.h"
+#include "frontend/s3/s3_sign.h"
+#include "proto/base/explain.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+
+#define CONFIRMATION_BYTES_MAX (64 * 1024)
+
+struct s3_bucket {
+    struct bucket bucket; /* first */
+    struct s3_client client;
+};
+
+static struct s3_client *s3_client_of(struct bucket *b)
+{
+    return &((struct s3_bucket *)(void *)b)->client;
+}
+
+/* A web server that answers every request with a page must not pass for a store. */
+static enum err check_confirmation(void *ctx, const struct http_response *response, struct buf *why)
+{
+    (void)ctx;
+    if ((response->status != 200 && response->status != 204) || slice_trim(buf_slice(response->body)).n > 0) {
+        return EXPLAIN(why, ERR_IO, "the answer is no confirmation of S3 (check the URL's endpoint)");
+    }
+    return OK;
+}
+
+static enum err check_whole_object(void *ctx, const struct http_response *response, struct buf *why)
+{
+    (void)ctx;
+    if (response->status != 200) {
+        return EXPLAIN(why, ERR_IO, "HTTP %" PRIu64 " instead of the object", response->status);
+    }
+    if (response->stage != HTTP_COMPLETE) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, so it may be incomplete");
+    }
+    return OK;
+}
+
+static enum err s3_bucket_put(struct bucket *b, const char *key, struct slice bytes, struct buf *why)
+{
+    SCOPED_BUF(md5, S3_HEAD_BYTES_MAX);
+    SCOPED_BUF(answer, CONFIRMATION_BYTES_MAX);
+    TRY(s3_sign_md5(bytes, &md5));
+    const struct s3_request r = {.method = "PUT",
+                                 .key = key,
+                                 .content = bytes,
+                                 .content_md5 = buf_slice(&md5),
+                                 .answer = &answer,
+                                 .check = check_confirmation};
+    return s3_retry(s3_client_of(b), &r, why);
+}
+
+static enum err s3_bucket_get(struct bucket *b, const char *key, struct buf *out, struct buf *why)
+{
+    const struct s3_request r = {.method = "GET",
+                                 .key = key,
+                                 .answer = out,
+                                 .reports_notfound = true,
+                                 .reports_limit = true,
+                                 .check = check_whole_object};
+    return s3_retry(s3_client_of(b), &r, why);
+}
+
+static enum err s3_bucket_remove(struct bucket *b, const char *key, struct buf *why)
+{
+    SCOPED_BUF(answer, CONFIRMATION_BYTES_MAX);
+    const struct s3_request r = {
+        .method = "DELETE", .key = key, .answer = &answer, .reports_notfound = true, .check = check_confirmation};
+    const enum err e = s3_retry(s3_client_of(b), &r, why);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err s3_bucket_list(struct bucket *b, const struct bucket_listing *listing, struct buf *why)
+{
+    return s3_list(s3_client_of(b), listing, why);
+}
+
+static void s3_bucket_close(struct bucket *b)
+{
+    s3_client_fini(s3_client_of(b));
+    mem_free(b);
+}
+
+enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *why)
+{
+    struct s3_bucket *b = mem_alloc(sizeof(*b));
+    TRY_ALLOC(b);
+    b->bucket = (struct bucket){.put = s3_bucket_put,
+                                .get = s3_bucket_get,
+                                .remove = s3_bucket_remove,
+                                .list = s3_bucket_list,
+                                .close = s3_bucket_close};
+    const enum err e = s3_client_init(&b->client, cfg, why);
+    if (e != OK) {
+        s3_bucket_close(&b->bucket);
+        return e;
+    }
+    *out = &b->bucket;
+    return OK;
+}

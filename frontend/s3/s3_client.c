@@ -1,0 +1,132 @@
+#include "frontend/s3/s3_client.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/file.h"
+#include "proto/base/hash.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
+
+#define FILE_BYTES_MAX (1024 * 1024)
+#define SETTLE_MS 10000
+
+void s3_session_unref(struct s3_session **io_session)
+{
+    struct s3_session *s = *io_session;
+    *io_session = NULL;
+    if (s != NULL && __atomic_sub_fetch(&s->refs, 1, __ATOMIC_ACQ_REL) == 0) {
+        http_pool_free(s->pool);
+        tls_client_free(s->tls);
+        explicit_bzero(s, sizeof(*s));
+        mem_free(s);
+    }
+}
+
+static struct s3_session *s3_session_ref(struct s3_session *s)
+{
+    (void)__atomic_add_fetch(&s->refs, 1, __ATOMIC_RELAXED);
+    return s;
+}
+
+static enum err session_set_host(struct s3_session *s, const struct s3_url *url, struct buf *why)
+{
+    char label[S3_NAME_BYTES + 1] = "";
+    struct ip ip;
+    s->virtual_host = strcmp(s->credentials.addressing_style, "virtual") == 0;
+    if (s->virtual_host) {
+        if (ip_parse(slice_str(url->host), &ip) == OK) {
+            return EXPLAIN(why, ERR_INVAL, "addressing_style = virtual needs a host name in the URL, not an address");
+        }
+        (void)snprintf(label, sizeof(label), "%s.", url->bucket);
+    }
+    (void)snprintf(s->host, sizeof(s->host), "%s%s", label, url->host);
+    (void)snprintf(s->authority, sizeof(s->authority), "%s%s", label, url->authority);
+    return OK;
+}
+
+/* After an error the client still has its old session. */
+static enum err session_replace(struct s3_client *c, struct slice text, struct buf *why)
+{
+    SCOPED(s3_session_unref) struct s3_session *s = mem_zalloc(sizeof(*s));
+    TRY_ALLOC(s);
+    s->refs = 1;
+    s->file_hash = c->file_hash;
+    TRY(s3_credentials_parse(text, &s->credentials, why));
+    TRY(session_set_host(s, &c->url, why));
+    if (c->url.tls) {
+        const char *bundle = s->credentials.ca_bundle;
+        TRY(tls_client_new(bundle[0] != '\0' ? bundle : TLS_SYSTEM_AUTHORITIES, &s->tls, why));
+    }
+    TRY(http_pool_new(&s->pool));
+    s3_session_unref(&c->session);
+    c->session = s3_session_ref(s);
+    return OK;
+}
+
+/* Contents are compared, since a file can change twice within the resolution of its timestamps. */
+static enum err session_refresh(struct s3_client *c, struct buf *why)
+{
+    SCOPED(buf_wipe) struct buf text = {.limit_bytes = FILE_BYTES_MAX};
+    const enum err e = file_read(c->credentials_file, &text, why);
+    const uint64_t hash = text.len > 0 ? hash_table_key(text.base, text.len) : 0;
+    if (c->session != NULL && hash != c->file_hash) {
+        c->settled_ms = clock_mono_ms(clock_system()) + SETTLE_MS;
+    }
+    c->file_hash = hash;
+    TRY(e);
+    if (c->session != NULL && c->session->file_hash == hash) {
+        return OK;
+    }
+    TRY(buf_printf(why, "%s: ", c->credentials_file));
+    return session_replace(c, buf_slice(&text), why);
+}
+
+enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct buf *why)
+{
+    *c = (struct s3_client){.retry_ms = cfg->retry_ms};
+    pthread_mutex_init(&c->mutex, NULL);
+    TRY(s3_url_parse(slice_str(cfg->url), &c->url, why));
+    if (slice_str(cfg->credentials_file).n == 0) {
+        return EXPLAIN(why, ERR_INVAL, "a bucket needs a credentials file");
+    }
+    c->credentials_file = mem_strdup(cfg->credentials_file);
+    TRY_ALLOC(c->credentials_file);
+    SCOPED_BUF(reason, S3_REASON_BYTES_MAX);
+    const enum err e = session_refresh(c, &reason);
+    if (e == OK || e == ERR_NOMEM) {
+        return e;
+    }
+    return explain_error(buf_append_slice(why, buf_slice(&reason)), ERR_INVAL);
+}
+
+void s3_client_fini(struct s3_client *c)
+{
+    s3_session_unref(&c->session);
+    mem_free(c->credentials_file);
+    pthread_mutex_destroy(&c->mutex);
+}
+
+struct s3_session *s3_client_session(struct s3_client *c)
+{
+    SCOPED_BUF(ignored, S3_REASON_BYTES_MAX);
+    struct stat st;
+    pthread_mutex_lock(&c->mutex);
+    if (stat(c->credentials_file, &st) != 0 || S_ISREG(st.st_mode)) { /* a pipe can be read only once */
+        (void)session_refresh(c, &ignored);
+    }
+    struct s3_session *s = s3_session_ref(c->session);
+    pthread_mutex_unlock(&c->mutex);
+    return s;
+}
+
+bool s3_client_file_unsettled(struct s3_client *c)
+{
+    pthread_mutex_lock(&c->mutex);
+    const bool unsettled = clock_mono_ms(clock_system()) < c->settled_ms;
+    pthread_mutex_unlock(&c->mutex);
+    return unsettled;
+}

@@ -1,0 +1,44 @@
+/* What all requests to a bucket share: its URL, and a session that follows the credentials file. Any thread. */
+#pragma once
+
+#include <pthread.h>
+
+#include "frontend/http/http_pool.h"
+#include "frontend/s3/s3.h"
+#include "frontend/s3/s3_credentials.h"
+#include "frontend/s3/s3_url.h"
+
+#define S3_REASON_BYTES_MAX 8192
+
+/* All that depends on the file's content. A request keeps its session even if the file changes meanwhile. */
+struct s3_session {
+    unsigned refs; /* atomic */
+    uint64_t file_hash;
+    struct s3_credentials credentials;
+    bool virtual_host; /* the bucket's name is in the host, not in the path */
+    char host[2 * S3_NAME_BYTES];
+    char authority[S3_NAME_BYTES + S3_AUTHORITY_BYTES];
+    struct tls_client *tls;
+    struct http_pool *pool;
+};
+
+struct s3_client {
+    struct s3_url url;
+    char *credentials_file;
+    uint64_t retry_ms;
+
+    pthread_mutex_t mutex; /* for the rest */
+    struct s3_session *session;
+    uint64_t file_hash;  /* of the content that was last read, even if it was not usable */
+    uint64_t settled_ms; /* until then, the writer of that content may not have finished */
+};
+
+/* Fails as s3_open does. s3_client_fini is needed either way. */
+MUST_CHECK enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct buf *why);
+void s3_client_fini(struct s3_client *c);
+
+/* Reads the file, and gives a reference to the session of its last usable content. */
+struct s3_session *s3_client_session(struct s3_client *c);
+void s3_session_unref(struct s3_session **io_session);
+/* Whether the file has changed so recently that it may be half written. */
+bool s3_client_file_unsettled(struct s3_client *c);

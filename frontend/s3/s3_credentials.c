@@ -1,0 +1,111 @@
+#include "frontend/s3/s3_credentials.h"
+
+#include "frontend/http/http_field.h"
+#include "frontend/s3/s3_url.h"
+#include "proto/base/bom.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+
+struct credentials_reader {
+    struct s3_credentials *credentials;
+    unsigned line;
+    bool in_default;
+    struct slice block; /* the name of a setting without a value, which owns the lines that are indented further */
+    size_t block_indent;
+    struct buf *why;
+};
+
+static bool is_visible_ascii(struct slice value)
+{
+    for (size_t i = 0; i < value.n; i++) {
+        if (value.p[i] <= ' ' || value.p[i] > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_addressing_style(struct slice value)
+{
+    return slice_eq_str(value, "path") || slice_eq_str(value, "virtual") || slice_eq_str(value, "auto");
+}
+
+/* Unknown names are ignored: they are for other programs. */
+static enum err credentials_set(const struct credentials_reader *r, struct slice name, struct slice value)
+{
+    struct s3_credentials *c = r->credentials;
+    const struct {
+        const char *name;
+        char *text;
+        size_t bytes;
+        bool (*valid)(struct slice value);
+    } settings[] = {
+        {"aws_access_key_id", c->key_id, sizeof(c->key_id), is_visible_ascii},
+        {"aws_secret_access_key", c->secret, sizeof(c->secret), http_field_value_valid},
+        {"aws_session_token", c->token, sizeof(c->token), is_visible_ascii},
+        {"region", c->region, sizeof(c->region), s3_url_name_valid},
+        {"ca_bundle", c->ca_bundle, sizeof(c->ca_bundle), http_field_value_valid},
+        {"addressing_style", c->addressing_style, sizeof(c->addressing_style), is_addressing_style},
+        {"storage_class", c->storage_class, sizeof(c->storage_class), s3_url_name_valid},
+    };
+    for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+        if (!slice_ieq_str(name, settings[i].name)) {
+            continue;
+        }
+        if (value.n >= settings[i].bytes || !settings[i].valid(value)) {
+            return EXPLAIN(r->why, ERR_INVAL, "line %u: the value of %s is not valid", r->line, settings[i].name);
+        }
+        memcpy(settings[i].text, value.p, value.n);
+        settings[i].text[value.n] = '\0';
+    }
+    return OK;
+}
+
+/* A comment begins with # or ; at the start of the line or after white space. */
+static struct slice credentials_strip_comment(struct slice line)
+{
+    for (size_t i = 0; i < line.n; i++) {
+        if ((line.p[i] == '#' || line.p[i] == ';') && (i == 0 || line.p[i - 1] <= ' ')) {
+            return slice_sub(line, 0, i);
+        }
+    }
+    return line;
+}
+
+static enum err credentials_read_setting(struct credentials_reader *r, struct slice line, size_t indent)
+{
+    if (slice_find(line, '=') == line.n) {
+        return EXPLAIN(r->why, ERR_INVAL, "line %u is not NAME = VALUE", r->line);
+    }
+    const struct slice name = piece_take(&line, '=');
+    const bool nested = r->block.n > 0 && indent > r->block_indent;
+    if (!nested) {
+        r->block = line.n == 0 ? name : slice_str("");
+        r->block_indent = indent;
+    }
+    if (line.n == 0 || (nested && !slice_ieq_str(r->block, "s3"))) {
+        return OK;
+    }
+    return credentials_set(r, name, slice_trim(line));
+}
+
+enum err s3_credentials_parse(struct slice text, struct s3_credentials *out, struct buf *why)
+{
+    struct credentials_reader r = {.credentials = out, .line = 1, .why = why};
+    *out = (struct s3_credentials){.region = "us-east-1"};
+    for (text = bom_skip(text); text.n > 0; r.line++) {
+        const struct slice whole = piece_cut(&text, '\n');
+        const struct slice line = slice_trim(credentials_strip_comment(whole));
+        if (slice_istarts_with(line, "[")) {
+            const struct slice profile = slice_trim(slice_sub(line, 1, slice_find(line, ']')));
+            r.in_default = slice_eq_str(profile, "default") || slice_eq_str(profile, "profile default");
+            r.block.n = 0;
+        } else if (line.n > 0 && r.in_default) {
+            TRY(credentials_read_setting(&r, line, (size_t)(line.p - whole.p)));
+        }
+    }
+    if (out->key_id[0] == '\0' || out->secret[0] == '\0') {
+        return EXPLAIN(why, ERR_INVAL, "the profile [default] needs aws_access_key_id and aws_secret_access_key");
+    }
+    return OK;
+}

@@ -1,0 +1,23 @@
+/* One attempt at a request: it is signed and sent, and its answer is judged. Blocks the thread. */
+#pragma once
+
+#include "frontend/s3/s3_client.h"
+
+struct s3_request {
+    const char *method;
+    const char *key;    /* below the URL's prefix; for a listing, what is listed */
+    struct slice query; /* of a listing: encoded, and sorted by name */
+    struct slice content;
+    struct slice content_md5; /* empty: there is no content, not even an empty one */
+    struct buf *answer;
+    /* These become ERR_IO unless the caller asks for them. They have no reason. */
+    bool reports_notfound, reports_limit;
+    /* Judges an answer with a status below 300. ERR_UNAVAILABLE asks for another attempt. */
+    enum err (*check)(void *ctx, const struct http_response *response, struct buf *why);
+    void *ctx;
+};
+
+/* Fails as s3_refusal.h says, or with ERR_LIMIT if `answer` is too small. Sets *out_pause_ms if the server asks for a
+ * pause. */
+MUST_CHECK enum err s3_request_attempt(const struct s3_client *c, const struct s3_session *s,
+                                       const struct s3_request *r, uint64_t *out_pause_ms, struct buf *why);
