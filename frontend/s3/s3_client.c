@@ -73,6 +73,9 @@ static enum err session_refresh(struct s3_client *c, struct buf *why)
     SCOPED(buf_wipe) struct buf text = {.limit_bytes = FILE_BYTES_MAX};
     const enum err e = file_read(c->credentials_file, &text, why);
     const uint64_t hash = text.len > 0 ? hash_table_key(text.base, text.len) : 0;
+    if (e == ERR_NOMEM) {
+        return e;
+    }
     if (c->session != NULL && hash != c->file_hash) {
         c->settled_ms = clock_mono_ms(clock_system()) + SETTLE_MS;
     }
