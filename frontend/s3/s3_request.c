@@ -97,7 +97,7 @@ static enum err request_exchange(const struct s3_client *c, const struct s3_sess
 }
 
 /* `why` has the HTTP client's reason. */
-static enum err request_judge_failure(enum err e, const struct http_response *response, struct buf *why)
+static enum err request_classify_failure(enum err e, const struct http_response *response, struct buf *why)
 {
     if (e == ERR_NOMEM || (e == ERR_LIMIT && http_response_body_overflowed(response))) {
         return e;
@@ -122,7 +122,7 @@ enum err s3_request_attempt(const struct s3_client *c, const struct s3_session *
     const enum err e = request_exchange(c, s, r, &response, why);
     const bool refused = response.status >= 300;
     if (e != OK && !(refused && e == ERR_LIMIT)) { /* the status of a huge error page still counts */
-        return request_judge_failure(e, &response, why);
+        return request_classify_failure(e, &response, why);
     }
     if (!refused) {
         return r->check(r->ctx, &response, why);

@@ -1,4 +1,4 @@
-/* One attempt at a request: it is signed and sent, and its answer is judged. Blocks the thread. */
+/* One attempt at a request: it is signed and sent, and its answer is checked. Blocks the thread. */
 #pragma once
 
 #include "frontend/s3/s3_client.h"
@@ -12,7 +12,7 @@ struct s3_request {
     struct buf *answer;
     /* These become ERR_IO unless the caller asks for them. They have no reason. */
     bool reports_notfound, reports_limit;
-    /* Judges an answer with a status below 300. ERR_UNAVAILABLE asks for another attempt. */
+    /* Checks an answer with a status below 300. ERR_UNAVAILABLE asks for another attempt. */
     enum err (*check)(void *ctx, const struct http_response *response, struct buf *why);
     void *ctx;
 };
