@@ -1,0 +1,316 @@
+#include <filesystem>
+#include <fstream>
+
+#include "scripted_server.hh"
+
+extern "C" {
+#include "frontend/s3/s3_retry.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+}
+
+namespace
+{
+
+std::string page(const std::string &key, const std::string &token = "")
+{
+    return answer(200, "<ListBucketResult><Contents><Key>p q/" + key + "</Key><Size>1</Size></Contents><IsTruncated>" +
+                           (token.empty() ? "false" : "true") + "</IsTruncated><NextContinuationToken>" + token +
+                           "</NextContinuationToken></ListBucketResult>");
+}
+
+struct S3 : testing::Test {
+    ScriptedServer server;
+    std::string folder = testing::TempDir() + "pb_s3_XXXXXX";
+    bucket *b = nullptr;
+    buf why, object;
+    std::string listed;
+
+    void SetUp() override
+    {
+        ASSERT_NE(mkdtemp(folder.data()), nullptr);
+        buf_init(&why, 4096);
+        buf_init(&object, 10);
+        write("first");
+        ASSERT_EQ(open(60000), OK);
+    }
+    void TearDown() override
+    {
+        close();
+        buf_fini(&why);
+        buf_fini(&object);
+        std::filesystem::remove_all(folder);
+    }
+    /* Swaps a symbolic link, as Kubernetes does. */
+    void write(const std::string &id, const std::string &more = "")
+    {
+        std::ofstream(folder + "/v" + id)
+            << "[default]\naws_secret_access_key = SECRET\naws_session_token = SESSION\naws_access_key_id = " << id
+            << "\n"
+            << more;
+        std::filesystem::create_symlink("v" + id, folder + "/new");
+        std::filesystem::rename(folder + "/new", folder + "/file");
+    }
+    void close()
+    {
+        if (b != nullptr) {
+            b->close(b);
+        }
+        b = nullptr;
+    }
+    err open(uint64_t retry_ms, const std::string &scheme = "http")
+    {
+        const std::string url = scheme + "://127.0.0.1:" + std::to_string(server.port) + "/mail/p q",
+                          file = folder + "/file";
+        const s3_config cfg = {url.c_str(), file.c_str(), retry_ms};
+        close();
+        return s3_open(&cfg, &b, &why);
+    }
+    err get()
+    {
+        buf_reset(&why);
+        return b->get(b, "k", &object, &why);
+    }
+    err list()
+    {
+        const auto visit = [](void *ctx, const bucket_item *item) {
+            *static_cast<std::string *>(ctx) += item->key;
+            return strcmp(item->key, "stop") == 0 ? ERR_EXISTS : OK;
+        };
+        const bucket_listing listing = {"", true, visit, &listed};
+        listed.clear();
+        return b->list(b, &listing, &why);
+    }
+};
+
+TEST_F(S3, an_empty_object_has_a_length_and_a_signed_md5)
+{
+    write("second", "storage_class = STANDARD_IA");
+    server.says({answer(200)});
+    ASSERT_EQ(b->put(b, "a+b/c", slice_make(nullptr, 0), &why), OK);
+    for (const char *part :
+         {"PUT /mail/p%20q/a%2Bb/c ", "Content-Length: 0\r", "1B2M2Y8AsgTpgAmY7PhCfg==", "=content-md5;",
+          ";x-amz-security-token;x-amz-storage-class,", "UNSIGNED-PAYLOAD", "STANDARD_IA"}) {
+        EXPECT_PRED2(has, server.requests()[0], part);
+    }
+}
+
+TEST_F(S3, what_may_pass_is_sent_again)
+{
+    const std::string content = std::string(200000, 'a') + "z";
+    for (const std::string &failure :
+         {answer(408), answer(429), answer(502, std::string(300000, 'x')), refusal(400, "RequestTimeout"),
+          refusal(400, "BadDigest"), std::string("nonsense\n")}) {
+        server.says({failure, answer(200)});
+        EXPECT_EQ(b->put(b, "k", slice_of(content), &why), OK);
+        EXPECT_TRUE(has(server.requests().at(1), "\r\n\r\n" + content));
+    }
+    EXPECT_EQ(text_of(why), "");
+}
+
+TEST_F(S3, an_answer_that_is_cut_anywhere_is_no_object)
+{
+    const std::string whole = answer(200, "object");
+    server.says({whole.substr(0, whole.size() - 1) + HANG_UP, std::string("HTTP/1.1 200 X\r\n\r\nobj") + HANG_UP,
+                 whole + HANG_UP});
+    EXPECT_EQ(get(), OK);
+    EXPECT_EQ(text_of(object), "object");
+    ASSERT_EQ(open(0), OK);
+    for (size_t n = 0; n < whole.size(); n++) {
+        server.says({whole.substr(0, n) + HANG_UP});
+        EXPECT_EQ(get(), ERR_UNAVAILABLE) << n;
+    }
+}
+
+TEST_F(S3, retry_after_holds_within_the_time_for_retries)
+{
+    const uint64_t start_ms = clock_mono_ms(clock_system());
+    ASSERT_EQ(open(300), OK);
+    server.says({answer(503, "", "Retry-After: 18446744073709551615\r\n")});
+    EXPECT_EQ(get(), ERR_UNAVAILABLE);
+    EXPECT_GE(clock_mono_ms(clock_system()) - start_ms, 300u);
+    EXPECT_LE(server.requests().size(), 2u);
+}
+
+TEST_F(S3, refusals_are_final_and_explained)
+{
+    const struct {
+        std::string answer;
+        err e;
+        const char *reason;
+    } cases[] = {
+        {refusal(404, "NoSuchBucket"), ERR_IO, "/mail/p%20q/k: HTTP 404 NoSuchBucket"},
+        {refusal(403, "RequestTimeTooSkewed"), ERR_PERM, "clock"},
+        {refusal(403, "QuotaExceeded"), ERR_FULL, "quota"},
+        {answer(507), ERR_FULL, "full"},
+        {refusal(403, "InvalidObjectState"), ERR_IO, "restore"},
+        {refusal(400, "AuthorizationHeaderMalformed", "<Region>eu-1</Region>"), ERR_IO, "region is eu-1"},
+        {answer(301, "", "x-amz-bucket-region: eu-2\r\n"), ERR_IO, "region is eu-2"},
+        {refusal(403, "A", "<Message>\x1b[2J&#10;\x9b.</Message>"), ERR_PERM, "A: ?[2J??."},
+        {refusal(400, "InvalidToken", "<Message>bad: SESSION</Message>"), ERR_PERM, "InvalidToken (check"},
+        {answer(206, "part"), ERR_IO, "206"},
+    };
+    for (const auto &c : cases) {
+        server.says({c.answer, answer(200)});
+        EXPECT_EQ(get(), c.e);
+        EXPECT_PRED2(has, text_of(why), c.reason);
+    }
+}
+
+TEST_F(S3, only_no_such_key_means_a_missing_object)
+{
+    server.says({answer(200, "more than ten bytes"), refusal(404, "NoSuchKey")});
+    EXPECT_EQ(b->get(b, "k", &object, &why), ERR_LIMIT);
+    EXPECT_EQ(b->get(b, "k", &object, &why), ERR_NOTFOUND);
+    EXPECT_EQ(b->remove(b, "k", &why), OK);
+    EXPECT_EQ(text_of(why), "");
+    EXPECT_EQ(list(), ERR_IO);
+    for (const std::string &other : {answer(200, "<html/>"), refusal(404, "NoSuchBucket"), answer(404)}) {
+        server.says({other});
+        EXPECT_EQ(b->put(b, "k", slice_str("a"), &why), ERR_IO);
+        EXPECT_EQ(b->remove(b, "k", &why), ERR_IO);
+        EXPECT_EQ(list(), ERR_IO);
+    }
+    EXPECT_EQ(get(), ERR_IO);
+}
+
+TEST_F(S3, no_key_leads_out_of_the_prefix)
+{
+    server.says({answer(204)});
+    for (const char *key : {"", "/a", "a/../../b"}) {
+        EXPECT_EQ(b->remove(b, key, &why), ERR_IO);
+    }
+    EXPECT_EQ(server.connections(), 0u);
+}
+
+TEST_F(S3, a_listing_follows_tokens_and_shows_each_item_once)
+{
+    server.says({page("a", "+/="), answer(200, "<ListBucketResult>"), answer(200), page("", "2"), page("b")});
+    EXPECT_EQ(list(), OK);
+    EXPECT_EQ(listed, "ab");
+    EXPECT_PRED2(has, server.requests().at(3), "/mail?continuation-token=%2B%2F%3D&delimiter=%2F&list-type=2&");
+    server.says({page("stop", "1")});
+    EXPECT_EQ(list(), ERR_EXISTS);
+}
+
+TEST_F(S3, tokens_that_repeat_end_a_listing)
+{
+    for (int cycle : {1, 2, 5}) {
+        Strings pages = {page("a", "start")};
+        for (int i = 0; i < 20; i++) {
+            pages.push_back(page("a", std::to_string(i % cycle)));
+        }
+        pages.push_back(page("a"));
+        server.says(pages);
+        EXPECT_EQ(list(), ERR_IO);
+    }
+}
+
+TEST_F(S3, a_refusal_is_retried_if_the_file_has_changed)
+{
+    ASSERT_EQ(open(0), OK);
+    server.says({answer(403), answer(200)}, [this](size_t) { write("second"); });
+    EXPECT_EQ(get(), OK);
+    EXPECT_PRED2(has, server.requests().at(1), "=second/");
+    server.says({answer(403)}, [this](size_t n) { write(std::to_string(n)); });
+    EXPECT_EQ(get(), ERR_PERM);
+}
+
+TEST_F(S3, an_expired_token_waits_a_while_for_a_new_one)
+{
+    const std::string expired = refusal(400, "ExpiredToken");
+    server.says({expired, expired, answer(200), expired}, [this](size_t n) { write(n < 2 ? "first" : "second"); });
+    EXPECT_EQ(get(), OK);
+    EXPECT_PRED2(has, server.requests().at(2), "=second/");
+    ASSERT_EQ(open(50), OK);
+    EXPECT_EQ(get(), ERR_PERM);
+}
+
+TEST_F(S3, a_half_written_file_ends_no_request)
+{
+    write("");
+    server.says({answer(200)});
+    EXPECT_EQ(get(), OK);
+    EXPECT_PRED2(has, server.requests().at(0), "=first/");
+    write("sec");
+    server.says({answer(403), answer(403), answer(200)}, [this](size_t n) { write(n < 2 ? "sec" : "second"); });
+    EXPECT_EQ(get(), OK);
+}
+
+TEST_F(S3, a_bad_file_is_refused_at_the_start)
+{
+    write("a", "ca_bundle = " + folder + "/none");
+    EXPECT_EQ(open(0, "https"), ERR_INVAL);
+    write("b", "addressing_style = virtual");
+    EXPECT_EQ(open(0), ERR_INVAL);
+    std::filesystem::remove(folder + "/file");
+    EXPECT_EQ(open(0), ERR_INVAL);
+    for (const char *reason : {"/none cannot be read", "needs a host name", "/file: No such file"}) {
+        EXPECT_PRED2(has, text_of(why), reason);
+    }
+}
+
+TEST_F(S3, the_virtual_style_has_the_bucket_in_the_host)
+{
+    write("a", "addressing_style = virtual");
+    const std::string url = "http://s3.test:" + std::to_string(server.port) + "/mail", file = folder + "/file";
+    const s3_config cfg = {url.c_str(), file.c_str(), 0};
+    SCOPED(s3_client_fini) s3_client client = {};
+    ASSERT_EQ(s3_client_init(&client, &cfg, &why), OK);
+    EXPECT_STREQ(client.session->host, "mail.s3.test");
+    strcpy(client.session->host, "127.0.0.1"); /* in the place of DNS */
+    server.says({answer(403)});
+    for (const char *query : {"", "a=b"}) {
+        const s3_request r = {"GET", "k", slice_str(query), {}, {}, &object};
+        EXPECT_EQ(s3_retry(&client, &r, &why), ERR_PERM);
+    }
+    EXPECT_PRED2(has, server.requests().at(0), "GET /k HTTP/1.1\r\nHost: mail.s3.test:");
+    EXPECT_PRED2(has, server.requests().at(1), "GET /?a=b ");
+}
+
+TEST_F(S3, many_threads_share_a_bucket_while_its_file_changes)
+{
+    server.says({answer(204)}, [this](size_t n) { write(std::to_string(n / 50)); });
+    std::vector<std::thread> threads(64);
+    for (std::thread &t : threads) {
+        t = std::thread([this] {
+            SCOPED_BUF(reason, 1000);
+            for (int i = 0; i < 3; i++) {
+                EXPECT_EQ(b->remove(b, "k", &reason), OK);
+            }
+        });
+    }
+    for (std::thread &t : threads) {
+        t.join();
+    }
+}
+
+TEST_F(S3, any_allocation_may_fail)
+{
+    const struct {
+        std::string answer;
+        std::function<err()> run;
+        err result;
+    } operations[] = {
+        {answer(200), [this] { return b->put(b, "k", slice_str("a"), &why); }, OK},
+        {page("a"), [this] { return list(); }, OK},
+        {refusal(400, "No"), [this] { return get(); }, ERR_IO},
+    };
+    for (const auto &operation : operations) {
+        server.says({operation.answer});
+        bool fired = true;
+        for (uint64_t n = 1; fired && n < 1000; n++) {
+            mem_fail_nth(n);
+            err e = open(60000);
+            if (e == OK) {
+                e = operation.run();
+            }
+            fired = mem_fail_fired();
+            mem_fail_nth(0);
+            EXPECT_TRUE(e == operation.result || (fired && e == ERR_NOMEM)) << n << " " << err_name(e);
+        }
+        EXPECT_FALSE(fired);
+    }
+}
+
+} // namespace
