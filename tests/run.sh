@@ -131,6 +131,7 @@ prepare_labels() {
     phase "unpack 389" python3 tests/support/dirsrv.py
     phase "unpack Courier" python3 tests/support/courier.py
     phase "unpack Dovecot" python3 tests/support/dovecot.py
+    phase "install S3 engines" python3 tests/support/s3_engines.py
     phase "build release of ldap" build_release pillarbox-ldap
     phase "install release tools" ./deploy/scripts/install_deps.sh release
     phase "build tsan" build_tsan
