@@ -11,7 +11,8 @@ if(check_sources)
   pb_library(pb_storage_check DIRS storage/check LINK pb_storage)
 endif()
 # Backups: their files and restore. A node does not carry it either.
-pb_library(pb_backup DIRS storage/backup storage/backup/take storage/backup/restore LINK pb_storage PkgConfig::ZSTD)
+pb_library(pb_backup DIRS storage/backup storage/backup/take storage/backup/restore storage/backup/encrypted
+  LINK pb_storage pb_encryption PkgConfig::ZSTD)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/node/CMakeLists.txt)
   add_subdirectory(node)
 endif()

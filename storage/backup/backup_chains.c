@@ -11,7 +11,6 @@
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
-#include "storage/backup/backup_verify.h"
 
 #define NAME_FORMAT "%Y%m%dT%H%M%SZ"
 #define NAME_BYTES 32
@@ -50,6 +49,11 @@ bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out
     return slice_eq_str(timestamp, again);
 }
 
+void backup_chain_prefix(uint64_t began_s, struct backup_objects *io)
+{
+    calendar_format((int64_t)began_s, NAME_FORMAT "/", io->prefix, sizeof(io->prefix));
+}
+
 static const char *path_make(const char *folder, uint64_t began_s, const char *suffix, char out[BACKUP_PATH_BYTES_MAX])
 {
     char name[NAME_BYTES];
@@ -77,8 +81,29 @@ static int newest_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
+struct chain_names {
+    const char *suffix;
+    struct backup_chains *found;
+    struct buf *why;
+};
+
+static enum err chain_name_add(void *ctx, const struct bucket_item *item)
+{
+    const struct chain_names *x = ctx;
+    uint64_t began_s;
+    if (!backup_chain_name_parse(item->key, x->suffix, &began_s)) {
+        return OK;
+    }
+    if (x->found->n == BACKUP_CHAINS_MAX) {
+        return EXPLAIN(x->why, ERR_LIMIT, "%s: has more than %d chains", x->found->folder, BACKUP_CHAINS_MAX);
+    }
+    x->found->began_s[x->found->n++] = began_s;
+    return OK;
+}
+
 static enum err names_list(const char *folder, const char *suffix, struct backup_chains *out, struct buf *why)
 {
+    struct chain_names names = {.suffix = suffix, .found = out, .why = why};
     SCOPED(dir_close) DIR *d = opendir(folder);
     if (d == NULL) {
         return explain_errno(why, folder);
@@ -86,14 +111,7 @@ static enum err names_list(const char *folder, const char *suffix, struct backup
     out->folder = folder;
     out->n = 0;
     for (const struct dirent *it = readdir(d); it != NULL; it = readdir(d)) {
-        uint64_t began_s;
-        if (!backup_chain_name_parse(it->d_name, suffix, &began_s)) {
-            continue;
-        }
-        if (out->n == BACKUP_CHAINS_MAX) {
-            return EXPLAIN(why, ERR_LIMIT, "%s: has more than %d chains", folder, BACKUP_CHAINS_MAX);
-        }
-        out->began_s[out->n++] = began_s;
+        TRY(chain_name_add(&names, &(struct bucket_item){.key = it->d_name}));
     }
     qsort(out->began_s, out->n, sizeof(out->began_s[0]), newest_first);
     return OK;
@@ -102,6 +120,17 @@ static enum err names_list(const char *folder, const char *suffix, struct backup
 enum err backup_chains_list(const char *folder, struct backup_chains *out, struct buf *why)
 {
     return names_list(folder, "", out, why);
+}
+
+enum err backup_chains_list_bucket(struct bucket *b, const char *url, struct backup_chains *out, struct buf *why)
+{
+    struct chain_names names = {.suffix = "/", .found = out, .why = why};
+    const struct bucket_listing listing = {.prefix = "", .shallow = true, .visit = chain_name_add, .ctx = &names};
+    out->folder = url;
+    out->n = 0;
+    TRY(b->list(b, &listing, why));
+    qsort(out->began_s, out->n, sizeof(out->began_s[0]), newest_first);
+    return OK;
 }
 
 /* --- deleting --- */
@@ -169,15 +198,4 @@ enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *wh
     SCOPED(backup_set_fini) struct backup_set set = {0};
     TRY(backup_dir_load(backup_chain_path(folder, began_s, path), &set, why));
     return files_delete(path, &set, why);
-}
-
-enum err backup_chain_verify(const char *folder, uint64_t began_s, uint64_t *out_broken, struct buf *why)
-{
-    struct backup_verified verified = {0};
-    char path[BACKUP_PATH_BYTES_MAX];
-    SCOPED(backup_set_fini) struct backup_set set = {0};
-    TRY(backup_dir_load(backup_chain_path(folder, began_s, path), &set, why));
-    TRY(backup_verify_from(path, &set, 0, &verified, why));
-    *out_broken = verified.broken;
-    return OK;
 }

@@ -14,7 +14,6 @@
 #include "proto/base/scope.h"
 
 #define MANIFEST "manifest"
-#define MANIFEST_FRESH "manifest.new"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
 {
@@ -27,6 +26,12 @@ static enum err error_of(int number)
         return ERR_FULL;
     }
     return ERR_IO;
+}
+
+enum err backup_io_explain(const char *path, struct buf *why)
+{
+    const int number = errno;
+    return explain(why, error_of(number), path, strerror(number));
 }
 
 static enum err path_join(const char *dir, const char *name, char out[BACKUP_PATH_BYTES_MAX], struct buf *why)
@@ -75,7 +80,7 @@ enum err backup_io_create(const char *dir, const char *name, int *out_fd, struct
     TRY(path_join(dir, name, path, why));
     *out_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (*out_fd < 0) {
-        return explain(why, error_of(errno), path, strerror(errno));
+        return backup_io_explain(path, why);
     }
     return OK;
 }
@@ -132,30 +137,39 @@ enum err backup_dir_load(const char *dir, struct backup_set *s, struct buf *why)
     return backup_set_parse(path, buf_slice(&text), s, why);
 }
 
-static enum err manifest_write(const char *dir, const struct backup_set *s, struct buf *why)
+static enum err fd_write_and_close(int fd, struct slice bytes)
 {
-    int fd;
-    SCOPED_BUF(text, BACKUP_MANIFEST_BYTES_MAX);
-    TRY(backup_set_print(s, &text));
-    TRY(backup_io_create(dir, MANIFEST_FRESH, &fd, why));
-    enum err wrote = backup_fd_write(&fd, buf_slice(&text));
+    enum err wrote = backup_fd_write(&fd, bytes);
     enum err closed = backup_io_done(fd);
     TRY(wrote);
     return closed;
 }
 
-enum err backup_dir_save(const char *dir, const struct backup_set *s, struct buf *why)
+enum err backup_io_replace(const char *dir, const char *name, struct slice bytes, struct buf *why)
 {
-    char fresh[BACKUP_PATH_BYTES_MAX];
     char path[BACKUP_PATH_BYTES_MAX];
-    TRY(path_join(dir, MANIFEST_FRESH, fresh, why));
-    TRY(path_join(dir, MANIFEST, path, why));
-    TRY(backup_io_dir_sync(dir, why));
-    TRY(manifest_write(dir, s, why));
+    char fresh[BACKUP_PATH_BYTES_MAX + sizeof(".new")];
+    int fd;
+    TRY(path_join(dir, name, path, why));
+    snprintf(fresh, sizeof(fresh), "%s.new", path);
+    TRY(backup_io_create(dir, fresh + strlen(dir) + 1, &fd, why));
+    const enum err e = fd_write_and_close(fd, bytes);
+    if (e != OK) {
+        (void)unlink(fresh);
+        return explain(why, e, path, err_text(e));
+    }
     if (rename(fresh, path) != 0) {
-        return explain(why, ERR_IO, path, strerror(errno));
+        return backup_io_explain(path, why);
     }
     return backup_io_dir_sync(dir, why);
+}
+
+enum err backup_dir_save(const char *dir, const struct backup_set *s, struct buf *why)
+{
+    SCOPED_BUF(text, BACKUP_MANIFEST_BYTES_MAX);
+    TRY(backup_set_print(s, &text));
+    TRY(backup_io_dir_sync(dir, why));
+    return backup_io_replace(dir, MANIFEST, buf_slice(&text), why);
 }
 
 static bool name_fits(const char *name, const char *const *patterns)
@@ -194,7 +208,7 @@ enum err backup_dir_make(const char *dir, struct buf *why)
         return OK;
     }
     if (errno != EEXIST) {
-        return explain(why, error_of(errno), dir, strerror(errno));
+        return backup_io_explain(dir, why);
     }
     return backup_dir_check_empty(dir, NULL, why);
 }

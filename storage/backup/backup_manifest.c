@@ -6,14 +6,9 @@
 
 #define VERSION_LINE "pillarbox-backup"
 
-static const char *kind_name(enum backup_kind kind)
-{
-    return kind == BACKUP_FULL ? "base" : "log";
-}
-
 static enum err print_file(const struct backup_entry *f, struct buf *out)
 {
-    TRY(buf_printf(out, "file %s %s %u %llu %llu %llu %llu %llu %u", f->name, kind_name(f->kind), f->shard.v,
+    TRY(buf_printf(out, "file %s %s %u %llu %llu %llu %llu %llu %u", f->name, backup_kind_name(f->kind), f->shard.v,
                    (unsigned long long)f->first, (unsigned long long)f->index, (unsigned long long)f->term,
                    (unsigned long long)f->wall_ms, (unsigned long long)f->bytes, f->crc));
     if (f->left_out > 0) {
@@ -85,14 +80,8 @@ static bool number(struct slice *line, uint64_t max, uint64_t *out)
 
 static bool parse_name(struct slice w, char out[BACKUP_NAME_BYTES_MAX + 1])
 {
-    if (w.n == 0 || w.n > BACKUP_NAME_BYTES_MAX || w.p[0] == '.') {
+    if (!backup_name_is_valid(w)) {
         return false;
-    }
-    for (size_t i = 0; i < w.n; i++) {
-        uint8_t c = w.p[i];
-        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c == '-' || c == '.')) {
-            return false;
-        }
     }
     memcpy(out, w.p, w.n);
     out[w.n] = '\0';
@@ -101,12 +90,12 @@ static bool parse_name(struct slice w, char out[BACKUP_NAME_BYTES_MAX + 1])
 
 static bool parse_kind(struct slice w, enum backup_kind *out)
 {
-    if (slice_eq_str(w, kind_name(BACKUP_FULL))) {
+    if (slice_eq_str(w, backup_kind_name(BACKUP_FULL))) {
         *out = BACKUP_FULL;
         return true;
     }
     *out = BACKUP_LOG;
-    return slice_eq_str(w, kind_name(BACKUP_LOG));
+    return slice_eq_str(w, backup_kind_name(BACKUP_LOG));
 }
 
 static bool parse_fields(struct slice line, uint32_t shards, struct backup_entry *f)
@@ -135,8 +124,7 @@ static enum err parse_file(struct parsing *p, struct slice line, struct backup_s
     if (!parse_fields(line, s->shards, &f)) {
         return damaged(p, "not what a file line looks like");
     }
-    const struct backup_entry *before = backup_set_tip(s, f.shard);
-    if (f.kind == BACKUP_LOG && (before == NULL || f.first != before->index + 1)) {
+    if (!backup_entry_continues(&f, backup_set_tip(s, f.shard))) {
         return damaged(p, "a log that does not go on where the one before ends");
     }
     return backup_set_add(s, &f);

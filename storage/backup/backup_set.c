@@ -13,6 +13,14 @@ void backup_set_init(struct backup_set *s)
     memset(s, 0, sizeof(*s));
 }
 
+enum err backup_set_init_like(struct backup_set *s, const struct backup_set *other)
+{
+    *s = (struct backup_set){
+        .cluster = other->cluster, .shards = other->shards, .unsure = other->unsure, .objects = other->objects};
+    buf_init(&s->lacks, BACKUP_MANIFEST_BYTES_MAX);
+    return buf_append_slice(&s->lacks, buf_slice(&other->lacks));
+}
+
 void backup_set_fini(struct backup_set *s)
 {
     buf_fini(&s->lacks);
@@ -75,15 +83,38 @@ const struct backup_entry *backup_set_tip(const struct backup_set *s, struct sha
     return file_at(s, s->tips[shard.v]);
 }
 
-static const struct backup_entry *file_before(const struct backup_set *s, const struct backup_entry *f)
+const struct backup_entry *backup_set_before(const struct backup_set *s, const struct backup_entry *f)
 {
     return file_at(s, s->before[f - s->files]);
+}
+
+uint64_t backup_set_reach_ms(const struct backup_set *s)
+{
+    uint64_t reach_ms = UINT64_MAX;
+    for (struct shard_id shard = {0}; shard.v <= s->shards; shard.v++) {
+        const struct backup_entry *tip = backup_set_tip(s, shard);
+        if (tip != NULL) {
+            reach_ms = u64_min(reach_ms, tip->wall_ms);
+        }
+    }
+    return reach_ms;
+}
+
+bool backup_name_is_valid(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++) {
+        const uint8_t c = name.p[i];
+        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c == '-' || (c == '.' && i > 0))) {
+            return false;
+        }
+    }
+    return name.n > 0 && name.n <= BACKUP_NAME_BYTES_MAX;
 }
 
 void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
                      char out[BACKUP_NAME_BYTES_MAX + 1])
 {
-    snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, kind == BACKUP_FULL ? "base" : "log");
+    snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, backup_kind_name(kind));
 }
 
 bool backup_set_name_is_later(const struct backup_set *s, const char *name)
@@ -110,7 +141,7 @@ uint32_t backup_set_first_shards(const struct backup_set *s)
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard)
 {
     uint64_t max = 0;
-    for (const struct backup_entry *f = backup_set_tip(s, shard); f != NULL; f = file_before(s, f)) {
+    for (const struct backup_entry *f = backup_set_tip(s, shard); f != NULL; f = backup_set_before(s, f)) {
         max = u64_max(max, f->index);
     }
     return max;
@@ -129,7 +160,7 @@ static enum err explain_unreached(const struct backup_set *s, const struct backu
     const struct backup_entry *later = NULL;
     char begin[BACKUP_TIME_BYTES];
     char end[BACKUP_TIME_BYTES];
-    for (const struct backup_entry *f = backup_set_tip(s, reached->shard); f != reached; f = file_before(s, f)) {
+    for (const struct backup_entry *f = backup_set_tip(s, reached->shard); f != reached; f = backup_set_before(s, f)) {
         later = f;
     }
     if (later == NULL) {
@@ -154,7 +185,7 @@ static void find_full(const struct backup_set *s, const struct backup_entry *tip
                       struct backup_plan *p, const struct backup_entry **out_last)
 {
     size_t logs = 0;
-    for (const struct backup_entry *f = tip; f != NULL; f = file_before(s, f)) {
+    for (const struct backup_entry *f = tip; f != NULL; f = backup_set_before(s, f)) {
         if (f->kind != BACKUP_FULL) {
             logs++;
             continue;
@@ -165,7 +196,7 @@ static void find_full(const struct backup_set *s, const struct backup_entry *tip
             return;
         }
         logs = 0;
-        tip = file_before(s, f);
+        tip = backup_set_before(s, f);
     }
 }
 
@@ -183,7 +214,7 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     }
     p.logs = mem_calloc(p.n_all + 1, sizeof(const struct backup_entry *));
     TRY_ALLOC(p.logs);
-    for (size_t i = p.n_all; i > 0; i--, f = file_before(s, f)) {
+    for (size_t i = p.n_all; i > 0; i--, f = backup_set_before(s, f)) {
         p.logs[i - 1] = f;
     }
     const struct backup_entry *tip = p.full;

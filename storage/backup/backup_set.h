@@ -20,10 +20,12 @@
  * The version is 1 higher if the last run may lack or double a handoff, and 2 higher if a full backup lacks rows. So a
  * program that could not warn of that refuses the backup.
  *
- * Only one process may use a directory at a time (backup_dir_lock). */
+ * Only one process may use a directory at a time (backup_dir_lock).
+ *
+ * An encrypted backup has the same set of files, but keeps them and its manifests as objects (encrypted/README.md). */
 #pragma once
 
-#include "storage/backup/backup_file.h"
+#include "storage/backup/backup_objects.h"
 
 #define BACKUP_MANIFEST_VERSION 1
 #define BACKUP_MANIFEST_PLUS_UNSURE 1
@@ -46,6 +48,35 @@ struct backup_entry {
     uint64_t bytes;
     uint32_t crc;
     uint64_t left_out; /* damaged rows that a full backup lacks */
+    /* Only an encrypted backup keeps these. */
+    uint64_t raw_bytes;
+    bool may_merge;
+};
+
+/* An encrypted backup only lists a log without entries, and gives it no name. */
+static inline bool backup_entry_is_stored(const struct backup_entry *f)
+{
+    return f->name[0] != '\0';
+}
+
+/* before: the shard's file before it, or NULL. */
+static inline bool backup_entry_continues(const struct backup_entry *f, const struct backup_entry *before)
+{
+    return f->kind == BACKUP_FULL || (before != NULL && f->first == before->index + 1);
+}
+
+static inline const char *backup_kind_name(enum backup_kind kind)
+{
+    return kind == BACKUP_FULL ? "base" : "log";
+}
+
+/* Whether a file may have this name. */
+bool backup_name_is_valid(struct slice name);
+
+/* Is told of the bytes of rows and entries that are written to files, or read from them. Any thread. */
+struct backup_progress {
+    void (*add)(void *ctx, uint64_t bytes); /* may be NULL */
+    void *ctx;
 };
 
 struct backup_set {
@@ -59,9 +90,26 @@ struct backup_set {
     /* Places in `files`, counted from 1; 0: none. */
     uint32_t *tips;   /* by shard: its last file */
     uint32_t *before; /* by file: the one before it of the same shard */
+
+    struct backup_objects objects; /* where the files are; without a bucket they lie in a directory */
+    struct backup_progress progress;
 };
 
+static inline bool backup_set_is_encrypted(const struct backup_set *s)
+{
+    return s->objects.bucket != NULL;
+}
+
+static inline void backup_set_progress(const struct backup_set *s, uint64_t bytes)
+{
+    if (s->progress.add != NULL) {
+        s->progress.add(s->progress.ctx, bytes);
+    }
+}
+
 void backup_set_init(struct backup_set *s);
+/* With all that the other one has, but for its files and its progress. ERR_NOMEM. */
+MUST_CHECK enum err backup_set_init_like(struct backup_set *s, const struct backup_set *other);
 void backup_set_fini(struct backup_set *s);
 /* ERR_NOMEM; ERR_INVAL: no cluster has such a shard. */
 MUST_CHECK enum err backup_set_add(struct backup_set *s, const struct backup_entry *f);
@@ -72,6 +120,10 @@ MUST_CHECK enum err backup_set_parse(const char *name, struct slice text, struct
 
 /* The shard's last file; NULL: it has none. */
 const struct backup_entry *backup_set_tip(const struct backup_set *s, struct shard_id shard);
+/* The file of the same shard before one of the set; NULL: it is the first. */
+const struct backup_entry *backup_set_before(const struct backup_set *s, const struct backup_entry *f);
+/* The time up to which all shards that have files are saved. */
+uint64_t backup_set_reach_ms(const struct backup_set *s);
 /* A name that the set does not have. */
 void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
                      char out[BACKUP_NAME_BYTES_MAX + 1]);

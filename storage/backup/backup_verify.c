@@ -86,6 +86,9 @@ enum err backup_verify_file(const char *dir, const struct backup_set *set, const
 {
     struct backup_source s;
     struct verified v = {.file = file};
+    if (!backup_entry_is_stored(file)) {
+        return OK;
+    }
     TRY(backup_source_open(dir, set, file, &s, why));
     if (file->kind == BACKUP_LOG) {
         v.index = file->first - 1;

@@ -7,6 +7,7 @@
 #include "replication/offline/load.h"
 #include "storage/apply/context/staging.h"
 #include "storage/apply/restoring_settle.h"
+#include "storage/backup/backup_io.h"
 #include "storage/backup/backup_numbers.h"
 #include "storage/backup/restore/backup_cuts.h"
 #include "storage/backup/restore/backup_relevance.h"
@@ -301,9 +302,14 @@ enum err backup_account_fill(const struct backup_account_config *cfg, struct bac
     SCOPED_BUF(quiet, 8192);
     bool *searched = mem_calloc(cfg->set->shards + 1, sizeof(*searched));
     TRY_ALLOC(searched);
-    const bool refused = backup_cuts_find(&in, &cuts, &quiet) == ERR_INVAL;
+    enum err e = backup_cuts_find(&in, &cuts, &quiet);
+    const bool refused = e == ERR_INVAL;
     in.cuts = cuts;
-    enum err e = shards_search(cfg, &in, io, searched, why);
+    if (backup_error_is_outage(e)) {
+        (void)!buf_append_slice(why, buf_slice(&quiet)); /* the error says enough without it */
+    } else {
+        e = shards_search(cfg, &in, io, searched, why);
+    }
     mem_free(searched);
     mem_free(cuts);
     if (e == ERR_NOTFOUND && refused && why->len == 0) {

@@ -8,6 +8,7 @@
 #include "replication/offline/load.h"
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/delivery/handoff_receipt.h"
+#include "storage/backup/backup_io.h"
 
 #define RECORD_KEY_BYTES 32 /* table, account, table, bucket, request id, piece */
 #define RECORD_ID_AT 14
@@ -112,7 +113,7 @@ static enum err log_read(struct search *x, const struct backup_entry *log, bool 
     const struct backup_span *span = &x->out->spans[x->shard];
     SCOPED_BUF(quiet, 8192);
     enum err e = backup_input_read_file(x->in, log, &v, &quiet);
-    if (e == ERR_NOMEM || (e != OK && is_needed && span->most <= span->by_time)) {
+    if (backup_error_is_outage(e) || (e != OK && is_needed && span->most <= span->by_time)) {
         TRY(buf_append_slice(why, buf_slice(&quiet)));
         return e;
     }

@@ -88,6 +88,9 @@ static enum err blocks_visit(struct reading *x)
 
 static enum err file_visit(struct reading *x, const struct backup_entry *f)
 {
+    if (!backup_entry_is_stored(f)) {
+        return OK;
+    }
     TRY(backup_source_open(x->in->dir, x->in->set, f, &x->source, x->why));
     enum err e = blocks_visit(x);
     backup_source_close(&x->source);
@@ -142,11 +145,11 @@ enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     uint64_t sum;
     TRY(backup_set_plan(in->set, shard, in->until_ms, &plan, why));
-    TRY(backup_source_raw_bytes(in->dir, plan.full, &sum, why));
+    TRY(backup_source_raw_bytes(in->dir, in->set, plan.full, &sum, why));
     for (size_t i = 0, n = logs_needed(in, &plan); i < n; i++) {
         uint64_t bytes = 0;
         if (plan.logs[i]->index >= plan.logs[i]->first) {
-            TRY(backup_source_raw_bytes(in->dir, plan.logs[i], &bytes, why));
+            TRY(backup_source_raw_bytes(in->dir, in->set, plan.logs[i], &bytes, why));
         }
         sum += bytes;
     }

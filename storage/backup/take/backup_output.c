@@ -25,14 +25,42 @@ static struct backup_head file_head_of(const struct backup_set *set, enum backup
                                 .wall_ms = clock_wall_ms(clock_system())};
 }
 
-static void file_remove(const struct backup_output *o)
+static void file_remove(struct backup_output *o)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    if (o->pull->run->cfg->dir != NULL) {
+    if (backup_set_is_encrypted(o->pull->run->cfg->set)) {
+        backup_parts_fini(&o->parts);
+    } else if (o->pull->run->cfg->dir != NULL) {
         (void)close(o->fd);
         snprintf(path, sizeof(path), "%s/%s", o->pull->run->cfg->dir, o->entry.name);
         (void)unlink(path);
     }
+}
+
+static enum err output_create(struct backup_output *o)
+{
+    struct backup_run *r = o->pull->run;
+    if (backup_set_is_encrypted(r->cfg->set)) {
+        backup_parts_name(&r->cfg->set->objects, &o->entry);
+        backup_parts_init(&o->parts, &r->cfg->set->objects, &o->entry, o->pull->why);
+        return OK;
+    }
+    pthread_mutex_lock(&r->lock);
+    backup_set_name(r->cfg->set, o->entry.kind, o->entry.shard, o->entry.name);
+    pthread_mutex_unlock(&r->lock);
+    if (r->cfg->dir == NULL) {
+        return OK;
+    }
+    return backup_io_create(r->cfg->dir, o->entry.name, &o->fd, o->pull->why);
+}
+
+static enum err output_write(void *ctx, struct slice bytes)
+{
+    struct backup_output *o = ctx;
+    if (backup_set_is_encrypted(o->pull->run->cfg->set)) {
+        return backup_parts_write(&o->parts, bytes);
+    }
+    return backup_fd_write(&o->fd, bytes);
 }
 
 enum err backup_output_open(const struct backup_pull *p, const struct backup_entry *after, struct backup_output *out)
@@ -49,13 +77,8 @@ enum err backup_output_open(const struct backup_pull *p, const struct backup_ent
     out->entry.kind = head.kind;
     out->entry.shard = head.shard;
     out->entry.first = head.first;
-    pthread_mutex_lock(&p->run->lock);
-    backup_set_name(cfg->set, head.kind, head.shard, out->entry.name);
-    pthread_mutex_unlock(&p->run->lock);
-    if (cfg->dir != NULL) {
-        TRY(backup_io_create(cfg->dir, out->entry.name, &out->fd, p->why));
-    }
-    enum err e = backup_writer_open(&head, backup_fd_write, &out->fd, &out->writer);
+    TRY(output_create(out));
+    enum err e = backup_writer_open(&head, output_write, out, &out->writer);
     if (e != OK) {
         file_remove(out);
     }
@@ -65,7 +88,8 @@ enum err backup_output_open(const struct backup_pull *p, const struct backup_ent
 enum err backup_output_add(struct backup_output *o, struct slice records, uint64_t n)
 {
     o->records += n;
-    o->raw_bytes += records.n;
+    o->entry.raw_bytes += records.n;
+    backup_set_progress(o->pull->run->cfg->set, records.n);
     return backup_pull_explain(o->pull, o->entry.name, backup_writer_add(o->writer, records));
 }
 
@@ -78,6 +102,20 @@ void backup_output_drop(struct backup_output *o)
     }
 }
 
+/* A log without entries only says that its shard was idle, and the manifest can say that alone. */
+static enum err parts_close(struct backup_output *o)
+{
+    enum err e = OK;
+    if (o->entry.kind == BACKUP_LOG && o->records == 0) {
+        o->entry.name[0] = '\0';
+        o->entry.bytes = o->entry.crc = 0;
+    } else {
+        e = backup_parts_end(&o->parts);
+    }
+    backup_parts_fini(&o->parts);
+    return e;
+}
+
 static enum err output_close(struct backup_output *o, const struct backup_end *end)
 {
     TRY(backup_writer_end(o->writer, end));
@@ -88,6 +126,9 @@ static enum err output_close(struct backup_output *o, const struct backup_end *e
     o->entry.crc = backup_writer_crc(o->writer);
     backup_writer_free(o->writer);
     o->writer = NULL;
+    if (backup_set_is_encrypted(o->pull->run->cfg->set)) {
+        return parts_close(o);
+    }
     if (o->pull->run->cfg->dir == NULL) {
         return OK;
     }
@@ -101,8 +142,8 @@ enum err backup_output_end(struct backup_output *o, uint64_t index, uint64_t ter
     TRY(backup_pull_explain(o->pull, o->entry.name, output_close(o, &end)));
     pthread_mutex_lock(&r->lock);
     r->taken.full_backups += o->entry.kind == BACKUP_FULL;
-    r->taken.logs += o->entry.kind == BACKUP_LOG;
-    r->taken.raw_bytes += o->raw_bytes;
+    r->taken.logs += o->entry.kind == BACKUP_LOG && backup_entry_is_stored(&o->entry);
+    r->taken.raw_bytes += o->entry.raw_bytes;
     r->taken.stored_bytes += o->entry.bytes;
     enum err e = backup_set_add(r->cfg->set, &o->entry);
     pthread_mutex_unlock(&r->lock);

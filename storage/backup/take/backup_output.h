@@ -7,9 +7,9 @@ struct backup_output {
     const struct backup_pull *pull;
     struct backup_writer *writer; /* NULL: the file is not open */
     int fd;
+    struct backup_parts parts; /* in its place, if the set is encrypted */
     struct backup_entry entry;
     uint64_t records;
-    uint64_t raw_bytes;
 };
 
 /* after: the file that a log continues; NULL for a full backup. */
@@ -18,7 +18,8 @@ MUST_CHECK enum err backup_output_open(const struct backup_pull *p, const struct
 MUST_CHECK enum err backup_output_add(struct backup_output *o, struct slice records, uint64_t n);
 /* Completes the file and adds it to the set, whose manifest is written later. */
 MUST_CHECK enum err backup_output_end(struct backup_output *o, uint64_t index, uint64_t term, uint64_t wall_ms);
-/* Deletes a file that is open. In a stream nothing can be taken back: it has to end without its manifest. */
+/* Deletes a file that is open. In a stream nothing can be taken back: it has to end without its manifest. Objects that
+ * are stored already go with their backup. */
 void backup_output_drop(struct backup_output *o);
 
 /* Names the shard and the error, unless a reason is given already. */

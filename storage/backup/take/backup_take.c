@@ -18,6 +18,7 @@ struct taking {
     uint64_t absent_ms;             /* until then the cluster had no more shards than the backup knew */
     struct backup_numbers left;     /* the accounts whose arrivals this round looks for */
     struct backup_numbers handoffs; /* and the steps of handoffs */
+    bool checkpoint_failed;         /* the run is ending, so other threads try none; under the run's lock */
     enum err *gaps;                 /* by shard: why it needs a full backup; OK: it does not */
 };
 
@@ -108,6 +109,24 @@ static enum err step_full(const struct backup_connection *l, struct shard_id sha
     struct taking *t = user;
     const struct backup_pull p = {.run = &t->run, .connection = l, .shard = shard, .why = why};
     return full_after_gap(&p, t->gaps[shard.v]);
+}
+
+static enum err step_first_full(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_take_config *cfg = t->run.cfg;
+    TRY(step_full(l, shard, user, why));
+    if (cfg->incremental || cfg->checkpoint == NULL) {
+        return OK;
+    }
+    enum err e = OK;
+    pthread_mutex_lock(&t->run.lock);
+    if (!t->checkpoint_failed) {
+        e = cfg->checkpoint(cfg->ctx, why);
+        t->checkpoint_failed = e != OK;
+    }
+    pthread_mutex_unlock(&t->run.lock);
+    return e;
 }
 
 /* e: what became of the log. Whether a gap needs a new full backup is decided later. */
@@ -216,7 +235,7 @@ static enum err shards_step(struct taking *t, uint32_t first, backup_step step)
 static enum err shards_take(struct taking *t, uint32_t first)
 {
     TRY(shards_step(t, first, step_first));
-    return shards_step(t, first, step_full);
+    return shards_step(t, first, step_first_full);
 }
 
 /* A backup of some shards without the directory is no cluster's, and gets only what was asked for. */
@@ -382,15 +401,10 @@ static enum err shards_catch_up(struct taking *t)
 static void times_find(struct taking *t)
 {
     const struct backup_set *set = t->run.cfg->set;
-    uint64_t oldest_ms = t->run.cfg->wall_ms;
-    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
-        const struct backup_entry *tip = backup_set_tip(set, shard);
-        if (tip != NULL) {
-            oldest_ms = u64_min(oldest_ms, tip->wall_ms);
-        }
-        if (tip != NULL && shard.v == directory.v) {
-            t->absent_ms = tip->wall_ms;
-        }
+    const struct backup_entry *tip = backup_set_tip(set, directory);
+    const uint64_t oldest_ms = u64_min(t->run.cfg->wall_ms, backup_set_reach_ms(set));
+    if (tip != NULL) {
+        t->absent_ms = tip->wall_ms;
     }
     t->run.recent_ms = u64_minus(oldest_ms, BACKUP_CLOCKS_MS);
 }

@@ -1,5 +1,5 @@
-/* Takes a backup of a running cluster, or of some of its shards, into a directory or a stream (README.md has the
- * order). The caller writes the manifest. */
+/* Takes a backup of a running cluster, or of some of its shards, into a directory, a stream or the set's objects
+ * (README.md has the order). The caller writes the manifest. */
 #pragma once
 
 #include "storage/backup/backup_connection.h"
@@ -24,6 +24,10 @@ struct backup_take_config {
     /* The shard's log was too short to make sure that a restore of this run has each handoff once. The set is
      * then unsure, until a run of all its shards is not. May be NULL. */
     void (*unsure)(void *ctx, struct shard_id shard, const char *reason);
+    /* A run that is no increment has copied another shard. If it is interrupted, the next such run may begin with the
+     * files that the set has now, but for the directory's. The set stays as it is meanwhile. May be NULL. Any thread.
+     */
+    enum err (*checkpoint)(void *ctx, struct buf *why);
 };
 
 struct backup_taken {

@@ -1,0 +1,163 @@
+#include "storage/backup/backup_objects.h"
+
+#include <stdio.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/plant.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_parallel.h"
+
+#define DOWNLOADS_MAX 3 /* of an object that seems damaged: that may have happened on its way here */
+#define REMOVALS_MAX 256
+
+static const char *bucket_key_of(const struct backup_objects *o, const char *name, char out[BUCKET_KEY_BYTES])
+{
+    snprintf(out, BUCKET_KEY_BYTES, "%s%s", o->prefix, name);
+    return out;
+}
+
+enum err backup_objects_explain(const struct backup_objects *o, const char *name, enum err e, const char *what,
+                                struct buf *why)
+{
+    if (buf_printf(why, "%s/%s%s", o->url, o->prefix, name) == OK && name[0] == '\0') {
+        buf_truncate(why, why->len - 1);
+    }
+    return EXPLAIN(why, e, ": %s", what);
+}
+
+enum err backup_objects_key_lacks(const struct backup_objects *o, uint64_t key_id, struct buf *why)
+{
+    char what[128];
+    snprintf(what, sizeof(what), "is encrypted with the key %016llx, %s", (unsigned long long)key_id,
+             o->keys->n == 0 ? "and backup.key_file is not set" : "which is not in backup.key_file");
+    return backup_objects_explain(o, "", ERR_AUTH, what, why);
+}
+
+/* --- one object --- */
+
+enum err backup_objects_store(const struct backup_objects *o, const char *name, struct slice object, struct buf *why)
+{
+    char key[BUCKET_KEY_BYTES];
+    SCOPED_BUF(back, object.n);
+    TRY(o->bucket->put(o->bucket, bucket_key_of(o, name, key), object, why));
+    if (!o->reads_back || planted(PLANT_BUCKET_UNREAD)) {
+        return OK;
+    }
+    for (int i = 0; i < DOWNLOADS_MAX; i++) {
+        const enum err e = o->bucket->get(o->bucket, key, &back, why);
+        if (e == ERR_NOTFOUND || e == ERR_LIMIT) {
+            continue;
+        }
+        TRY(e);
+        if (slice_eq(buf_slice(&back), object)) {
+            return OK;
+        }
+    }
+    return backup_objects_explain(o, name, ERR_IO, "was just written, but is missing or has other content", why);
+}
+
+enum err backup_objects_put(const struct backup_objects *o, const char *name, struct slice content, struct buf *why)
+{
+    SCOPED_BUF(object, encryption_bytes(content.n));
+    SCOPED(encryption_free) struct encryption *x = NULL;
+    TRY(encryption_new(o->keys, name, &object, &x));
+    TRY(encryption_add(x, content));
+    TRY(encryption_end(x));
+    return backup_objects_store(o, name, buf_slice(&object), why);
+}
+
+static enum err object_download(const struct backup_objects *o, const char *name, struct buf *out, uint64_t *out_key_id,
+                                struct buf *why)
+{
+    char key[BUCKET_KEY_BYTES];
+    TRY(o->bucket->get(o->bucket, bucket_key_of(o, name, key), out, why));
+    return encryption_decrypt(o->keys, name, out, out_key_id);
+}
+
+enum err backup_objects_get(const struct backup_objects *o, const char *name, struct buf *out, struct buf *why)
+{
+    uint64_t key_id = 0;
+    enum err e = ERR_CORRUPT;
+    for (int i = 0; i < DOWNLOADS_MAX && (e == ERR_CORRUPT || e == ERR_AUTH); i++) {
+        e = object_download(o, name, out, &key_id, why);
+    }
+    if (e == ERR_NOTFOUND) {
+        return backup_objects_explain(o, name, e, "is missing", why);
+    }
+    /* A manifest is not opened without all keys of its files. So in a file it is the key's id that is damaged. */
+    if (e == ERR_AUTH && slice_istarts_with(slice_str(name), BACKUP_MANIFESTS)) {
+        return backup_objects_key_lacks(o, key_id, why);
+    }
+    if (e == ERR_CORRUPT || e == ERR_AUTH || e == ERR_LIMIT) {
+        return backup_objects_explain(o, name, ERR_CORRUPT, "is damaged: it was changed, cut or swapped", why);
+    }
+    return e;
+}
+
+/* --- many --- */
+
+struct unprefixing {
+    const struct bucket_listing *listing;
+    size_t prefix_bytes;
+};
+
+static enum err item_unprefix(void *ctx, const struct bucket_item *item)
+{
+    const struct unprefixing *u = ctx;
+    const struct bucket_item named = {.key = item->key + u->prefix_bytes, .bytes = item->bytes};
+    return u->listing->visit(u->listing->ctx, &named);
+}
+
+enum err backup_objects_list(const struct backup_objects *o, const struct bucket_listing *listing, struct buf *why)
+{
+    char prefix[BUCKET_KEY_BYTES];
+    struct unprefixing u = {.listing = listing, .prefix_bytes = strlen(o->prefix)};
+    const struct bucket_listing keys = {.prefix = bucket_key_of(o, listing->prefix, prefix),
+                                        .shallow = listing->shallow,
+                                        .visit = item_unprefix,
+                                        .ctx = &u};
+    return o->bucket->list(o->bucket, &keys, why);
+}
+
+struct removals {
+    const struct backup_objects *objects;
+    struct buf keys; /* of BUCKET_KEY_BYTES each */
+    struct buf *why;
+};
+
+static void removals_fini(struct removals *r)
+{
+    buf_fini(&r->keys);
+}
+
+static enum err removal_run(void *user, size_t i, struct buf *why)
+{
+    const struct removals *r = user;
+    return r->objects->bucket->remove(r->objects->bucket, (const char *)r->keys.base + i * BUCKET_KEY_BYTES, why);
+}
+
+static enum err removals_run(struct removals *r)
+{
+    TRY(backup_parallel(r->objects->threads, r->keys.len / BUCKET_KEY_BYTES, removal_run, r, r->why));
+    buf_reset(&r->keys);
+    return OK;
+}
+
+static enum err removal_add(void *ctx, const struct bucket_item *item)
+{
+    struct removals *r = ctx;
+    char key[BUCKET_KEY_BYTES] = "";
+    if (r->keys.len == r->keys.limit_bytes) {
+        TRY(removals_run(r));
+    }
+    return buf_append(&r->keys, bucket_key_of(r->objects, item->key, key), sizeof(key));
+}
+
+enum err backup_objects_remove(const struct backup_objects *o, const char *folder, struct buf *why)
+{
+    SCOPED(removals_fini) struct removals r = {.objects = o, .why = why};
+    const struct bucket_listing listing = {.prefix = folder, .visit = removal_add, .ctx = &r};
+    buf_init(&r.keys, (size_t)REMOVALS_MAX * BUCKET_KEY_BYTES);
+    TRY(backup_objects_list(o, &listing, why));
+    return removals_run(&r);
+}

@@ -1,0 +1,165 @@
+#include "storage/backup/encrypted/encrypted.h"
+
+#include "proto/base/minmax.h"
+#include "proto/base/plant.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_parallel.h"
+#include "storage/backup/encrypted/presence.h"
+
+/* A store is trusted to keep an upload that it still has after this time, or after this many runs. */
+#define RECENT_MS 600000
+#define RECENT_MANIFESTS_MAX 16
+#define CANDIDATES_MAX 32
+
+static enum err newest_find(const struct backup_objects *o, struct manifest_name *out, struct buf *why)
+{
+    TRY(manifest_find(o, NULL, out, why));
+    if (out->text[0] == '\0') {
+        return backup_objects_explain(o, "", ERR_NOTFOUND, "holds no backup (no manifest)", why);
+    }
+    return OK;
+}
+
+enum err encrypted_newest(const struct backup_objects *o, struct manifest *io, struct buf *why)
+{
+    struct manifest_name name;
+    const size_t said = why->len;
+    TRY(newest_find(o, &name, why));
+    const enum err e = manifest_get(o, &name, io, why);
+    if (e != ERR_CORRUPT) {
+        return e;
+    }
+    buf_truncate(why, said);
+    TRY(encrypted_newest_intact(o, &name, io, why));
+    buf_truncate(why, said);
+    return OK;
+}
+
+/* --- what the store may have forgotten --- */
+
+static uint64_t began_ms_of(const struct manifest *m)
+{
+    return manifest_run_ms(m->head.name.text + MANIFEST_NUMBER_DIGITS + 1);
+}
+
+static enum err loss_refuse(void *ctx, const struct backup_entry *file)
+{
+    (void)ctx;
+    (void)file;
+    return ERR_CORRUPT;
+}
+
+/* The manifest's own run has checked what was older than RECENT_MS when it began. */
+static enum err intact_get(const struct backup_objects *o, const struct manifest_name *name, struct manifest *io,
+                           struct buf *why)
+{
+    SCOPED(manifest_fini) struct manifest ancestor = {.head.n_keys = 0};
+    TRY(manifest_get(o, name, io, why));
+    if (io->head.unfinished || planted(PLANT_BUCKET_TRUSTED)) {
+        return OK;
+    }
+    const uint64_t since_ms = u64_minus(began_ms_of(io), RECENT_MS);
+    const struct manifest *m = io;
+    for (int checked = 1;; checked++, m = &ancestor) {
+        const struct presence p = {
+            .set = &m->set, .first = m->head.n_carried, .since_ms = since_ms, .lost = loss_refuse};
+        TRY(presence_check(&p, why));
+        if (checked == RECENT_MANIFESTS_MAX || m->head.increments == 0 || began_ms_of(m) < since_ms) {
+            return OK;
+        }
+        TRY(manifest_get(o, &m->head.parent, &ancestor, why));
+    }
+}
+
+enum err encrypted_newest_intact(const struct backup_objects *o, const struct manifest_name *name, struct manifest *io,
+                                 struct buf *why)
+{
+    struct manifest_name candidate = *name;
+    SCOPED_BUF(later_why, BACKUP_WHY_BYTES_MAX);
+    const size_t said = why->len;
+    enum err e = intact_get(o, name, io, why);
+    for (int i = 1; e == ERR_CORRUPT && i < CANDIDATES_MAX; i++) {
+        buf_reset(&later_why);
+        e = manifest_find(o, &candidate, &candidate, &later_why);
+        if (candidate.text[0] == '\0') {
+            return ERR_CORRUPT;
+        }
+        if (e == OK) {
+            e = intact_get(o, &candidate, io, &later_why);
+        }
+    }
+    if (e != ERR_CORRUPT && later_why.len > 0) {
+        buf_truncate(why, said);
+        TRY(buf_append_slice(why, buf_slice(&later_why)));
+    }
+    return e;
+}
+
+/* --- all files --- */
+
+/* Lost uploads must not spoil the times before them, as a lost merged file would. */
+static enum err manifest_choose(const struct backup_objects *o, uint64_t until_ms, struct manifest *io, struct buf *why)
+{
+    struct manifest_name name;
+    SCOPED_BUF(quiet, BACKUP_WHY_BYTES_MAX);
+    TRY(newest_find(o, &name, why));
+    if (until_ms != BACKUP_NOW && encrypted_newest_intact(o, &name, io, &quiet) == OK && !io->head.unfinished &&
+        backup_set_reach_ms(&io->set) >= until_ms) {
+        return OK;
+    }
+    return manifest_get(o, &name, io, why);
+}
+
+enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struct backup_set *io, struct buf *why)
+{
+    SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
+    TRY(manifest_choose(o, until_ms, &m, why));
+    if (m.head.unfinished) {
+        return backup_objects_explain(o, "", ERR_STALE, "its full backup is not finished", why);
+    }
+    TRY(backup_set_init_like(io, &m.set));
+    TRY(manifest_gather(&m, 0, io, why));
+    for (size_t i = 0; i < io->n; i++) {
+        if (!backup_entry_continues(&io->files[i], backup_set_before(io, &io->files[i]))) {
+            return backup_objects_explain(o, "", ERR_CORRUPT, "a log does not go on where the one before ends", why);
+        }
+    }
+    return OK;
+}
+
+enum err encrypted_verify_manifests(const struct backup_objects *o, struct buf *why)
+{
+    SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
+    TRY(manifest_choose(o, BACKUP_NOW, &m, why));
+    while (m.head.increments > 0) {
+        TRY(manifest_verify(&m, why));
+        TRY(manifest_get_parent(&m, why));
+    }
+    return manifest_verify(&m, why);
+}
+
+/* --- no files --- */
+
+/* Consoles make an empty object for a new folder. */
+static enum err object_refuse(void *ctx, const struct bucket_item *item)
+{
+    (void)ctx;
+    return item->bytes > 0 ? ERR_NONEMPTY : OK;
+}
+
+enum err encrypted_check_empty(const struct backup_objects *o, struct buf *why)
+{
+    const struct bucket_listing all = {.prefix = "", .visit = object_refuse};
+    const enum err e = backup_objects_list(o, &all, why);
+    if (e == ERR_NONEMPTY) {
+        return backup_objects_explain(o, "", e, "is not empty", why);
+    }
+    return e;
+}
+
+/* The manifests go last, since they say whose backup it is. */
+enum err encrypted_remove(const struct backup_objects *o, struct buf *why)
+{
+    TRY(backup_objects_remove(o, BACKUP_DATA, why));
+    return backup_objects_remove(o, BACKUP_MANIFESTS, why);
+}

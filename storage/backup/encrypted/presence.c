@@ -1,0 +1,88 @@
+#include "storage/backup/encrypted/presence.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_parallel.h"
+#include "storage/backup/encrypted/manifest.h"
+
+struct expected_file {
+    char stem[BACKUP_OBJECT_NAME_BYTES];
+    const struct backup_entry *file;
+    uint64_t bytes; /* that were listed; only its folder's thread counts them */
+};
+
+struct expected {
+    const struct backup_objects *objects;
+    struct expected_file *files; /* by stem */
+    size_t n;
+};
+
+static void expected_fini(struct expected *x)
+{
+    mem_free(x->files);
+}
+
+static int stem_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct expected_file *)a)->stem, ((const struct expected_file *)b)->stem);
+}
+
+static enum err object_count(void *ctx, const struct bucket_item *item)
+{
+    const struct expected *x = ctx;
+    const char *dot = strrchr(item->key, '.');
+    struct expected_file wanted;
+    if (dot == NULL) {
+        return OK;
+    }
+    snprintf(wanted.stem, sizeof(wanted.stem), "%.*s", (int)(dot - item->key), item->key);
+    struct expected_file *found = bsearch(&wanted, x->files, x->n, sizeof(wanted), stem_compare);
+    if (found != NULL) {
+        found->bytes += item->bytes;
+    }
+    return OK;
+}
+
+/* Each folder is listed for the first of its files. */
+static enum err folder_count(void *user, size_t i, struct buf *why)
+{
+    struct expected *x = user;
+    const char *stem = x->files[i].stem;
+    char folder[BACKUP_OBJECT_NAME_BYTES];
+    const struct bucket_listing listing = {.prefix = folder, .visit = object_count, .ctx = x};
+    snprintf(folder, sizeof(folder), "%.*s", (int)(strrchr(stem, '/') + 1 - stem), stem);
+    if (i > 0 && strncmp(x->files[i - 1].stem, folder, strlen(folder)) == 0) {
+        return OK;
+    }
+    return backup_objects_list(x->objects, &listing, why);
+}
+
+enum err presence_check(const struct presence *p, struct buf *why)
+{
+    SCOPED(expected_fini) struct expected x = {.objects = &p->set->objects};
+    x.files = mem_calloc(p->set->n + 1, sizeof(*x.files));
+    TRY_ALLOC(x.files);
+    for (size_t i = p->first; i < p->set->n; i++) {
+        const struct backup_entry *f = &p->set->files[i];
+        if (backup_entry_is_stored(f) && u64_max(f->wall_ms, manifest_run_ms(f->name)) >= p->since_ms) {
+            x.files[x.n].file = f;
+            (void)backup_parts_stem(f, x.files[x.n++].stem);
+        }
+    }
+    qsort(x.files, x.n, sizeof(*x.files), stem_compare);
+    TRY(backup_parallel(x.objects->threads, x.n, folder_count, &x, why));
+    for (const struct expected_file *f = x.files; f < x.files + x.n; f++) {
+        if (f->bytes == backup_parts_bytes(x.objects, f->file)) {
+            continue;
+        }
+        const enum err e = p->lost(p->ctx, f->file);
+        if (e != OK) {
+            return backup_objects_explain(x.objects, f->stem, e, "an object of this file is missing or cut", why);
+        }
+    }
+    return OK;
+}

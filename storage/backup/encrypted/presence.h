@@ -1,0 +1,17 @@
+/* Finds out by listings whether the objects of files are there, without reading them. Some stores confirm an upload
+ * before it is on disk, and forget it in a crash. It blocks. */
+#pragma once
+
+#include "storage/backup/backup_set.h"
+
+struct presence {
+    const struct backup_set *set;
+    size_t first;      /* earlier files are not checked, */
+    uint64_t since_ms; /* nor those that were written before this time */
+    /* Is called for each file with a missing or cut object. An error ends the check, with that file in the reason. */
+    enum err (*lost)(void *ctx, const struct backup_entry *file);
+    void *ctx;
+};
+
+/* ERR_NOMEM, and the errors of the bucket. */
+MUST_CHECK enum err presence_check(const struct presence *p, struct buf *why);
