@@ -20,7 +20,7 @@ list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")
 pb_library(pb_api SOURCES ${api_sources} LINK pb_console pb_verbs pb_auth pb_health pb_http)
 
 pb_library(pb_survey DIRS deploy/admin/survey LINK pb_connections pb_node)
-pb_library(pb_backup_driver DIRS deploy/admin/backup LINK pb_survey pb_verbs pb_backup)
+pb_library(pb_backup_driver DIRS deploy/admin/backup LINK pb_survey pb_verbs pb_backup pb_s3)
 
 pb_library(pb_ctl DIRS deploy/admin/ctl LINK pb_backup_driver pb_migration pb_verbs pb_storage_check)
 pb_table(pb_ctl deploy/admin/ctl/cmd verb_def ctl)

@@ -11,6 +11,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_verify.h"
+#include "storage/backup/encrypted/encrypted_run.h"
 
 enum err backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
@@ -25,7 +26,8 @@ struct choice {
     const struct backup *asked;
     const Pb__ReadMapResult *map;
     const struct log_pin *pin;
-    bool *renews; /* by shard, for those of the set at the start */
+    struct encrypted_run *encrypted; /* NULL: the backup is plain */
+    bool *renews;                    /* by shard, for those of the set at the start */
     uint32_t shards;
 };
 
@@ -44,6 +46,20 @@ static bool shard_renews(void *ctx, struct shard_id shard)
     }
     c->renews[shard.v] = false;
     return true;
+}
+
+static bool is_of_all_shards(const struct backup *b)
+{
+    return !b->one_shard && b->node == 0;
+}
+
+static enum err checkpoint_save(void *ctx, struct buf *why)
+{
+    const struct choice *c = ctx;
+    if (c->encrypted == NULL || !is_of_all_shards(c->asked)) {
+        return OK;
+    }
+    return encrypted_run_checkpoint(c->encrypted, why);
 }
 
 static void new_full_tell(void *ctx, struct shard_id shard, const char *reason)
@@ -86,10 +102,19 @@ void backup_report(const struct backup *b)
 {
     double s = (double)(clock_perf_us() - b->began_us) / 1e6;
     double mib = (double)b->taken.raw_bytes / 1048576.0;
-    (b->stream ? verb_advise : verb_say)(b->verb,
-                                         "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)",
-                                         (unsigned long long)b->taken.full_backups, (unsigned long long)b->taken.logs,
-                                         mib, (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
+    (b->place->kind == PLACE_STREAM ? verb_advise : verb_say)(
+        b->verb, "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)%s",
+        (unsigned long long)b->taken.full_backups, (unsigned long long)b->taken.logs, mib,
+        (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0,
+        backup_set_is_encrypted(b->set) ? ", encrypted" : "");
+}
+
+void backup_say_reach(struct verb *v, const char *dir, const struct backup_set *set)
+{
+    char time[BACKUP_TIME_BYTES];
+    backup_time_text(backup_set_reach_ms(set), time);
+    verb_say(v, "%s: reaches up to %s", dir, time);
+    verb_flush(v);
 }
 
 /* A backup holds all mail, hashes and keys. */
@@ -106,33 +131,20 @@ static enum err backup_audit(const struct backup *b)
                              arena_printf(arena, "read=%s to=%s", b->incremental ? "changes" : "all", b->dir));
 }
 
-static enum err set_open(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
-{
-    struct u128 cluster;
-    memcpy(cluster.b, map->cluster_id.data, sizeof(cluster.b));
-    if (!b->incremental) {
-        b->set->cluster = cluster;
-        b->set->shards = map->shards;
-        return OK;
-    }
-    TRY(backup_dir_load(b->dir, b->set, why));
-    if (!u128_eq(&b->set->cluster, &cluster)) {
-        return EXPLAIN(why, ERR_INVAL, "%s: a backup of another cluster", b->dir);
-    }
-    return OK;
-}
-
-static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *encrypted,
+                           struct buf *why)
 {
     SCOPED(backup_client_close) struct backup_client connection = {.shared = NULL};
     SCOPED(log_pin_close) struct log_pin *pin = NULL;
+    TRY(backup_audit(b));
     TRY(backup_client_open(&connection, b->verb, b->bytes_per_s));
     TRY(log_pin_open(&connection.verb, &pin));
-    const size_t n_before = b->set->n;
-    struct choice choice = {.asked = b, .map = map, .pin = pin, .shards = b->set->shards};
+    const bool is_plain_stream = b->place->kind == PLACE_STREAM && encrypted == NULL;
+    const size_t n_before = b->incremental ? b->set->n : 0;
+    struct choice choice = {.asked = b, .map = map, .pin = pin, .encrypted = encrypted, .shards = b->set->shards};
     TRY(lacks_renewals(b->verb, b->set, &choice.renews));
     const struct backup_take_config cfg = {.set = b->set,
-                                           .dir = b->stream ? NULL : b->dir,
+                                           .dir = is_plain_stream ? NULL : b->dir,
                                            .stream_fd = STDOUT_FILENO,
                                            .incremental = b->incremental,
                                            .logs_pinned = log_pin_is_known(pin),
@@ -142,25 +154,42 @@ static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struc
                                            .wanted = shard_is_wanted,
                                            .renews = shard_renews,
                                            .new_full = new_full_tell,
-                                           .unsure = unsure_tell};
+                                           .unsure = unsure_tell,
+                                           .checkpoint = checkpoint_save};
+    place_progress_begin(b->place, b->set, "MiB saved");
     TRY(backup_take(&connection.connection, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
     }
     TRY(lacks_record(b->verb, b->set, n_before));
-    if (b->stream) {
+    b->set->progress.add = NULL;
+    if (is_plain_stream) {
         return backup_take_stream_end(&cfg);
     }
     return OK;
 }
 
-static enum err files_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err plain_continue(struct backup *b, struct buf *why)
 {
-    TRY(set_open(b, map, why));
+    const struct u128 cluster = b->set->cluster;
+    TRY(backup_dir_load(b->dir, b->set, why));
+    if (!u128_eq(&b->set->cluster, &cluster)) {
+        return EXPLAIN(why, ERR_INVAL, "%s: a backup of another cluster", b->dir);
+    }
+    if (b->place->keys.n > 0) {
+        return EXPLAIN(why, ERR_INVAL, "%s: is not encrypted, and backup.key_file is set: begin a new backup", b->dir);
+    }
+    return OK;
+}
+
+static enum err plain_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    if (b->incremental) {
+        TRY(plain_continue(b, why));
+    }
     const size_t n_before = b->set->n;
-    TRY(backup_audit(b));
-    TRY(files_take(b, map, why));
-    if (b->stream) {
+    TRY(files_take(b, map, NULL, why));
+    if (b->place->kind == PLACE_STREAM) {
         return OK;
     }
     if (b->verify) {
@@ -168,6 +197,60 @@ static enum err files_write(struct backup *b, const Pb__ReadMapResult *map, stru
         TRY(backup_verify_from(b->dir, b->set, n_before, &verified, why));
     }
     return backup_dir_save(b->dir, b->set, why);
+}
+
+static enum err resumption_check(const struct backup *b, struct buf *why)
+{
+    uint32_t saved = 0;
+    if (b->incremental || b->set->n == 0) {
+        return OK;
+    }
+    if (!is_of_all_shards(b)) {
+        return EXPLAIN(why, ERR_NONEMPTY, "%s: has an unfinished backup of all shards", b->dir);
+    }
+    for (struct shard_id shard = {1}; shard.v <= b->set->shards; shard.v++) {
+        saved += backup_set_tip(b->set, shard) != NULL;
+    }
+    verb_say(b->verb, "%s: resuming its full backup, which has %u of %u shards", b->dir, saved, b->set->shards);
+    return OK;
+}
+
+static enum err encrypted_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *run,
+                               struct buf *why)
+{
+    TRY(resumption_check(b, why));
+    TRY(files_take(b, map, run, why));
+    return encrypted_run_commit(run, why);
+}
+
+/* A failed run deletes nothing in a bucket, which may be locked or down. A folder may be full. */
+static enum err encrypted_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    struct encrypted_run run = {
+        .set = b->set, .incremental = b->incremental, .is_stream = b->place->kind == PLACE_STREAM};
+    b->set->objects = place_objects(b->place, b->chain);
+    b->set->objects.reads_back = b->verify;
+    TRY(encrypted_run_begin(&run, clock_wall_ms(clock_system()), rng_system(), why));
+    if (why->len > 0) {
+        verb_warn(b->verb, "%.*s; that run is saved again", (int)why->len, (const char *)buf_slice(why).p);
+        buf_reset(why);
+    }
+    b->incremental = run.incremental;
+    const enum err e = encrypted_take(b, map, &run, why);
+    if (e != OK && b->place->kind == PLACE_FOLDER) {
+        encrypted_run_abort(&run);
+    }
+    return e;
+}
+
+static enum err files_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    memcpy(b->set->cluster.b, map->cluster_id.data, sizeof(b->set->cluster.b));
+    b->set->shards = map->shards;
+    if (b->incremental ? place_is_encrypted(b->place, b->chain) : b->place->keys.n > 0) {
+        return encrypted_write(b, map, why);
+    }
+    return plain_write(b, map, why);
 }
 
 enum err backup_make(struct backup *b, struct buf *why)
@@ -185,10 +268,12 @@ enum err backup_make(struct backup *b, struct buf *why)
     if (b->one_shard && b->shard > map->shards) {
         return EXPLAIN(why, ERR_INVAL, "there are shards 0 (the directory) to %u", map->shards);
     }
-    if (b->stream) {
+    TRY(place_key_check(b->place, why));
+    if (b->place->kind != PLACE_FOLDER) {
         return files_write(b, map, why);
     }
-    if (!b->incremental) {
+    const bool may_resume = b->place->keys.n > 0 && place_is_encrypted(b->place, b->chain);
+    if (!b->incremental && !may_resume) {
         TRY(backup_dir_make(b->dir, why));
     }
     TRY(backup_dir_lock(b->dir, &lock, why));

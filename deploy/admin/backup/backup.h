@@ -1,14 +1,15 @@
-/* Takes a backup of the cluster, or of some of its shards, into a directory or a stream (storage/backup). */
+/* Takes a backup of the cluster, or of some of its shards, into a place (storage/backup). */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/backup/place.h"
 #include "storage/backup/take/backup_take.h"
 
 struct backup {
     struct verb *verb;
-    const char *dir;
-    bool stream;            /* files go to stdout, one after the other, instead of the directory */
-    struct backup_set *set; /* empty at first; gets what the directory has, and the new files */
+    struct place *place;
+    uint64_t chain;         /* or PLACE_ITSELF */
+    const char *dir;        /* its path or URL; for a new plain chain, the unfinished one */
+    struct backup_set *set; /* empty at first; gets the files that the run continues, and the new ones */
     uint64_t bytes_per_s;   /* 0: as fast as it goes */
     bool incremental;
     bool verify; /* new files are read again before the manifest names them */
@@ -41,5 +42,7 @@ enum err backup_fail(struct verb *v, enum err e, const struct buf *why);
 MUST_CHECK enum err backup_make(struct backup *b, struct buf *why);
 /* Says what was done. */
 void backup_report(const struct backup *b);
-/* Warns if the directory lies in a container's own file system, as far as that can be told. */
-void backup_warn_ephemeral(struct verb *v, const char *dir);
+/* Says up to when a backup has the mail. Nothing else would show that its newest manifests have been deleted. */
+void backup_say_reach(struct verb *v, const char *dir, const struct backup_set *set);
+/* Warns if the place is a folder in a container's own file system, as far as that can be told. */
+void backup_warn_ephemeral(const struct place *p);

@@ -112,6 +112,7 @@ static enum err connection_call(const struct backup_connection *connection, stru
                                     .out_attach = attach,
                                     .once = true};
     enum err e;
+    copy_keepalive_suspend(l->keepalive);
     if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
         return ERR_SHUTDOWN;
     }
@@ -128,7 +129,11 @@ static enum err connection_call(const struct backup_connection *connection, stru
     if (attach != NULL) {
         rate_keep(l->shared, attach->len);
     }
-    return e;
+    TRY(e);
+    if (method != METHOD_BACKUP_ROWS || ((const Pb__ReadBackupRowsResult *)(const void *)*out_reply)->last) {
+        return OK;
+    }
+    return copy_keepalive_resume(&l->keepalive, &l->verb, shard, (const Pb__ReadBackupRows *)(const void *)request);
 }
 
 enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **out)
@@ -214,6 +219,7 @@ static enum err turn_run(struct verb *v, size_t i, void *user)
     l.connection.ctx = &l;
     arena_init(&l.verb.arena, v->arena.limit_bytes);
     enum err e = r->step(&l.connection, (struct shard_id){r->turns[i].shard}, r->user, &why);
+    copy_keepalive_free(l.keepalive);
     arena_fini(&l.verb.arena);
     if (e != OK &&
         __atomic_compare_exchange_n(&l.shared->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
@@ -297,6 +303,7 @@ void backup_client_close(struct backup_client *l)
     if (l->shared == NULL) {
         return;
     }
+    copy_keepalive_free(l->keepalive);
     if (l->verb.backend != NULL) {
         backend_close(l->verb.backend);
     }

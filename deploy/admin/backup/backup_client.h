@@ -2,7 +2,7 @@
  * different leaders at the same time. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/backup/copy_keepalive.h"
 #include "storage/backup/backup_connection.h"
 
 /* What all threads of a command share. */
@@ -17,6 +17,7 @@ struct backup_client_shared {
 struct backup_client {
     struct backup_connection connection;
     struct verb verb; /* a copy, with an arena and a client of its own */
+    struct copy_keepalive *keepalive;
     struct backup_client_shared *shared;
     struct backup_client_shared own;
 };

@@ -50,9 +50,9 @@ static bool dir_is_ephemeral(const char *dir)
     return false;
 }
 
-void backup_warn_ephemeral(struct verb *v, const char *dir)
+void backup_warn_ephemeral(const struct place *p)
 {
-    if (in_container() && dir_is_ephemeral(dir)) {
-        verb_warn_plain(v, "warning: %s is on no lasting volume: the backup ends with this container", dir);
+    if (p->kind == PLACE_FOLDER && in_container() && dir_is_ephemeral(p->where)) {
+        verb_warn_plain(p->verb, "warning: %s is on no lasting volume: the backup ends with this container", p->where);
     }
 }

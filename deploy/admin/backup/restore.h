@@ -3,10 +3,12 @@
 #pragma once
 
 #include "deploy/admin/backup/mail_side.h"
+#include "deploy/admin/backup/place.h"
 #include "storage/backup/restore/backup_restore.h"
 
 struct restore_asked {
-    const char *from;
+    struct place *place;
+    const char *from; /* the path or URL of the backup in it */
     uint64_t until_ms;
     const char *account;  /* NULL: the cluster */
     const char *mailbox;  /* NULL: all of them */

@@ -5,7 +5,7 @@
 #include "deploy/admin/backup/restore.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_chains.h"
+#include "storage/backup/backup_io.h"
 #include "storage/backup/restore/backup_damaged.h"
 #include "storage/mailbox/pb.h"
 
@@ -134,31 +134,28 @@ static enum err set_search(struct repair_run *m, const char *dir, const struct b
     return OK;
 }
 
-static enum err chain_search(struct repair_run *m, const char *dir)
+static enum err chain_search(struct repair_run *m, uint64_t chain, struct buf *why)
 {
+    char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    SCOPED_BUF(why, WHY_BYTES_MAX);
-    if (backup_dir_load(dir, &set, &why) != OK) {
-        verb_warn(m->verb, "%.*s", (int)why.len, (const char *)buf_slice(&why).p);
+    const enum err e = place_load(m->asked->place, chain, BACKUP_NOW, &set, why);
+    if (e != OK && chain != PLACE_ITSELF && !backup_error_is_outage(e)) {
+        verb_warn(m->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
+        buf_reset(why);
         return OK;
     }
+    TRY(e);
+    const char *dir = place_path(m->asked->place, chain, path);
+    place_warn_plain(m->asked->place, dir, &set);
     return set_search(m, dir, &set);
 }
 
-static enum err backups_search(struct repair_run *m, const char *from, struct buf *why)
+static enum err backups_search(struct repair_run *m, struct buf *why)
 {
-    char path[BACKUP_PATH_BYTES_MAX];
-    struct backup_chains chains;
-    SCOPED(backup_set_fini) struct backup_set set = {0};
-    SCOPED_BUF(quiet, WHY_BYTES_MAX);
-    const enum err e = backup_dir_load(from, &set, why);
-    if (e != ERR_NOTFOUND || backup_chains_list(from, &chains, &quiet) != OK || chains.n == 0) {
-        TRY(e);
-        return set_search(m, from, &set);
-    }
-    buf_reset(why);
-    for (size_t i = 0; i < chains.n && (m->damage.n > 0 || !m->has_own); i++) {
-        TRY(chain_search(m, backup_chain_path(from, chains.began_s[i], path)));
+    struct backup_chains backups;
+    TRY(place_backups(m->asked->place, &backups, why));
+    for (size_t i = 0; i < backups.n && (m->damage.n > 0 || !m->has_own); i++) {
+        TRY(chain_search(m, backups.began_s[i], why));
     }
     return OK;
 }
@@ -214,7 +211,7 @@ static enum err damage_restore(struct repair_run *m, const char *from, struct bu
     TRY(known_damage_find(m->verb, &m->damage));
     TRY(known_damage_lines(m->verb, &m->damage, &before));
     TRY(lines_keep(&kept, &before));
-    TRY(backups_search(m, from, why));
+    TRY(backups_search(m, why));
     if (!m->has_own) {
         return EXPLAIN(why, ERR_INVAL, "%s: no backup of this cluster", from);
     }

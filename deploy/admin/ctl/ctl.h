@@ -19,6 +19,7 @@ struct ctl {
     uint64_t progress_began_ms;
     bool progress_shown; /* atomic */
 
+    const struct config *config; /* ctl's own; NULL outside of ctl_main */
     const struct config_options *options;
     const char *data_dir;
     bool by_data; /* --data was given */

@@ -37,11 +37,19 @@ static void remark_print(const struct verb_note *note)
     funlockfile(stderr);
 }
 
+static void progress_erase(struct ctl *c)
+{
+    if (__atomic_exchange_n(&c->progress_shown, false, __ATOMIC_RELAXED) && c->has_terminal) {
+        fputs("\r\x1b[K", stderr);
+    }
+}
+
 static void note_print(struct verb *v, const struct verb_note *note)
 {
     if (note->kind == NOTE_MISUSE || (note->kind == NOTE_SENTENCE && verb_form(v) == FORM_JSON)) {
         return;
     }
+    progress_erase(ctl_of(v));
     if (note->kind == NOTE_SENTENCE) {
         ctl_text_lines(ctl_text_reader(), stdout, note->text);
         putchar('\n');
@@ -92,9 +100,7 @@ static void progress_show(const struct verb_progress *p)
     const uint64_t now_ms = clock_mono_ms(clock_system());
     uint64_t shown_ms = __atomic_load_n(&c->progress_ms, __ATOMIC_RELAXED);
     if (p->ended) {
-        if (__atomic_exchange_n(&c->progress_shown, false, __ATOMIC_RELAXED) && c->has_terminal) {
-            fputs("\r\x1b[K", stderr);
-        }
+        progress_erase(c);
     } else if (p->done == 0 && p->detail == NULL) {
         c->progress_began_ms = now_ms;
         __atomic_store_n(&c->progress_ms, now_ms, __ATOMIC_RELAXED);

@@ -364,7 +364,8 @@ int ctl_main(const struct config *config, const struct config_options *options, 
     if (argc == 0 || asked) {
         return main_help(argc, argv);
     }
-    struct ctl c = {.options = options,
+    struct ctl c = {.config = config,
+                    .options = options,
                     .data_dir = data != NULL ? data : config->data_dir,
                     .by_data = data != NULL,
                     .by_url = node != NULL,

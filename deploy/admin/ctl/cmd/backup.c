@@ -2,11 +2,12 @@
 
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_place.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
-    {"dir", PARAM_TEXT, PARAM_SUBJECT, "that gets the backup; - is stdout", .label = "DIR|-"},
+    {"dir", PARAM_TEXT, PARAM_SUBJECT, "that gets the backup, or a bucket's URL; - is stdout", .label = "DIR|-"},
     {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
     {"shard", PARAM_NUMBER, PARAM_OPTION, "only this one", .label = "N", .max = UINT16_MAX},
     {"node_id", PARAM_NUMBER, PARAM_OPTION, "only the shards that it leads", .label = "ID", .check = verb_node_check},
@@ -16,30 +17,32 @@ static const struct verb_param params[] = {
 
 static enum err backup_run(struct verb *v)
 {
+    const bool stream = strcmp(verb_text(v, "dir"), "-") == 0;
+    SCOPED(place_close) struct place place = {.bucket = NULL};
     SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
     struct backup b = {.verb = v,
                        .dir = verb_text(v, "dir"),
-                       .stream = strcmp(verb_text(v, "dir"), "-") == 0,
+                       .place = &place,
+                       .chain = PLACE_ITSELF,
                        .set = &set,
                        .bytes_per_s = verb_number(v, "rate"),
                        .incremental = verb_given(v, "incremental"),
                        .one_shard = verb_given(v, "shard"),
                        .shard = (uint32_t)verb_number(v, "shard"),
                        .node = verb_number(v, "node_id")};
-    if (b.stream && (b.incremental || isatty(STDOUT_FILENO))) {
+    if (stream && (b.incremental || isatty(STDOUT_FILENO))) {
         return verb_fail(v, ERR_INVAL, "dir",
                          "a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup receive DIR`)");
     }
+    TRY(ctl_place_open(v, stream ? NULL : b.dir, &place));
     enum err e = backup_make(&b, &why);
     if (e != OK && why.len > 0) {
         return verb_fail_why(v, e, &why);
     }
     TRY(e);
     backup_report(&b);
-    if (!b.stream) {
-        backup_warn_ephemeral(v, b.dir);
-    }
+    backup_warn_ephemeral(&place);
     return backup_verdict(v, &set);
 }
 

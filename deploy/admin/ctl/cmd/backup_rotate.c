@@ -1,42 +1,45 @@
-/* One run of a schedule, on a folder of chains (storage/backup/backup_chains.h). Only chains of the cluster that is
+/* One run of a schedule, on a place with chains (storage/backup/backup_chains.h). Only chains of the cluster that is
  * asked are continued or removed: after a disaster the others are what is left. */
-#include <errno.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/admin/backup/backup.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_place.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "storage/backup/backup_chains.h"
-#include "deploy/admin/ctl/ctl.h"
+#include "storage/backup/backup_io.h"
+#include "storage/backup/backup_verify.h"
 
 #define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
 #define WHY_BYTES_MAX 8192
 
 static const struct verb_param params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "with the chains"},
+    {"folder", PARAM_TEXT, PARAM_ARG, "with the chains, or a bucket's URL"},
     {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
      .otherwise = "7d"},
     {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,
      .max = KEEP_MAX},
-    {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued"},
+    {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued, as in a bucket"},
     BACKUP_RATE_PARAM,
     {NULL},
 };
 
 struct rotation {
     struct verb *verb;
+    struct place *place;
     const char *folder;
     uint64_t full_every_ms;
     uint64_t keep;
     uint64_t bytes_per_s;
     bool quick;
 
-    struct backup_chains own; /* of this cluster */
+    struct backup_chains own;     /* of this cluster */
+    struct backup_chains remains; /* encrypted ones that were never finished, or whose manifests are gone */
+    bool resumes;                 /* the newest chain is an unfinished one of this cluster, and next_s is its name */
     bool has_others;
     bool newest_is_long; /* it will soon have too many files */
     uint64_t now_s;
@@ -44,7 +47,6 @@ struct rotation {
     uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
     uint64_t good_s;         /* the newest of those that is not unsure, and lacks nothing; 0: none */
     struct backup_set taken; /* the chain of this run */
-    uint64_t taken_ms;       /* up to when all shards are saved */
     struct buf why;
 };
 
@@ -56,35 +58,67 @@ static void rotation_warn(struct rotation *r, const char *consequence)
 
 /* --- what the folder has --- */
 
-static void chain_sort(struct rotation *r, uint64_t began_s, struct slice cluster)
+/* Without the newest chain's key, the key file is more likely wrong than that chain worthless. */
+static enum err unreadable_sort(struct rotation *r, uint64_t began_s, bool is_newest, enum err e)
+{
+    if (backup_error_is_outage(e) ||
+        (is_newest && (e == ERR_AUTH || (e == ERR_IO && r->place->kind == PLACE_BUCKET)))) {
+        return e;
+    }
+    if (e == ERR_NOTFOUND && place_is_encrypted(r->place, began_s)) {
+        r->remains.began_s[r->remains.n++] = began_s;
+        buf_reset(&r->why);
+    } else {
+        rotation_warn(r, "this chain is left alone");
+    }
+    return OK;
+}
+
+static enum err chain_sort(struct rotation *r, uint64_t began_s, bool is_newest, struct slice cluster)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    SCOPED(backup_set_fini) struct backup_set set = {0};
-    if (backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
-        rotation_warn(r, "this chain is left alone");
-    } else if (slice_eq(slice_make(set.cluster.b, sizeof(set.cluster.b)), cluster)) {
-        r->newest_is_long = r->newest_is_long || (r->own.n == 0 && set.n > BACKUP_FILES_MAX / 4 * 3);
-        r->own.began_s[r->own.n++] = began_s;
-    } else {
-        verb_say(r->verb, "%s: of another cluster; it stays until you delete it", path);
-        r->has_others = true;
+    struct place_summary chain;
+    const enum err e = place_summarize(r->place, began_s, &chain, &r->why);
+    if (e != OK) {
+        return unreadable_sort(r, began_s, is_newest, e);
     }
+    if (!slice_eq(slice_make(chain.cluster.b, sizeof(chain.cluster.b)), cluster)) {
+        verb_say(r->verb, "%s: of another cluster; it stays until you delete it", place_path(r->place, began_s, path));
+        r->has_others = true;
+    } else if (chain.unfinished && is_newest) {
+        r->resumes = true;
+        r->next_s = began_s;
+    } else if (chain.unfinished) {
+        r->remains.began_s[r->remains.n++] = began_s;
+    } else {
+        r->newest_is_long = r->newest_is_long || (r->own.n == 0 && chain.files > BACKUP_FILES_MAX / 4 * 3);
+        r->own.began_s[r->own.n++] = began_s;
+    }
+    return OK;
+}
+
+/* Deletes what a plain increment has left that did not end. */
+static enum err newest_clean(struct rotation *r)
+{
+    if (r->own.n == 0 || place_is_encrypted(r->place, r->own.began_s[0])) {
+        return OK;
+    }
+    return backup_chain_clean(r->folder, r->own.began_s[0], &r->why);
 }
 
 static enum err chains_find(struct rotation *r, struct slice cluster)
 {
     struct backup_chains all;
-    TRY(backup_chains_clean(r->folder, &r->why));
-    TRY(backup_chains_list(r->folder, &all, &r->why));
+    if (r->place->kind == PLACE_FOLDER) {
+        TRY(backup_chains_clean(r->folder, &r->why));
+    }
+    TRY(place_chains(r->place, &all, &r->why));
     r->next_s = r->now_s = clock_wall_ms(clock_system()) / 1000;
     for (size_t i = 0; i < all.n; i++) {
         r->next_s = u64_max(r->next_s, all.began_s[i] + 1);
-        chain_sort(r, all.began_s[i], cluster);
+        TRY(chain_sort(r, all.began_s[i], i == r->remains.n, cluster));
     }
-    if (r->own.n > 0) {
-        return backup_chain_clean(r->folder, r->own.began_s[0], &r->why);
-    }
-    return OK;
+    return newest_clean(r);
 }
 
 static enum err domain_found(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -124,17 +158,18 @@ static bool chain_verifies(struct rotation *r, uint64_t began_s)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    uint64_t broken;
+    const char *dir = place_path(r->place, began_s, path);
+    struct backup_verified verified = {0};
     if (began_s == r->verified_s) {
         return true;
     }
-    if (backup_chain_verify(r->folder, began_s, &broken, &r->why) != OK ||
-        backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
+    if (place_load(r->place, began_s, BACKUP_NOW, &set, &r->why) != OK ||
+        backup_verify_from(dir, &set, 0, &verified, &r->why) != OK) {
         rotation_warn(r, "this chain is damaged");
         return false;
     }
-    if (broken > 0) {
-        verb_warn(r->verb, "%s: parts of messages have wrong checksums; this chain is damaged", path);
+    if (verified.broken > 0) {
+        verb_warn(r->verb, "%s: parts of messages have wrong checksums; this chain is damaged", dir);
         return false;
     }
     verified_record(r, began_s, &set);
@@ -153,8 +188,21 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     const uint64_t began_s = r->own.began_s[--r->own.n];
-    TRY(backup_chain_remove(r->folder, began_s, &r->why));
-    verb_say(r->verb, "%s: removed, %s", backup_chain_path(r->folder, began_s, path), reason);
+    TRY(place_remove(r->place, began_s, &r->why));
+    verb_say(r->verb, "%s: removed, %s", place_path(r->place, began_s, path), reason);
+    return OK;
+}
+
+static enum err old_chains_remove(struct rotation *r)
+{
+    while (r->own.n > r->keep && oldest_may_go(r)) {
+        TRY(oldest_remove(r, "as older than those to keep"));
+    }
+    for (size_t i = 0; i < r->remains.n; i++) {
+        if (r->remains.began_s[i] < r->good_s) {
+            TRY(place_remove(r->place, r->remains.began_s[i], &r->why));
+        }
+    }
     return OK;
 }
 
@@ -173,10 +221,12 @@ static enum err room_make(struct rotation *r)
 
 /* --- taking --- */
 
-static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
+static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bool incremental)
 {
     backup_set_fini(&r->taken);
     struct backup run = {.verb = r->verb,
+                         .place = r->place,
+                         .chain = chain,
                          .dir = dir,
                          .set = &r->taken,
                          .bytes_per_s = r->bytes_per_s,
@@ -184,10 +234,6 @@ static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
                          .verify = true};
     TRY(backup_make(&run, &r->why));
     backup_report(&run);
-    r->taken_ms = UINT64_MAX;
-    for (uint32_t i = 0; i <= r->taken.shards; i++) {
-        r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&r->taken, (struct shard_id){i})->wall_ms);
-    }
     return OK;
 }
 
@@ -196,33 +242,44 @@ static const char *verdict_of(const struct rotation *r)
     return backup_set_lacks(&r->taken) ? "without what is damaged" : "verified";
 }
 
-static enum err full_take(struct rotation *r)
+static enum err plain_full_take(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    enum err e = dir_take(r, backup_chain_path_unfinished(r->folder, r->next_s, path), false);
+    enum err e = dir_take(r, r->next_s, backup_chain_path_unfinished(r->folder, r->next_s, path), false);
     if (e != OK) {
         TRY(backup_chains_clean(r->folder, &r->why));
         return e;
     }
-    TRY(backup_chain_finish(r->folder, r->next_s, &r->why));
+    return backup_chain_finish(r->folder, r->next_s, &r->why);
+}
+
+static enum err full_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    if (r->place->keys.n == 0) {
+        TRY(plain_full_take(r));
+    } else {
+        TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
+    }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
     r->own.began_s[0] = r->next_s;
     verified_record(r, r->next_s, &r->taken);
-    verb_say(r->verb, "%s: full backup, %s", backup_chain_path(r->folder, r->next_s, path), verdict_of(r));
+    verb_say(r->verb, "%s: full backup, %s", place_path(r->place, r->next_s, path), verdict_of(r));
     return OK;
 }
 
 static enum err increment_take(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    enum err e = dir_take(r, backup_chain_path(r->folder, r->own.began_s[0], path), true);
+    enum err e = dir_take(r, r->own.began_s[0], place_path(r->place, r->own.began_s[0], path), true);
     if (e != OK) {
-        TRY(backup_chain_clean(r->folder, r->own.began_s[0], &r->why));
+        TRY(newest_clean(r));
         return e;
     }
-    if (r->verified_s == r->own.began_s[0]) {
-        verified_record(r, r->verified_s, &r->taken);
+    /* A chain in a bucket is never verified whole, and a removal that has failed must not wait for a week. */
+    if (r->verified_s == r->own.began_s[0] || r->place->kind == PLACE_BUCKET) {
+        verified_record(r, r->own.began_s[0], &r->taken);
     }
     verb_say(r->verb, "%s: increment, %s", path, verdict_of(r));
     return OK;
@@ -239,6 +296,24 @@ static enum err take_making_room(struct rotation *r, enum err (*take)(struct rot
     }
 }
 
+static bool full_is_due(const struct rotation *r)
+{
+    const uint64_t newest_s = r->own.began_s[0];
+    return r->resumes || r->newest_is_long || u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000 ||
+           (r->place->keys.n > 0 && !place_is_encrypted(r->place, newest_s));
+}
+
+/* Gives back the space of an encrypted full backup that does not fit. */
+static enum err unfinished_chain_remove(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    if (place_is_encrypted(r->place, r->next_s)) {
+        return place_remove(r->place, r->next_s, &r->why);
+    }
+    (void)rmdir(place_path(r->place, r->next_s, path)); /* if not even its manifest had room */
+    return OK;
+}
+
 /* If a full backup does not fit, an increment still saves the new mail. The run fails all the same. */
 static enum err rotation_take(struct rotation *r)
 {
@@ -246,13 +321,17 @@ static enum err rotation_take(struct rotation *r)
         return take_making_room(r, full_take);
     }
     const uint64_t newest_s = r->own.began_s[0];
-    const bool due = r->newest_is_long || u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000;
-    if (!due && (r->quick || chain_verifies(r, newest_s))) {
-        return take_making_room(r, increment_take);
+    if (!full_is_due(r) && (r->quick || chain_verifies(r, newest_s))) {
+        const enum err added = take_making_room(r, increment_take);
+        if (added != ERR_CORRUPT || !place_is_encrypted(r->place, newest_s)) {
+            return added;
+        }
+        rotation_warn(r, "this chain is damaged");
     }
     enum err e = take_making_room(r, full_take);
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
+        TRY(unfinished_chain_remove(r));
         TRY(increment_take(r));
         return EXPLAIN(&r->why, e, "%s has no room for a second full backup: enlarge it", r->folder);
     }
@@ -268,7 +347,7 @@ static enum err time_record(struct rotation *r)
     Pb__BackupTime time = PB__BACKUP_TIME__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
-    time.taken_s = (int64_t)(r->taken_ms / 1000);
+    time.taken_s = (int64_t)(backup_set_reach_ms(&r->taken) / 1000);
     setting.kind = PB__SETTING_KIND__SETTING_BACKUP;
     setting.name = name;
     setting.backup = &time;
@@ -292,8 +371,11 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
     TRY(successor_check(r));
     TRY(rotation_take(r));
     TRY(backup_verdict(r->verb, &r->taken));
-    while (r->own.n > r->keep && oldest_may_go(r)) {
-        TRY(oldest_remove(r, "as older than those to keep"));
+    const enum err e = old_chains_remove(r);
+    if (e == ERR_PERM) { /* object lock, or credentials that may only add */
+        rotation_warn(r, "the old chain stays");
+    } else if (e != OK) {
+        return e;
     }
     return time_record(r);
 }
@@ -302,21 +384,18 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
 static enum err rotate(struct rotation *r)
 {
     const Pb__ReadMapResult *map;
-    int lock = -1;
     TRY(verb_map(r->verb, &map));
-    if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
-        return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
-    }
-    backup_warn_ephemeral(r->verb, r->folder);
-    TRY(backup_dir_lock(r->folder, &lock, &r->why));
-    enum err e = rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
-    (void)close(lock);
-    return e;
+    TRY(place_key_check(r->place, &r->why));
+    TRY(place_lock(r->place, &r->why));
+    backup_warn_ephemeral(r->place);
+    return rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
 }
 
 static enum err backup_rotate_run(struct verb *v)
 {
+    SCOPED(place_close) struct place place = {.bucket = NULL};
     struct rotation r = {.verb = v,
+                         .place = &place,
                          .folder = verb_text(v, "folder"),
                          .full_every_ms = verb_number(v, "full_every"),
                          .keep = verb_number(v, "keep"),
@@ -325,6 +404,8 @@ static enum err backup_rotate_run(struct verb *v)
     if (strcmp(r.folder, "-") == 0) {
         return verb_misuse(v, "folder", "chains cannot go to stdout");
     }
+    TRY(ctl_place_open(v, r.folder, &place));
+    r.quick = r.quick || place.kind == PLACE_BUCKET;
     buf_init(&r.why, WHY_BYTES_MAX);
     enum err e = verb_fail_why(v, rotate(&r), &r.why);
     buf_fini(&r.why);

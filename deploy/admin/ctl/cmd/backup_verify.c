@@ -1,55 +1,125 @@
+#include <pthread.h>
+
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/lacks.h"
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_place.h"
 #include "proto/base/scope.h"
+#include "storage/backup/backup_io.h"
+#include "storage/backup/backup_parallel.h"
 #include "storage/backup/backup_verify.h"
+#include "storage/backup/encrypted/encrypted.h"
 
 static const struct verb_param params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "with the backup"},
+    {"dir", PARAM_TEXT, PARAM_ARG, "with a backup or with chains, or a bucket's URL"},
     {NULL},
 };
 
-/* Reads all files, also after a damaged one. */
-static enum err backup_verify_files(struct verb *v, const char *dir, const struct backup_set *set, struct buf *why)
+struct verification {
+    struct verb *verb;
+    const char *dir;
+    const struct backup_set *set;
+    pthread_mutex_t lock; /* for the output, and for what follows */
+    size_t files, damaged;
+    uint64_t bytes, records;
+};
+
+static void damage_say(struct verification *x, struct buf *why)
 {
-    uint64_t bytes = 0;
-    struct backup_verified all = {0};
-    size_t bad = 0;
-    for (size_t i = 0; i < set->n; i++) {
-        const uint64_t broken = all.broken;
-        buf_reset(why);
-        enum err e = backup_verify_file(dir, set, &set->files[i], &all, why);
-        if (e != OK) {
-            struct slice w = buf_slice(why);
-            verb_say(v, "%.*s", (int)w.n, (const char *)w.p);
-            bad++;
-        } else if (all.broken > broken) {
-            verb_say(v, "%s/%s: parts of messages with wrong checksums, as they were in the store: %llu", dir,
-                     set->files[i].name, (unsigned long long)(all.broken - broken));
-            bad++;
-        }
-        bytes += set->files[i].bytes;
+    verb_say(x->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
+    buf_reset(why);
+    x->damaged++;
+}
+
+/* Damage is no error here, so the other files are read too. */
+static enum err listed_file_verify(void *user, size_t i, struct buf *why)
+{
+    struct verification *x = user;
+    const struct backup_entry *file = &x->set->files[i];
+    struct backup_verified found = {0};
+    const enum err e = backup_verify_file(x->dir, x->set, file, &found, why);
+    if (backup_error_is_outage(e)) {
+        return e;
     }
-    verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
-             (unsigned long long)all.records, bad);
-    if (set->unsure) {
-        verb_warn(v, "%s: " BACKUP_UNSURE, dir);
+    pthread_mutex_lock(&x->lock);
+    if (e != OK) {
+        damage_say(x, why);
+    } else if (found.broken > 0) {
+        verb_say(x->verb, "%s/%s: parts of messages with wrong checksums, as they were in the store: %llu", x->dir,
+                 file->name, (unsigned long long)found.broken);
+        x->damaged++;
     }
-    lacks_tell(v, set, BACKUP_NOW);
-    if (bad > 0 || backup_set_lacks(set)) {
-        return verb_fail_quietly(v, ERR_CORRUPT);
+    x->files += backup_entry_is_stored(file);
+    x->bytes += file->bytes;
+    x->records += found.records;
+    pthread_mutex_unlock(&x->lock);
+    return OK;
+}
+
+static enum err manifests_verify(struct verification *x, struct buf *why)
+{
+    if (!backup_set_is_encrypted(x->set)) {
+        return OK;
+    }
+    const enum err e = encrypted_verify_manifests(&x->set->objects, why);
+    if (e != ERR_CORRUPT) {
+        return e;
+    }
+    damage_say(x, why);
+    return OK;
+}
+
+/* ERR_CORRUPT without a reason: the damage has been told. */
+static enum err backup_verify_one(struct place *place, uint64_t chain, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    struct verb *v = place->verb;
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    struct verification x = {
+        .verb = v, .dir = place_path(place, chain, path), .set = &set, .lock = PTHREAD_MUTEX_INITIALIZER};
+    TRY(place_load(place, chain, BACKUP_NOW, &set, why));
+    place_warn_plain(place, x.dir, &set);
+    if (chain != PLACE_ITSELF || backup_set_is_encrypted(&set)) {
+        backup_say_reach(v, x.dir, &set);
+    }
+    place_progress_begin(place, &set, "MiB verified");
+    TRY(manifests_verify(&x, why));
+    TRY(backup_parallel(set.objects.threads, set.n, listed_file_verify, &x, why));
+    verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", x.files, (unsigned long long)x.bytes,
+             (unsigned long long)x.records, x.damaged);
+    if (set.unsure) {
+        verb_warn(v, "%s: " BACKUP_UNSURE, x.dir);
+    }
+    lacks_tell(v, &set, BACKUP_NOW);
+    if (x.damaged > 0 || backup_set_lacks(&set)) {
+        return ERR_CORRUPT;
     }
     return OK;
 }
 
+/* An unfinished chain is no fault, if there is a finished one. */
 static enum err backup_verify_run(struct verb *v)
 {
-    struct backup_set set;
-    SCOPED_BUF(why, 8192);
-    TRY(verb_fail_why(v, backup_dir_load(verb_text(v, "dir"), &set, &why), &why));
-    enum err e = backup_verify_files(v, verb_text(v, "dir"), &set, &why);
-    backup_set_fini(&set);
-    return e;
+    SCOPED(place_close) struct place place = {.bucket = NULL};
+    SCOPED_BUF(why, BACKUP_WHY_BYTES_MAX);
+    struct backup_chains backups;
+    enum err result = ERR_STALE;
+    TRY(ctl_place_open(v, verb_text(v, "dir"), &place));
+    TRY(verb_fail_why(v, place_backups(&place, &backups, &why), &why));
+    for (size_t i = 0; i < backups.n; i++) {
+        const enum err e = backup_verify_one(&place, backups.began_s[i], &why);
+        if (backup_error_is_outage(e)) {
+            return verb_fail_why(v, e, &why);
+        }
+        if (why.len > 0) {
+            verb_warn(v, "%.*s", (int)why.len, (const char *)buf_slice(&why).p);
+            buf_reset(&why);
+        }
+        if (result == ERR_STALE || (e != OK && e != ERR_STALE)) {
+            result = e;
+        }
+    }
+    return verb_fail_quietly(v, result);
 }
 
 CTL_CMD(backup_verify) = {

@@ -5,12 +5,13 @@
 #include "deploy/admin/backup/lacks.h"
 #include "deploy/admin/backup/restore.h"
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_place.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/transport/socket.h"
-#include "storage/backup/backup_chains.h"
+#include "storage/backup/backup_verify.h"
 #include "storage/backup/restore/backup_damaged.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/local/node_dir.h"
@@ -29,7 +30,8 @@ static enum err until_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param params[] = {
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "a backup, or a folder of chains", .label = "DIR"},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "a backup, or a folder of chains; also a bucket's URL",
+     .label = "DIR"},
     {"until", PARAM_TIME, PARAM_OPTION, "the state of that time", .label = "TIME", .check = until_check},
     {"nodes", PARAM_NUMBER, PARAM_OPTION, "wait until the running cluster has so many", .label = "N", .min = 1,
      .max = DIR_NODES_LIVE_MAX},
@@ -56,41 +58,47 @@ static const char *tmp_default(void)
     return TMP_DEFAULT;
 }
 
-/* Of a folder of chains, loads the newest that began by the time wanted. a->from becomes its path. An older chain may
- * lack a week of mail, so only the operator chooses one in place of a damaged one. A restore to a time reads only a
- * part of the chain, and checks what it reads. */
-static enum err newest_chain_load(struct verb *v, const struct backup_chains *chains, struct restore_asked *a,
-                                  char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
+/* An older chain may lack a week of mail, so only the operator chooses one in place of a damaged one. Each restore
+ * checks what it reads. A chain in a folder is verified beforehand too, unless only a part of it is read. */
+static enum err chain_load(const struct restore_asked *a, uint64_t chain, struct backup_set *out, struct buf *why)
 {
-    uint64_t broken; /* the restore tells of them */
-    size_t i = 0;
-    while (i < chains->n && chains->began_s[i] > a->until_ms / 1000) {
-        i++;
+    struct backup_verified verified = {0}; /* the restore tells of broken rows */
+    enum err e = place_load(a->place, chain, a->until_ms, out, why);
+    if (e == OK && a->until_ms == BACKUP_NOW && a->place->kind == PLACE_FOLDER) {
+        e = backup_verify_from(a->from, out, 0, &verified, why);
     }
-    buf_reset(why);
-    if (i == chains->n) {
-        return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is old enough", chains->folder);
-    }
-    enum err e = a->until_ms == BACKUP_NOW ? backup_chain_verify(chains->folder, chains->began_s[i], &broken, why) : OK;
-    if (e != OK) {
+    if (a->until_ms == BACKUP_NOW && (e == ERR_CORRUPT || e == ERR_NOTFOUND || e == ERR_IO || e == ERR_UNSUPPORTED)) {
         return EXPLAIN(why, e, ". Give --until a time before the damage, or --from the directory of an older chain");
     }
-    a->from = backup_chain_path(chains->folder, chains->began_s[i], path);
-    verb_say(v, "%s: restoring this chain", a->from);
-    verb_flush(v);
-    return backup_dir_load(a->from, out, why);
+    TRY(e);
+    verb_say(a->place->verb, "%s: restoring this chain", a->from);
+    verb_flush(a->place->verb);
+    return OK;
 }
 
-static enum err set_load(struct verb *v, struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX],
-                         struct backup_set *out, struct buf *why)
+/* Of chains, it loads the newest finished one that began by the time wanted. a->from becomes its path. */
+static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
+                         struct buf *why)
 {
-    struct backup_chains chains;
-    SCOPED_BUF(quiet, 8192);
-    enum err e = backup_dir_load(a->from, out, why);
-    if (e != ERR_NOTFOUND || backup_chains_list(a->from, &chains, &quiet) != OK || chains.n == 0) {
-        return e;
+    struct backup_chains backups;
+    TRY(place_backups(a->place, &backups, why));
+    if (backups.began_s[0] == PLACE_ITSELF) {
+        return place_load(a->place, PLACE_ITSELF, a->until_ms, out, why);
     }
-    return newest_chain_load(v, &chains, a, path, out, why);
+    for (size_t i = 0; i < backups.n; i++) {
+        if (backups.began_s[i] > a->until_ms / 1000) {
+            continue;
+        }
+        a->from = place_path(a->place, backups.began_s[i], path);
+        const enum err e = chain_load(a, backups.began_s[i], out, why);
+        if (e != ERR_STALE) {
+            return e;
+        }
+        verb_warn(a->place->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
+        buf_reset(why);
+    }
+    return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is %s", a->place->where,
+                   a->until_ms == BACKUP_NOW ? "finished" : "old enough");
 }
 
 static bool node_runs_in(const char *data_dir)
@@ -116,10 +124,11 @@ static bool is_into_running(const struct verb *v, const struct restore_asked *a)
     return node_runs_in(ctl_of(v)->data_dir);
 }
 
-static enum err restore_from(struct verb *v, const struct backup_set *set, struct restore_asked *a)
+static enum err restore_from(struct verb *v, struct backup_set *set, struct restore_asked *a)
 {
     const struct backup_input in = {.set = set, .dir = a->from, .until_ms = a->until_ms};
     SCOPED_BUF(why, 8192);
+    place_progress_begin(a->place, set, "MiB read");
     if (a->account != NULL) {
         return restore_account(v, set, a);
     }
@@ -134,12 +143,15 @@ static enum err restore_from(struct verb *v, const struct backup_set *set, struc
                          "into the empty data directory of a single server",
                          a->from);
     }
+    set->progress.add = NULL; /* it shows its own */
     return restore_running(v, set, a);
 }
 
 static enum err restore_run(struct verb *v)
 {
-    struct restore_asked a = {.from = verb_text(v, "from"),
+    SCOPED(place_close) struct place place = {.bucket = NULL};
+    struct restore_asked a = {.place = &place,
+                              .from = verb_text(v, "from"),
                               .until_ms = verb_given(v, "until") ? verb_number(v, "until") : BACKUP_NOW,
                               .account = verb_text(v, "account"),
                               .mailbox = verb_text(v, "mailbox"),
@@ -153,18 +165,21 @@ static enum err restore_run(struct verb *v)
                               .force = verb_given(v, "force"),
                               .nodes = (uint32_t)verb_number(v, "nodes")};
     char path[BACKUP_PATH_BYTES_MAX];
-    struct backup_set set;
+    SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
+    TRY(ctl_place_open(v, a.from, &place));
     if (verb_given(v, "damaged")) {
         return restore_damaged(v, &a);
     }
-    TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
+    TRY(verb_fail_why(v, set_load(&a, path, &set, &why), &why));
+    place_warn_plain(&place, a.from, &set);
+    if (backup_set_is_encrypted(&set)) {
+        backup_say_reach(v, a.from, &set);
+    }
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
         verb_warn(v, "%s: " BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
     }
-    enum err e = restore_from(v, &set, &a);
-    backup_set_fini(&set);
-    return e;
+    return restore_from(v, &set, &a);
 }
 
 CTL_CMD(restore) = {
