@@ -66,3 +66,8 @@ if(NOT PB_FUZZ AND NOT PB_SANITIZE STREQUAL "thread")
   add_test(NAME support_selftest COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/selftest.py)
   set_tests_properties(support_selftest PROPERTIES LABELS quick TIMEOUT 120)
 endif()
+
+if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
+  add_test(NAME unit_storage_backup_week COMMAND unit_storage_backup --gtest_filter=*ManyRuns*:EncryptedUnderFaults*)
+  set_tests_properties(unit_storage_backup_week PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT "PB_BACKUP_RUNS=10080;PB_SIM_SEEDS=30")
+endif()

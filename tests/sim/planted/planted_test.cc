@@ -91,12 +91,13 @@ void simulate(uint64_t seed, const DiskFaults &faults)
 }
 
 struct RestoreFaults {
+    bool in_bucket = false;
 };
 
-void simulate(uint64_t seed, const RestoreFaults &)
+void simulate(uint64_t seed, const RestoreFaults &faults)
 {
     restoring::Happened happened;
-    restoring::run(seed, &happened);
+    restoring::run(seed, &happened, faults.in_bucket);
 }
 
 struct LongTimeFaults {
@@ -513,6 +514,21 @@ TEST(PlantedInRestores, AHalfRestoredClusterThatServesIsFound)
 TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 {
     must_be_the_cause(PLANT_RESTORE_UNSETTLED, RestoreFaults{});
+}
+
+TEST(PlantedInBuckets, AnUploadThatIsNotReadBackIsFound)
+{
+    must_be_the_cause(PLANT_BUCKET_UNREAD, RestoreFaults{true});
+}
+
+TEST(PlantedInBuckets, AnIncrementAfterAForgottenOneIsFound)
+{
+    must_be_the_cause(PLANT_BUCKET_TRUSTED, RestoreFaults{true});
+}
+
+TEST(PlantedInBuckets, AResumedBackupWithAForgottenShardIsFound)
+{
+    must_be_the_cause(PLANT_BUCKET_RESUMED, RestoreFaults{true});
 }
 
 TEST(PlantedInLongTime, AnOutageThatDoublesAHandoffIsFound)

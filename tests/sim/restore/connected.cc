@@ -164,6 +164,7 @@ struct backup_taken Connected::back_up(Saved *saved, bool incremental, uint64_t 
     struct backup_take_config cfg = {};
     struct backup_taken taken = {};
     packed_mail::Buffer why;
+    const uint64_t began = now();
     cfg.set = &saved->set;
     cfg.dir = saved->dir.c_str();
     cfg.incremental = incremental;
@@ -177,6 +178,15 @@ struct backup_taken Connected::back_up(Saved *saved, bool incremental, uint64_t 
         EXPECT_TRUE(me->has_long_time()) << "the run is unsure of shard " << shard.v << ": " << reason;
         me->happened[std::string("unsure backups: ") + reason]++;
     };
+    if (saved->bucket != nullptr) {
+        saved->bucket->stall = [this] { step_ms(below(1500)); };
+        saved->bucket->persist([&] {
+            cfg.wall_ms = ctl_ms + now() - began;
+            return saved->bucket->run(&ctl.connection, cfg, &taken, &why.b);
+        });
+        saved->bucket->stall = [] {};
+        return taken;
+    }
     EXPECT_EQ(backup_take(&ctl.connection, &cfg, &taken, &why.b), OK) << why.str();
     return taken;
 }

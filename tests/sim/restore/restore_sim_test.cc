@@ -11,14 +11,15 @@ constexpr uint64_t SEEDS = 20;
 #endif
 
 /* The variables are those of sim_mail. */
-TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
+restoring::Happened seeds_run(bool in_bucket, uint64_t usual_seeds)
 {
     const uint64_t only = post::env("PB_SIM_SEED", 0);
-    const uint64_t seeds = only != 0 ? only : post::env("PB_SIM_SEEDS", SEEDS);
+    const uint64_t seeds = only != 0 ? only : post::env("PB_SIM_SEEDS", usual_seeds);
     restoring::Happened happened;
-    for (uint64_t seed = only != 0 ? only : post::env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
+    for (uint64_t seed = only != 0 ? only : post::env("PB_SIM_FROM", 1); seed <= seeds && !testing::Test::HasFailure();
+         seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
-        restoring::run(seed, &happened);
+        restoring::run(seed, &happened, in_bucket);
     }
     EXPECT_GT(happened["moves begun"], 0u);
     EXPECT_TRUE(only != 0 || happened["restores to a time"] > 0);
@@ -28,6 +29,17 @@ TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
             printf("%10llu %s\n", static_cast<unsigned long long>(n), what.c_str());
         }
     }
+    return happened;
+}
+
+TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
+{
+    seeds_run(false, SEEDS);
+}
+
+TEST(RestoreSim, DoesSoFromABucketThatFailsStallsFlipsBitsAndForgets)
+{
+    EXPECT_GT(seeds_run(true, SEEDS / 2)["uploads forgotten"], 0u);
 }
 
 } // namespace

@@ -6,13 +6,16 @@
  *     - each account lives in one shard, which its name leads to, with all changes that it had by that time
  *     - mail that is moved between two accounts all the time is there once
  *     - the second cluster has the rows and bodies of the offline restore
- *     - none of its shards serves while another is not ready */
+ *     - none of its shards serves while another is not ready
+ *
+ * A backup in a bucket has more increments, so that logs are merged, and its runs are repeated until one succeeds. */
 #pragma once
 
 extern "C" {
 #include "storage/backup/restore/backup_load.h"
 }
 
+#include "../bucket.hh"
 #include "connected.h"
 
 namespace restoring
@@ -21,7 +24,7 @@ namespace restoring
 using Happened = std::map<std::string, uint64_t>;
 
 /* One seed, from the first mail to the last comparison. */
-void run(uint64_t seed, Happened *happened);
+void run(uint64_t seed, Happened *happened, bool in_bucket = false);
 
 /* A backup in a directory of its own. */
 struct Saved {
@@ -31,6 +34,7 @@ struct Saved {
     Saved &operator=(const Saved &) = delete;
 
     std::string dir;
+    std::unique_ptr<sim::BackupBucket> bucket; /* has the backup instead */
     struct backup_set set;
     uint64_t from_ms = 0, to_ms = 0; /* the times that it is meant to cover */
     /* By time and account: a MODSEQ that the account had when no clock showed that time yet. */
@@ -64,6 +68,7 @@ class Source : public Connected
     void move_somebody();
     void note_modseqs();
     void take(bool incremental);
+    void take_often();
     uint64_t node_wall_ms(bool latest) const;
     /* moved_mail.cc */
     void partners_make();

@@ -317,12 +317,16 @@ void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_
 
 } // namespace
 
-void run(uint64_t seed, Happened *happened)
+void run(uint64_t seed, Happened *happened, bool in_bucket)
 {
     const post::PostOptions o = source_options(seed);
     struct rng r;
     Saved saved;
     rng_seeded_init(&r, seed);
+    if (in_bucket) {
+        saved.bucket = std::make_unique<sim::BackupBucket>(seed);
+        saved.bucket->faults = sim::Bucket::BAD;
+    }
     log_set_level(LOG_LEVEL_ERROR);
     {
         Source source(seed, o);
@@ -330,6 +334,11 @@ void run(uint64_t seed, Happened *happened)
         for (const char *what : {"moves begun", "cross MOVE OK", "bases in increments",
                                  "bases taken again in full backups", "backups with an added shard"}) {
             (*happened)[what] += source.happened[what];
+        }
+    }
+    if (in_bucket) {
+        for (const auto &[what, n] : saved.bucket->happened) {
+            (*happened)[what] += n;
         }
     }
     const uint64_t times[] = {BACKUP_NOW, some_time(saved, &r), some_time(saved, &r)};

@@ -1,6 +1,10 @@
 /* The cluster that is saved. */
 #include <filesystem>
 
+extern "C" {
+#include "proto/base/minmax.h"
+}
+
 #include "../storage/wire.h"
 #include "restoring.h"
 
@@ -132,8 +136,21 @@ void Source::take(bool incremental)
     logs_pin(PIN_MS);
     const struct backup_taken taken = back_up(saved_, incremental, node_wall_ms(false));
     logs_pin(0);
-    happened["bases taken again in full backups"] += incremental ? 0 : taken.full_backups - (saved_->set.shards + 1);
+    happened["bases taken again in full backups"] +=
+        incremental ? 0 : u64_minus(taken.full_backups, saved_->set.shards + 1);
     happened["bases in increments"] += incremental ? taken.full_backups : 0;
+}
+
+/* The bucket forgets something of the last runs, and the next has to make up for it. */
+void Source::take_often()
+{
+    slow_until_ = 0;
+    for (int i = 0; i < 17; i++) {
+        logs_pin(PIN_MS);
+        step_ms(below(200));
+        back_up(saved_, true, node_wall_ms(false));
+    }
+    saved_->bucket->crash();
 }
 
 void Source::save(Saved *out)
@@ -146,10 +163,18 @@ void Source::save(Saved *out)
     out->to_ms = node_wall_ms(false);
     take(false);
     out->from_ms = node_wall_ms(true);
+    if (out->bucket != nullptr) {
+        take_often();
+    }
     for (uint64_t n = 1 + below(2); n > 0; n--) {
         step_ms(options.skew_ms + below(2 * options.ms));
         out->to_ms = node_wall_ms(false);
         take(true);
+    }
+    if (out->bucket != nullptr) {
+        packed_mail::Buffer why;
+        out->bucket->faults = sim::Bucket::NOISY;
+        EXPECT_EQ(out->bucket->load(BACKUP_NOW, &out->set, &why.b), OK) << why.str();
     }
     happened["backups with an added shard"] += post.empty_shards > 0 && out->set.shards == options.shards - 1;
     saved_ = nullptr;

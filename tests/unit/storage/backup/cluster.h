@@ -24,6 +24,7 @@ extern "C" {
 }
 
 #include "source.h"
+#include "tests/sim/bucket.hh"
 
 namespace backup_test
 {
@@ -350,6 +351,9 @@ class SavedCluster : public Cluster
         cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
             static_cast<SavedCluster *>(ctx)->warnings += std::to_string(shard.v) + ": " + reason + "\n";
         };
+        if (bucket != nullptr) {
+            return bucket->run(&connection, cfg, &taken, &why.b);
+        }
         return backup_take(&connection, &cfg, &taken, &why.b);
     }
 
@@ -373,6 +377,7 @@ class SavedCluster : public Cluster
     }
 
     Dir dir;
+    sim::BackupBucket *bucket = nullptr; /* gets the runs, in place of the directory */
     Why why;
     std::string warnings;
     std::function<void(uint32_t)> before = [](uint32_t) {}; /* a backup asks this shard */

@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""Encrypted backups in folders and streams."""
+# Covers: proto/encryption storage/backup/** deploy/admin/backup deploy/admin/ctl deploy/admin/ctl/cmd
+
+import hashlib
+import os
+import pathlib
+import pty
+import secrets
+import subprocess
+
+import case
+import mail
+import pillarbox
+from backup_case import MIB, BackupCase
+from small_disk import mount_tmpfs
+
+
+def files(folder):
+    return {path: path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+
+
+class Folders(BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.folder = os.path.join(self.scratch, "backup")
+        self.more_mail()
+
+    def test_it_shows_no_mail_and_needs_each_key_that_it_was_written_with(self):
+        new, plain = secrets.token_hex(32), os.path.join(self.scratch, "plain")
+        self.more_mail(MIB // 2)
+        marker = mail.dense(self.delivered, MIB // 2).split(b"\r\n")[300][100:124]
+        self.ctl("backup", plain, key_file="")
+        self.assertIn(", encrypted", self.ctl("backup", self.folder))
+        self.assertEqual([any(marker in octets for octets in files(f).values()) for f in (plain, self.folder)], [True, False])
+        self.assertIn("is not empty", self.ctl("backup", self.folder, status=1))
+        self.assertIn("begin a new backup", self.ctl("backup", plain, "--incremental", status=1))
+        self.assertIn("is not encrypted", self.ctl("backup", "verify", plain))
+        self.assertIn("backup.key_file is not set", self.ctl("backup", self.folder, "--incremental", key_file="", status=1))
+        self.more_mail()
+        self.ctl("backup", self.folder, "--incremental", key_file=self.key_file(new, self.key))
+        self.assertIn(f"the key {hashlib.sha256(self.key.encode()).hexdigest()[:16]}, which", self.refusal(self.folder, key_file=self.key_file(new)))
+        self.assertIn("line 1: a key is", self.refusal(self.folder, key_file=self.key_file("secret")))
+        self.assert_same_mail(self.restored(self.folder, key_file=self.key_file(new, self.key)))
+
+    def test_rotate_changes_over_when_it_gets_a_key_and_never_goes_back(self):
+        self.ctl("backup", "rotate", self.folder, key_file="")
+        self.assertRegex(self.ctl("backup", "rotate", self.folder), r"encrypted\n.*full backup, verified")
+        self.assertIn("increment, verified", self.ctl("backup", "rotate", self.folder))
+        self.assertIn("backup.key_file is not set", self.ctl("backup", "rotate", self.folder, key_file="", status=1))
+        self.assertEqual(self.ctl("backup", "verify", self.folder).count(" 0 damaged"), 2)
+        next(pathlib.Path(self.folder).rglob("*.base.0")).unlink()
+        self.assertIn("is missing", self.refusal(self.folder))
+        self.assertEqual(self.ctl("backup", "rotate", self.folder, "--keep", "1").count(": removed"), 2)
+        self.assertEqual(len(os.listdir(self.folder)), 1)
+
+    def test_a_full_disk_keeps_the_good_chain_and_gets_an_increment(self):
+        self.more_mail(MIB)
+        self.ctl("backup", measure := os.path.join(self.scratch, "measure"))
+        os.mkdir(self.folder)
+        if refused := mount_tmpfs(self.folder, sum(map(len, files(measure).values())) * 3 // 2):
+            self.skipTest(f"no mount namespace here: {refused}")
+        self.addCleanup(subprocess.run, ["umount", "-l", self.folder])
+        self.ctl("backup", "rotate", self.folder)
+        self.assertIn("an increment is taken instead", self.ctl("backup", "rotate", self.folder, "--full-every", "0", status=1))
+        self.assertEqual(len(os.listdir(self.folder)), 1)
+        before = files(self.folder).keys()
+        self.more_mail(2 * MIB)
+        self.assertIn("is full", self.ctl("backup", "rotate", self.folder, status=1))
+        self.assertEqual(files(self.folder).keys(), before)
+
+    def test_a_stream_is_received_without_the_key(self):
+        stream, plain = (subprocess.run(self.argv("backup", "-", **how), capture_output=True, check=True).stdout for how in ({}, {"key_file": ""}))
+        self.assertIn("is not encrypted", self.ctl("backup", "receive", self.folder, stdin=plain, status=1))
+        self.assertIn("objects, encrypted", self.ctl("backup", "receive", self.folder, stdin=stream, key_file=""))
+        self.more_mail()
+        self.ctl("backup", self.folder, "--incremental")
+        self.assert_same_mail(self.restored(self.folder))
+
+    def test_the_key_of_the_running_server_is_used(self):
+        server = pillarbox.Server(self.keys, split=False).start()
+        self.addCleanup(server.stop)
+        self.assertIn(", encrypted", server.ctl("backup", self.folder).stdout)
+
+    def test_a_terminal_shows_progress(self):
+        self.more_mail(3 * MIB)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        subprocess.run(self.argv("backup", self.folder, "--rate", "4MiB"), stdout=subprocess.DEVNULL, stderr=theirs, check=True, timeout=200)
+        os.close(theirs)
+        self.assertRegex(os.read(ours, 4096), rb"\r\d+ MiB saved")
+
+
+if __name__ == "__main__":
+    case.main()
