@@ -42,6 +42,8 @@ export function checked(set, but) {
 export const rendered = async (values, release = 'pillarbox', ...more) =>
   printedSet('chart', await run('helm', 'template', release, chart, '-n', 'mail', '-f', written(values), ...more));
 
+export const refused = (rendering, why) => assert.rejects(rendering, (e) => why.test(e.stderr) || assert.fail(`${why}: ${e.stderr}`), String(why));
+
 export const ONLINE = ['--dry-run=server', '--is-upgrade', '--disable-openapi-validation']; // `lookup` then asks the stand-in
 
 // Runs those of {name: test} that have the argument in their name, and ends the process.

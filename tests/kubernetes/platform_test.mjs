@@ -3,39 +3,23 @@
 // Covers: deploy/kubernetes/chart/** deploy/integrations/grafana
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import fs from 'node:fs';
-import path from 'node:path';
 import { component, containers, kind, lasting, name, pod, template, workloads } from './documents.mjs';
-import { chart, checked, cluster, frontend, named, ONLINE, rendered, run, runTests, written } from './helm.mjs';
-import { modules, printedSet, read, root, scratch, skip, yaml } from './sets.mjs';
+import { chart, checked, cluster, frontend, named, ONLINE, refused, rendered, run, runTests, written } from './helm.mjs';
+import { from, released, reusing } from './released.mjs';
+import { modules, read, yaml } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
-
-const RELEASE = '6797069362cb5b677cc7bcddc1cbc3737882a1cc';
-const released = path.join(scratch, 'deploy/kubernetes/chart');
-try {
-  execFileSync('tar', ['x', '-C', scratch], { input: execFileSync('git', ['archive', RELEASE, 'deploy/kubernetes/chart'], { cwd: root }) });
-} catch {
-  skip(`no commit ${RELEASE} here`);
-}
-
-const reusing = path.join(scratch, 'reusing'); // with --reuse-values Helm takes the old chart's defaults for this chart's
-fs.cpSync(chart, reusing, { recursive: true });
-fs.copyFileSync(path.join(released, 'values.yaml'), path.join(reusing, 'values.yaml'));
 
 const ALL = { backup: { enabled: true }, restore: { enabled: true }, rspamd: { enabled: true }, tools: { enabled: true }, ldap: { enabled: true },
   serviceMonitor: { enabled: true }, grafanaDashboard: { enabled: true } };
 const ACME = { enabled: true, contact: 'postmaster@example.test' };
 const BALANCED = { type: 'LoadBalancer' };
-const from = async (folder, values) => printedSet('chart', await run('helm', 'template', 'pillarbox', folder, '-n', 'mail', '-f', written(values)));
 const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
 const notes = async (values) => (await run('helm', 'install', 'pillarbox', chart, '-n', 'mail', '--dry-run=client', '-f', written(values))).split('\nNOTES:')[1];
 const service = (set, suffix) => named(set, `Service/pillarbox-${suffix}`);
 const numbers = (doc) => doc.spec.ports.map((p) => p.port);
 const pods = (set) => [...workloads(set).map(template), ...kind(set, 'Pod')];
 const role = (p) => p.metadata.labels['app.kubernetes.io/component'];
-const refused = (rendering, why) => assert.rejects(rendering, (e) => why.test(e.stderr) || assert.fail(`${why}: ${e.stderr}`), String(why));
 
 // The objects of a release with these values are the cluster's, with five storage pods.
 async function running(values) {
@@ -186,7 +170,7 @@ await runTests({
 
   async 'a Secret for LDAP without its file is refused'() {
     cluster.docs = [{ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'pillarbox-ldap', namespace: 'mail' }, data: { 'ldap.yml': '' } }];
-    await refused(upgraded({ ldap: { enabled: true } }), /lacks the key ldap.yaml/);
+    await refused(upgraded({ ldap: { enabled: true } }), /has no entry named ldap.yaml/);
   },
 
   async 'NetworkPolicies are off, or open further ports'() {

@@ -286,7 +286,7 @@ ioUring:
   # Where deploy/kubernetes/seccomp.json lies on every node, below the kubelet's seccomp folder.
   seccompProfile: profiles/pillarbox.json
 
-# A CronJob backs up into a volume of its own. deploy/docs/operating/backup.md has both this and the restore.
+# A CronJob backs up into a volume of its own, or into a bucket. deploy/docs/operating/backup.md has both this and the restore.
 backup:
   enabled: false
   # In cron's form.
@@ -308,6 +308,15 @@ backup:
   storageClass: ""
   # A claim of your own, in place of NAME-backup.
   existingClaim: ""
+  # A Secret of yours whose entry `key` encrypts the backups. A bucket needs it. Keep a copy outside the cluster.
+  keySecretName: ""
+  # An S3 bucket in place of the claim. A claim that exists stays.
+  bucket:
+    # https://ENDPOINT/BUCKET/PREFIX
+    url: ""
+    # A Secret of yours with the entry `credentials`, in AWS's format. It is mounted at /etc/pillarbox/bucket, so it can hold a CA too.
+    secretName: ""
+  # With keySecretName, the default limit of 1Gi becomes 3Gi. Any other limit stays, even 1024Mi.
   resources:
     requests:
       cpu: 250m
@@ -317,13 +326,22 @@ backup:
   nodeSelector: {}
   tolerations: []
 
-# A Job restores the backup's volume into the cluster, which must be empty. It runs where `backup` says.
+# A Job restores a backup into the cluster, which must be empty unless `account` is set. It runs where `backup` says.
 restore:
   enabled: false
   # Such as 20261130T091502Z. Empty: the newest chain.
   chain: ""
   # Such as 2026-11-30T09:15:00Z. Empty: as far as the chain reaches.
   until: ""
+  # Restores only this user's mail, below the folder Restored, while the cluster serves.
+  account: ""
+  # Further options of `ctl restore`, such as [--mailbox, Sent].
+  extraArgs: []
+  # The claim or the bucket to read. Empty values mean those of `backup`, whose key is used in any case.
+  existingClaim: ""
+  bucket:
+    url: ""
+    secretName: ""
   resources:
     requests:
       cpu: 250m

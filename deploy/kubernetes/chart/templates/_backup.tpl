@@ -43,8 +43,83 @@ spec:
   value: /etc/pillarbox/cluster/node-ca.crt
 {{- end }}
 
+{{/* (list . backup|restore): where that pod finds the backups, as YAML: a path, and either a claim or the bucket's secretName. */}}
+{{- define "pillarbox.backupPlace" -}}
+{{- $ := first . -}}
+{{- $own := get $.Values (last .) -}}
+{{- $url := ($own.bucket).url | default ($.Values.backup.bucket).url -}}
+{{- if and $url (not $own.existingClaim) -}}
+path: {{ trimSuffix "/" $url | quote }}
+secretName: {{ ($own.bucket).secretName | default ($.Values.backup.bucket).secretName | quote }}
+{{- else -}}
+path: /backup
+claim: {{ $own.existingClaim | default (include "pillarbox.backupClaim" $) | quote }}
+{{- end -}}
+{{- end }}
+
+{{/* (list . PLACE) */}}
+{{- define "pillarbox.backupEnv" -}}
+{{- include "pillarbox.operatorEnv" (first .) }}
+{{- if (first .).Values.backup.keySecretName }}
+- name: PILLARBOX_BACKUP_KEY_FILE
+  value: /etc/pillarbox/backup-key/key
+{{- end }}
+{{- if (last .).secretName }}
+- name: PILLARBOX_BACKUP_CREDENTIALS_FILE
+  value: /etc/pillarbox/bucket/credentials
+{{- end }}
+{{- end }}
+
+{{/* (list . PLACE): the mounts of the Secrets. With a subPath, new credentials would not reach a running pod. */}}
+{{- define "pillarbox.backupSecretMounts" -}}
+- name: cluster
+  mountPath: /etc/pillarbox/cluster
+  readOnly: true
+{{- if (first .).Values.backup.keySecretName }}
+- name: backup-key
+  mountPath: /etc/pillarbox/backup-key
+  readOnly: true
+{{- end }}
+{{- if (last .).secretName }}
+- name: bucket
+  mountPath: /etc/pillarbox/bucket
+  readOnly: true
+{{- end }}
+{{- end }}
+
+{{/* (list . PLACE) */}}
+{{- define "pillarbox.backupVolumes" -}}
+{{- with (last .).claim -}}
+- name: backup
+  persistentVolumeClaim:
+    claimName: {{ . }}
+{{ end -}}
+{{- include "pillarbox.clusterVolume" (list (first .) "operator") }}
+{{- range $volume, $secret := dict "backup-key" (first .).Values.backup.keySecretName "bucket" (last .).secretName }}
+{{- if $secret }}
+- name: {{ $volume }}
+  secret:
+    secretName: {{ $secret | quote }}
+    defaultMode: 288 # 0440: the group is fsGroup
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+With a key, ctl needs up to 25 MiB more for each of up to 64 shards. `kubectl scale` changes that number without Helm, so the
+default limit grows by the worst case. It is recognized by its value, which --reuse-values brings too.
+*/}}
+{{- define "pillarbox.backupResources" -}}
+{{- $resources := deepCopy .Values.backup.resources -}}
+{{- if and .Values.backup.keySecretName (eq (toString ($resources.limits).memory) "1Gi") -}}
+  {{- $_ := set $resources.limits "memory" "3Gi" -}}
+{{- end -}}
+{{- toYaml $resources -}}
+{{- end }}
+
 {{/* The pod of the restore Job. */}}
 {{- define "pillarbox.restorePod" -}}
+{{- $place := include "pillarbox.backupPlace" (list . "restore") | fromYaml -}}
 metadata:
   labels:
     {{- include "pillarbox.podLabels" (list . "restore") | nindent 4 }}
@@ -63,31 +138,44 @@ spec:
         - --node
         - {{ include "pillarbox.seeds" . }}
         - restore
+        {{- with .Values.restore.account }}
+        - --account
+        - {{ . | quote }}
+        {{- else }}
         # A Job with another chain or time takes the place of one that has not ended.
         - --afresh
         - --nodes
         - {{ .Values.storage.replicas | int | quote }}
+        {{- end }}
         - --from
-        - /backup{{ with .Values.restore.chain }}/{{ . }}{{ end }}
+        - {{ list $place.path .Values.restore.chain | compact | join "/" | toYaml }}
         {{- with .Values.restore.until }}
         - --until
         - {{ . | quote }}
         {{- end }}
+        {{- range .Values.restore.extraArgs }}
+        - {{ . | quote }}
+        {{- end }}
       env:
-        {{- include "pillarbox.operatorEnv" . | nindent 8 }}
+        {{- include "pillarbox.backupEnv" (list . $place) | nindent 8 }}
       resources:
         {{- toYaml .Values.restore.resources | nindent 8 }}
       {{- include "pillarbox.containerSecurity" . | nindent 6 }}
       volumeMounts:
+        {{- if $place.claim }}
         - name: backup
           mountPath: /backup
           readOnly: true
-        - name: cluster
-          mountPath: /etc/pillarbox/cluster
-          readOnly: true
+        {{- end }}
+        {{- include "pillarbox.backupSecretMounts" (list . $place) | nindent 8 }}
+        {{- if .Values.restore.account }}
+        - name: account
+          mountPath: /var/tmp
+        {{- end }}
   volumes:
-    - name: backup
-      persistentVolumeClaim:
-        claimName: {{ include "pillarbox.backupClaim" . }}
-    {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 4 }}
+    {{- include "pillarbox.backupVolumes" (list . $place) | nindent 4 }}
+    {{- if .Values.restore.account }}
+    - name: account
+      emptyDir: {}
+    {{- end }}
 {{- end }}

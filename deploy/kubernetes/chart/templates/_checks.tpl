@@ -169,6 +169,36 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{/* (list . VALUE SECRET KEY): the Secret has that key. One that is not there may still come, as from extraObjects. */}}
+{{- define "pillarbox.checkSecret" -}}
+{{- with and (index . 2) (lookup "v1" "Secret" (first .).Release.Namespace (index . 2)) -}}
+  {{- if not (hasKey (.data | default dict) (last $)) }}{{ fail (printf "%s: the Secret %s has no entry named %s." (index $ 1) .metadata.name (last $)) }}{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "pillarbox.checkBuckets" -}}
+{{- $backup := .Values.backup -}}
+{{- include "pillarbox.checkSecret" (list . "backup.keySecretName" $backup.keySecretName "key") -}}
+{{- range $which := list "backup" "restore" -}}
+  {{- $own := get $.Values $which -}}
+  {{- with ($own.bucket).url -}}
+    {{- if not (regexMatch `^https?://[^/@?#\s]+/[-.\w]+(/[^/?#\s]+)*/?$` .) -}}
+      {{- fail (printf "%s.bucket.url must have the form https://ENDPOINT/BUCKET/PREFIX, without credentials. AWS's endpoint is s3.REGION.amazonaws.com." $which) -}}
+    {{- else if $own.existingClaim -}}
+      {{- fail (printf "%s.bucket.url and %[1]s.existingClaim name two places. Empty one of them; the claim stays. To back up to a bucket and restore from a claim, set backup.bucket.url and restore.existingClaim." $which) -}}
+    {{- else if not (or $own.bucket.secretName ($backup.bucket).secretName) -}}
+      {{- fail (printf "%s.bucket.url needs %[1]s.bucket.secretName, a Secret with the bucket's credentials." $which) -}}
+    {{- else if not $backup.keySecretName -}}
+      {{- fail (printf "%s.bucket.url needs backup.keySecretName, because a backup in a bucket is always encrypted. The chart makes no key: you need a copy outside the cluster." $which) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with ($own.bucket).secretName -}}
+    {{- if not (or $own.bucket.url ($backup.bucket).url) }}{{ fail (printf "%s.bucket.secretName has no effect without %[1]s.bucket.url. Set both, or neither." $which) }}{{ end -}}
+    {{- include "pillarbox.checkSecret" (list $ (print $which ".bucket.secretName") . "credentials") -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* A forbidden `lookup` fails. So the class is read only if other values need rights beyond the namespace too. */}}
 {{- define "pillarbox.checkBackupClaim" -}}
 {{- $readsClass := or (.Values.rbac).readNodes (eq .Values.storage.spreadByZone "auto") -}}

@@ -1,7 +1,8 @@
 {{- define "pillarbox.backup" -}}
 {{- if .Values.backup.enabled -}}
 {{- $backup := .Values.backup -}}
-{{- if not $backup.existingClaim -}}
+{{- $place := include "pillarbox.backupPlace" (list . "backup") | fromYaml -}}
+{{- if and $place.claim (not $backup.existingClaim) -}}
 {{ include "pillarbox.keptClaim" (list . (include "pillarbox.backupClaim" .) "backup" $backup) }}
 ---
 {{ end -}}
@@ -17,6 +18,10 @@ spec:
       backoffLimit: 2
       # A run that hangs would keep all later ones from starting.
       activeDeadlineSeconds: {{ $backup.activeDeadlineSeconds | int }}
+      {{- if not $place.claim }}
+      # A bucket has no lock, so an evicted pod must end before the next one starts.
+      podReplacementPolicy: Failed
+      {{- end }}
       template:
         metadata:
           labels:
@@ -37,7 +42,7 @@ spec:
                 - {{ include "pillarbox.seeds" . }}
                 - backup
                 - rotate
-                - /backup
+                - {{ toYaml $place.path }}
                 - --full-every
                 - {{ $backup.fullEvery | quote }}
                 - --keep
@@ -50,21 +55,18 @@ spec:
                 - {{ . | quote }}
                 {{- end }}
               env:
-                {{- include "pillarbox.operatorEnv" . | nindent 16 }}
+                {{- include "pillarbox.backupEnv" (list . $place) | nindent 16 }}
               resources:
-                {{- toYaml $backup.resources | nindent 16 }}
+                {{- include "pillarbox.backupResources" . | nindent 16 }}
               {{- include "pillarbox.containerSecurity" . | nindent 14 }}
               volumeMounts:
+                {{- if $place.claim }}
                 - name: backup
                   mountPath: /backup
-                - name: cluster
-                  mountPath: /etc/pillarbox/cluster
-                  readOnly: true
+                {{- end }}
+                {{- include "pillarbox.backupSecretMounts" (list . $place) | nindent 16 }}
           volumes:
-            - name: backup
-              persistentVolumeClaim:
-                claimName: {{ include "pillarbox.backupClaim" . }}
-            {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 12 }}
+            {{- include "pillarbox.backupVolumes" (list . $place) | nindent 12 }}
 {{- end }}
 {{- end }}
 {{- include "pillarbox.withSettings" (list . "backup" (include "pillarbox.backup" .)) }}

@@ -1,0 +1,108 @@
+// Where the chart's CronJob and restore Job find backups and their key. An argument chooses the tests that have it in their name.
+// Covers: deploy/kubernetes/chart/**
+
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { component, environmentOf, kind, pod, selects } from './documents.mjs';
+import { chart, checked, cluster, ONLINE, refused, rendered, runTests, volume } from './helm.mjs';
+import { from, released, reusing } from './released.mjs';
+import { modules } from './sets.mjs';
+import { typedErrors } from './typed.mjs';
+
+const KEY = { keySecretName: 'my-key' };
+const bucket = { url: 'https://s3.example.test:9000/backups/mail', secretName: 'my-bucket' };
+const BUCKET = { ...KEY, bucket };
+const both = (backup, restore) => ({ backup: { enabled: true, ...backup }, restore: { enabled: true, ...restore } });
+const jobs = (set) => [component(set, 'backup'), component(set, 'restore')];
+const main = (doc) => pod(doc).containers[0];
+const claims = (set) => kind(set, 'PersistentVolumeClaim');
+const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
+
+// What ctl's arguments and environment lead to: the claim or URL, then SECRET/ENTRY of the key and of the credentials.
+function place(doc) {
+  const { args, volumeMounts } = main(doc);
+  const at = (folder) => volume(doc, volumeMounts.find((m) => m.mountPath === folder).name);
+  const where = args[args.findIndex((a) => ['rotate', '--from'].includes(a)) + 1];
+  const files = ['KEY', 'CREDENTIALS'].flatMap((n) => environmentOf(doc)[`PILLARBOX_BACKUP_${n}_FILE`] ?? []);
+  assert.equal(Boolean(volume(doc, 'backup')), where === '/backup');
+  return [where === '/backup' ? at(where).persistentVolumeClaim.claimName : where,
+    ...files.map((f) => `${at(path.dirname(f)).secret.secretName}/${path.basename(f)}`)];
+}
+
+const IN_CLAIM = ['pillarbox-backup', 'my-key/key'];
+const IN_BUCKET = [bucket.url, 'my-key/key', 'my-bucket/credentials'];
+
+const CANNOT_WORK = [
+  [both({ bucket }), /backup.bucket.url needs backup.keySecretName/],
+  [both({}, { bucket }), /restore.bucket.url needs backup.keySecretName/],
+  [both({ ...KEY, bucket: { url: bucket.url } }), /needs backup.bucket.secretName/],
+  [both({ bucket: { secretName: 'my-bucket' } }), /no effect without backup.bucket.url/],
+  [both({ ...BUCKET, existingClaim: 'mine' }), /backup.existingClaim name two places/],
+  [both(KEY, { bucket, existingClaim: 'mine' }), /restore.existingClaim name two places/],
+  [both({ bucket: { endpoint: 'x' } }), /endpoint/],
+  ...['s3://backups/mail', 'https://s3.example.test/', 'https://id:secret@s3.example.test/backups']
+    .map((url) => [both({ ...KEY, bucket: { ...bucket, url } }), /must have the form/]),
+];
+
+await runTests({
+  async 'the last release\'s values give its claim and its CronJob, also by --reuse-values'() {
+    const values = { backup: { enabled: true }, image: { tag: '1.0' } };
+    const objects = (set) => kind(set, 'PersistentVolumeClaim', 'CronJob');
+    const was = objects(await from(released, values));
+    for (const folder of [chart, reusing]) assert.deepEqual(objects(await from(folder, values)), was);
+  },
+
+  async 'a bucket needs no claim, and no policy blocks it, also by --reuse-values'() {
+    const set = checked(await rendered(both(BUCKET)));
+    assert.deepEqual([jobs(set).map(place), claims(set)], [[IN_BUCKET, IN_BUCKET], []]);
+    const limiting = kind(set, 'NetworkPolicy').filter((p) => p.spec.policyTypes.includes('Egress'));
+    assert.ok(!limiting.some((p) => jobs(set).some((j) => selects(p.spec.podSelector.matchLabels, j))));
+    assert.equal(component(set, 'backup').spec.jobTemplate.spec.podReplacementPolicy, 'Failed');
+    const values = { ...both(BUCKET), image: { tag: '1.0' } };
+    assert.deepEqual(jobs(await from(reusing, values)), jobs(await rendered(values)));
+  },
+
+  async 'no other object names the Secrets'() {
+    const set = await rendered({ ...both(BUCKET), tools: { enabled: true } });
+    const naming = [set.check, ...set.entries.map((e) => e.doc)].filter((d) => /my-key|my-bucket/.test(JSON.stringify(d)));
+    assert.deepEqual(new Set(naming), new Set(jobs(set)));
+  },
+
+  async 'the Job can read another place than the CronJob writes'() {
+    for (const [values, places] of [
+      [both(KEY), [IN_CLAIM, IN_CLAIM]],
+      [both(KEY, { bucket }), [IN_CLAIM, IN_BUCKET]],
+      [both(BUCKET, { existingClaim: 'pillarbox-backup' }), [IN_BUCKET, IN_CLAIM]],
+      [both(BUCKET, { bucket: { url: 'http://[::1]/old/', secretName: 'old' }, chain: 'C' }), [IN_BUCKET, ['http://[::1]/old/C', 'my-key/key', 'old/credentials']]],
+    ]) assert.deepEqual(jobs(checked(await rendered(values))).map(place), places);
+  },
+
+  async 'a key raises the default memory limit, and no other'() {
+    const limit = async (backup) => main(component(await rendered(both(backup)), 'backup')).resources.limits.memory;
+    assert.deepEqual([await limit(KEY), await limit({ ...KEY, resources: { limits: { memory: '1024Mi' } } })], ['3Gi', '1024Mi']);
+  },
+
+  async 'an account is restored with a folder to assemble it in'() {
+    const set = checked(await rendered(both(BUCKET, { account: 'alice@example.test', extraArgs: ['--prefix', ''] })));
+    const job = component(set, 'restore');
+    assert.deepEqual(main(job).args.slice(3), ['restore', '--account', 'alice@example.test', '--from', bucket.url, '--prefix', '']);
+    assert.ok(volume(job, main(job).volumeMounts.find((m) => m.mountPath === '/var/tmp').name).emptyDir);
+    assert.deepEqual(typedErrors(modules, set.entries.filter((e) => jobs(set).includes(e.doc))), []);
+  },
+
+  async 'values that cannot work are refused'() {
+    for (const [values, why] of CANNOT_WORK) await refused(rendered(values), why);
+  },
+
+  async 'a running release changes to a bucket and keeps its claim'() {
+    const live = await rendered({ backup: { enabled: true, size: '1Ti' } });
+    const secret = (name, entry) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'mail' }, data: { [entry]: '' } });
+    assert.equal(claims(live)[0].metadata.annotations['helm.sh/resource-policy'], 'keep');
+    cluster.docs = [...live.entries.map((e) => e.doc), secret('my-key', 'key'), secret('my-bucket', 'credentials')];
+    await upgraded(both(BUCKET));
+    await refused(upgraded(both({ keySecretName: 'my-bucket' })), /my-bucket has no entry named key/);
+    await refused(upgraded(both({ ...KEY, bucket: { ...bucket, secretName: 'my-key' } })), /my-key has no entry named credentials/);
+    cluster.docs = cluster.docs.filter((d) => !claims(live).includes(d));
+    await upgraded(both({ ...BUCKET, enabled: false }));
+  },
+});
