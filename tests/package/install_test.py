@@ -35,6 +35,9 @@ class Install(Case):
         program, config = self.folder + "/bin/pillarbox", self.folder + "/etc/pillarbox/pillarbox.yaml"
         self.assertIn(f'ExecStart="{program}" all --config "{config}"', text(self.folder + "/lib/systemd/system/pillarbox.service"))
         self.assertIn('smtp.listen: "*:25"', output(program, "config", "--config", config))
+        backup = text(self.folder + "/lib/systemd/system/pillarbox-backup.service")
+        self.assertIn(f'ExecStart="{program}" ctl --config "{config}" backup rotate ${{BACKUP_TO}} ', backup)
+        self.assertIn(f"EnvironmentFile=-{self.folder}/etc/pillarbox/backup.env\n", backup)
         page = self.folder + "/share/man/man8/pillarbox.8.gz"
         self.assertEqual(text(page), output(program, "manual", "pillarbox.8"))
         self.assertEqual(os.stat(page).st_mode & 0o777, 0o644)
@@ -50,8 +53,11 @@ class Install(Case):
         self.assertIn("CPUWeight=", text(self.folder + "/usr/local/lib/systemd/system/pillarbox@api.service.d/weight.conf"))
         with open(config, "a") as f:
             f.write("hostname: mine.example\n")
+        with open(self.folder + "/etc/pillarbox/backup.env", "a") as f:
+            f.write("BACKUP_TO=/mine\n")
         output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
         self.assertIn("mine.example", text(config))
+        self.assertRegex(text(self.folder + "/etc/pillarbox/backup.env"), "(?s)#BACKUP_TO=.*BACKUP_TO=/mine")
 
 
 class Ldap(Case):

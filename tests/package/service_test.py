@@ -18,6 +18,7 @@ from pillarbox import ROOT
 INSTALL = "deploy/docs/operating/install.md"
 UPGRADING = "deploy/docs/operating/upgrading.md"
 CONFIG = "/etc/pillarbox/pillarbox.yaml"
+BACKUP_ENV, TIMER = "/etc/pillarbox/backup.env", "pillarbox-backup.timer"
 HOST = "mail.example.org"
 CERTIFICATE = f"/etc/pillarbox/self-signed-{HOST}.pem"
 ALICE, PASSWORD = "alice@example.org", "correct-horse-battery"
@@ -180,6 +181,52 @@ class Service(Case):
         self.assertEqual(self.subjects(), ["kept", "two processes"])
         self.sh("apt-get purge pillarbox")
         self.assertEqual(self.sh("ss -Hltn; find /etc/systemd -name 'pillarbox*'"), "")
+
+
+class Backup(Case):
+    def setUp(self):
+        super().setUp()
+        self.install()
+        self.set_up()
+        self.deliver("kept")
+
+    def timer(self):
+        return self.unit("UnitFileState", TIMER), self.unit("ActiveState", TIMER)
+
+    def log(self):
+        return self.sh("journalctl --sync; journalctl --identifier pillarbox-backup --output cat")
+
+    def test_the_timer_runs_only_once_the_operator_has_enabled_it(self):
+        self.sh("dpkg --install build/package/*.deb")
+        self.assertEqual(self.timer(), ("disabled", "inactive"))
+        self.assertEqual(self.sh(f"systemd-analyze verify pillarbox-backup.service {TIMER}"), "")
+        self.sh("systemd-analyze security --threshold 25 pillarbox-backup")
+        self.sh("! systemctl start pillarbox-backup")
+        self.assertIn(f"Set BACKUP_TO in {BACKUP_ENV}", self.log())
+        self.sh(f"echo BACKUP_TO=/var/tmp/lost >>{BACKUP_ENV}; ! systemctl start pillarbox-backup")
+        self.sh(block(INSTALL, "BACKUP_TO"))
+        self.assertIn("full backup, verified", self.log())
+        self.sh(f"mkdir /run/systemd/system/{TIMER}.d; cat >$_/soon.conf; systemctl daemon-reload; systemctl restart {TIMER}",
+                input="[Timer]\nOnActiveSec=1\nAccuracySec=1\n")
+        wait_for("the timer adds an increment", lambda: "increment, verified" in self.log())
+        self.sh(f"rm -r /run/systemd/system/{TIMER}.d; apt-get remove pillarbox")
+        self.assertEqual(self.unit("ActiveState", TIMER), "inactive")
+        self.install()
+        self.assertEqual(self.timer(), ("enabled", "active"))
+        self.sh("apt-get purge pillarbox")
+        self.assertEqual(self.sh(f"test ! -e {BACKUP_ENV}; test -d /backup/2*; find /etc/systemd -name 'pillarbox*'"), "")
+
+    def test_a_storage_node_is_backed_up_with_a_key_that_it_cannot_read(self):
+        for words in ("backup.key_file", "pillarbox@storage", "BACKUP_TO"):
+            self.sh(block(INSTALL, words))
+        group = self.sh("stat -c %g /etc/pillarbox/backup.key").strip()
+        self.assertNotIn(group, self.sh(f"grep -E '^(Gid|Groups):' /proc/{self.unit('MainPID', 'pillarbox@storage')}/status").split())
+        self.sh("sudo -u pillarbox test ! -r /etc/pillarbox/backup.key")
+        self.sh(f"echo 'BACKUP_OPTIONS=--node tcp://127.0.0.1:2100' >>{BACKUP_ENV}; systemctl start pillarbox-backup")
+        self.assertIn("increment, verified", self.log())
+        self.sh("! pillarbox ctl --config /dev/null backup verify /backup/2*")
+        self.sh(f"pillarbox ctl restore --from /backup --account {ALICE}")
+        self.assertIn("Subject: kept", self.sh(f"{CURL} 'imaps://{HOST}:993/Restored/INBOX;MAILINDEX=1'"))
 
 
 class Beginnings(Case):
