@@ -77,10 +77,13 @@ class Folders(BackupCase):
         self.ctl("backup", self.folder, "--incremental")
         self.assert_same_mail(self.restored(self.folder))
 
-    def test_the_key_of_the_running_server_is_used(self):
+    def test_the_key_of_the_running_server_or_of_the_installed_file_is_used(self):
         server = pillarbox.Server(self.keys, split=False).start()
         self.addCleanup(server.stop)
         self.assertIn(", encrypted", server.ctl("backup", self.folder).stdout)
+        pathlib.Path(self.scratch, "pillarbox.yaml").write_text(f"backup.key_file: {self.keys['backup.key_file']}\n")
+        subprocess.run([pillarbox.binary(), "ctl", "backup", "verify", self.folder], env={**os.environ, "PILLARBOX_ETC": self.scratch},
+                       cwd=self.scratch, stdout=subprocess.DEVNULL, check=True)
 
     def test_a_terminal_shows_progress(self):
         self.more_mail(3 * MIB)

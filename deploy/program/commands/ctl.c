@@ -32,15 +32,22 @@ static int word_index(int argc, char **argv, const char *word)
     return i;
 }
 
-/* Help, and the commands that only look at a backup, must work for users who may not read the installed file. */
+static bool asks_for_help(int argc, char **argv)
+{
+    return argc == 0 || strcmp(argv[0], "help") == 0 || word_index(argc, argv, "--help") < argc ||
+           word_index(argc, argv, "-h") < argc;
+}
+
 static bool needs_no_node(int argc, char **argv)
 {
-    if (argc == 0 || strcmp(argv[0], "help") == 0 || word_index(argc, argv, "--help") < argc ||
-        word_index(argc, argv, "-h") < argc) {
-        return true;
-    }
-    return argc > 1 && strcmp(argv[0], "backup") == 0 &&
-           (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "receive") == 0);
+    return asks_for_help(argc, argv) || (argc > 1 && strcmp(argv[0], "backup") == 0 &&
+                                         (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "receive") == 0));
+}
+
+/* The commands that only look at a backup need its key, but must also work for users who may not read the file. */
+static bool reads_installed(int argc, char **argv)
+{
+    return !asks_for_help(argc, argv) && (!needs_no_node(argc, argv) || access(installed_path(), R_OK) == 0);
 }
 
 static int ctl_run_with(const struct config *c, const struct config_options *o, int argc, char **argv)
@@ -68,7 +75,7 @@ int ctl_command_run(const struct command *self, int argc, char **argv)
     ctl_options_parse(&argc, argv, &o);
     const char *file = o.file;
     bool named = word_index(argc, argv, "--data") < argc || word_index(argc, argv, "--node") < argc;
-    if (file == NULL && !named && !needs_no_node(argc, argv)) {
+    if (file == NULL && !named && reads_installed(argc, argv)) {
         file = o.installed = installed_find(&o);
     }
     if (file != NULL && installed_denied("ctl", file, R_OK)) {

@@ -7,10 +7,11 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
-    {"dir", PARAM_TEXT, PARAM_SUBJECT, "that gets the backup, or a bucket's URL; - is stdout", .label = "DIR|-"},
+    {"dir", PARAM_TEXT, PARAM_SUBJECT, "the backup's directory or bucket URL; - is stdout", .label = "DIR|-"},
     {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
-    {"shard", PARAM_NUMBER, PARAM_OPTION, "only this one", .label = "N", .max = UINT16_MAX},
-    {"node_id", PARAM_NUMBER, PARAM_OPTION, "only the shards that it leads", .label = "ID", .check = verb_node_check},
+    {"shard", PARAM_NUMBER, PARAM_OPTION, "save only this shard", .label = "N", .max = UINT16_MAX},
+    {"node_id", PARAM_NUMBER, PARAM_OPTION, "save only the shards that this node leads", .label = "ID",
+     .check = verb_node_check},
     BACKUP_RATE_PARAM,
     {NULL},
 };

@@ -12,7 +12,7 @@
 #include "storage/backup/encrypted/stream_bucket.h"
 
 static const struct verb_param params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "that gets the backup, or a bucket's URL"},
+    {"dir", PARAM_TEXT, PARAM_ARG, "the backup's directory or bucket URL"},
     {NULL},
 };
 

@@ -18,7 +18,7 @@
 #define WHY_BYTES_MAX 8192
 
 static const struct verb_param params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "with the chains, or a bucket's URL"},
+    {"folder", PARAM_TEXT, PARAM_ARG, "the folder or bucket URL of the chains"},
     {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
      .otherwise = "7d"},
     {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,

@@ -11,7 +11,7 @@
 #include "storage/backup/encrypted/encrypted.h"
 
 static const struct verb_param params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "with a backup or with chains, or a bucket's URL"},
+    {"dir", PARAM_TEXT, PARAM_ARG, "the directory or bucket URL of a backup, or of chains"},
     {NULL},
 };
 
