@@ -217,7 +217,9 @@ class Backup(Case):
         self.assertEqual(self.sh(f"test ! -e {BACKUP_ENV}; test -d /backup/2*; find /etc/systemd -name 'pillarbox*'"), "")
 
     def test_a_storage_node_is_backed_up_with_a_key_that_it_cannot_read(self):
-        for words in ("backup.key_file", "pillarbox@storage", "BACKUP_TO"):
+        self.sh(block("deploy/docs/operating/backup.md", "openssl rand"))
+        self.sh(f"echo 'backup.key_file: /etc/pillarbox/backup.key' >>{CONFIG}")
+        for words in ("pillarbox@storage", "BACKUP_TO"):
             self.sh(block(INSTALL, words))
         group = self.sh("stat -c %g /etc/pillarbox/backup.key").strip()
         self.assertNotIn(group, self.sh(f"grep -E '^(Gid|Groups):' /proc/{self.unit('MainPID', 'pillarbox@storage')}/status").split())
