@@ -150,7 +150,13 @@ static void check_range(struct walk *w, struct slice key, struct slice row)
     }
 }
 
-/* A piece row and the bytes that it names. A copy leaves out those of a dead body. */
+static bool replica_is_loading(const struct walk *w, const uint8_t prefix[5])
+{
+    return w->check->is_loading != NULL && w->check->is_loading(w->t, prefix);
+}
+
+/* A piece row and the bytes that it names. A copy leaves out those of a dead body, and a restore sends that body's
+ * tombstone last. */
 static enum err check_piece(struct walk *w, struct slice key, struct slice row)
 {
     struct repl_piece piece;
@@ -169,7 +175,7 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
     }
     TRY(body_is_dead(w->t, get_be32(key.p), get_be64(key.p + KEY_HEAD_BYTES), 0, &dead));
     w->replica.piece_rows -= dead && e == OK && bytes == 0;
-    if (e == ERR_CORRUPT || (bytes != piece.bytes && !dead)) {
+    if (e == ERR_CORRUPT || (bytes != piece.bytes && !dead && !replica_is_loading(w, prefix))) {
         problem(w, "piece of a staged body: its bytes are missing", key);
     }
     return OK;
@@ -183,7 +189,7 @@ static void end_replica(struct walk *w)
         return;
     }
     key_state_prefix(w->replica.number, prefix);
-    if (w->check->is_loading == NULL || !w->check->is_loading(w->t, prefix)) {
+    if (!replica_is_loading(w, prefix)) {
         problem(w, "pieces of staged bodies that nothing names", key_slice(&meta));
     }
 }
