@@ -7,6 +7,7 @@ import os
 import pathlib
 import pty
 import secrets
+import shutil
 import subprocess
 
 import case
@@ -84,6 +85,29 @@ class Folders(BackupCase):
         pathlib.Path(self.scratch, "pillarbox.yaml").write_text(f"backup.key_file: {self.keys['backup.key_file']}\n")
         subprocess.run([pillarbox.binary(), "ctl", "backup", "verify", self.folder], env={**os.environ, "PILLARBOX_ETC": self.scratch},
                        cwd=self.scratch, stdout=subprocess.DEVNULL, check=True)
+
+    def test_a_server_that_returns_to_an_older_copy_of_its_data_is_saved_anew(self):
+        server, copy = self.server, os.path.join(self.scratch, "copy")
+        backups = {self.folder: {}, self.folder + "-plain": {"key_file": ""}}
+
+        def restart(source, target):
+            server.kill9()
+            shutil.rmtree(target, ignore_errors=True)
+            subprocess.run(["cp", "-a", source, target], check=True)
+            server.restart()
+
+        restart(server.data, copy)
+        for _ in range(2):
+            self.more_mail()
+            for folder, how in backups.items():
+                self.ctl("backup", "rotate", folder, **how)
+        restart(copy, server.data)
+        for _ in range(8):
+            self.more_mail()
+        for folder, how in backups.items():
+            said = self.ctl("backup", "rotate", folder, **how)
+            self.assert_same_mail(self.restored(folder, **how))
+            self.assertIn("its history is another one", said)
 
     def test_a_terminal_shows_progress(self):
         self.more_mail(3 * MIB)

@@ -10,12 +10,12 @@
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_rows.h"
+#include "storage/backup/take/backup_history.h"
 #include "storage/backup/take/backup_output.h"
 #include "storage/mailbox/row.h"
 
 #define ATTEMPTS 5
-#define REPAIR_PAUSES 12 /* that a damaged entry of a log is waited for */
-#define REPLY_BYTES_MAX ((size_t)1 << 20)
+#define REPAIR_PAUSES 12     /* that a damaged entry of a log is waited for */
 #define ACCOUNT_KEY_BYTES 10 /* table, account, table */
 #define PURGE_KEY_BYTES 13   /* table, account, mailbox */
 
@@ -148,7 +148,7 @@ static enum err full_once(const struct backup_pull *p)
 {
     Pb__ReadBackupRows pull = PB__READ_BACKUP_ROWS__INIT;
     SCOPED(full_pull_fini) struct full_pull b = {.out = {.writer = NULL}};
-    SCOPED_BUF(rows, REPLY_BYTES_MAX);
+    SCOPED_BUF(rows, BACKUP_REPLY_BYTES_MAX);
     const uint64_t began = backup_handoffs_moment(p->run->unlogged);
     TRY(backup_output_open(p, NULL, &b.out));
     pull.copy = rng_u64(rng_system()) | 1;
@@ -288,8 +288,9 @@ static enum err log_read(struct log_pull *l)
 {
     const struct backup_pull *p = l->pull;
     Pb__ReadBackupLog pull = PB__READ_BACKUP_LOG__INIT;
-    SCOPED_BUF(attach, REPLY_BYTES_MAX);
-    SCOPED_BUF(carry, 2 * REPLY_BYTES_MAX);
+    SCOPED_BUF(attach, BACKUP_REPLY_BYTES_MAX);
+    SCOPED_BUF(carry, 2 * BACKUP_REPLY_BYTES_MAX);
+    TRY(backup_history_check(p));
     l->index = l->tip.index;
     l->term = l->tip.term;
     pull.index = l->index + 1;

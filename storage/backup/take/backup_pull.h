@@ -7,10 +7,13 @@
 #include "storage/backup/take/backup_handoffs.h"
 #include "storage/backup/take/backup_take.h"
 
+#define BACKUP_REPLY_BYTES_MAX ((size_t)1 << 20)
+
 /* Shared by the threads. */
 struct backup_run {
     const struct backup_take_config *cfg;
     struct backup_handoffs *unlogged;
+    size_t n_earlier;            /* the first files of the set, which earlier runs have written */
     uint64_t recent_ms;          /* an account that left a shard before this time is in its new shard's files */
     struct backup_numbers known; /* `shown` of the rounds before; it changes only between them */
     pthread_mutex_t lock;        /* for the set, and for what follows */

@@ -425,6 +425,9 @@ static enum err run_take(const struct backup_connection *l, const struct backup_
     if (t.run.causes == NULL || t.gaps == NULL || t.run.unlogged == NULL) {
         return ERR_NOMEM;
     }
+    if (cfg->dir != NULL) { /* a stream cannot be read again */
+        t.run.n_earlier = cfg->set->n;
+    }
     times_find(&t);
     TRY(shards_take(&t, cfg->incremental ? 1 : 0));
     if (!cfg->incremental || t.run.taken.full_backups > io->full_backups) {

@@ -328,8 +328,10 @@ class SavedCluster : public Cluster
                 return me->ended_answer(from, request, reply);
             }
             buf_reset(attach);
-            me->before(shard.v);
-            me->tick(10);
+            if (method == METHOD_BACKUP_ROWS || !me->is_saved(shard, request)) {
+                me->before(shard.v);
+                me->tick(10);
+            }
             if (method == METHOD_BACKUP_ROWS) {
                 return me->rows_answer(from, reply, attach);
             }
@@ -389,6 +391,12 @@ class SavedCluster : public Cluster
     static std::string name_of(uint64_t account)
     {
         return "user" + std::to_string(account) + "@example.test";
+    }
+    /* Whether the request is for an entry that the backup has, to compare the two. */
+    bool is_saved(struct shard_id shard, const ProtobufCMessage *request) const
+    {
+        const struct backup_entry *tip = bucket == nullptr ? backup_set_tip(&dir.set, shard) : nullptr;
+        return tip != nullptr && reinterpret_cast<const Pb__ReadBackupLog *>(request)->index <= tip->index;
     }
     shard_test::Mail next_mail()
     {

@@ -1,0 +1,9 @@
+/* Finds out whether a shard still has the history that its files have. Index and term do not prove that: a cluster that
+ * is put back to an older copy of its data directories uses the same ones again, for other entries. */
+#pragma once
+
+#include "storage/backup/take/backup_pull.h"
+
+/* ERR_STALE, without a reason: the last entry that an earlier run has saved is another one now. OK also if the leader's
+ * log does not have it. Errors of the connection and of the bucket. */
+MUST_CHECK enum err backup_history_check(const struct backup_pull *p);
