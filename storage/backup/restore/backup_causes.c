@@ -9,9 +9,11 @@
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/backup/backup_io.h"
+#include "storage/backup/backup_numbers.h"
 
 #define RECORD_KEY_BYTES 32 /* table, account, table, bucket, request id, piece */
 #define RECORD_ID_AT 14
+#define ARRIVAL_KEY_BYTES 9 /* table, account */
 
 struct step_seen {
     struct backup_move_step step;
@@ -33,12 +35,15 @@ struct search {
     /* The shard that is read, and its last complete file so far. */
     uint32_t shard;
     const struct backup_entry *complete;
+    bool knows_arriving;            /* its full backup and all entries since have been read */
+    struct backup_numbers arriving; /* the accounts that were on their way to it then, or have set out since */
 };
 
 static void search_fini(struct search *x)
 {
     buf_fini(&x->steps);
     buf_fini(&x->unended);
+    backup_numbers_fini(&x->arriving);
 }
 
 static bool is_long_before(const struct search *x, uint64_t ms)
@@ -73,8 +78,32 @@ static bool is_before_full(const struct search *x)
            (x->complete <= x->last_full || (x->complete->index == 1 && x->complete < x->counted));
 }
 
+/* arriving.n: it is not among them. */
+static size_t arriving_find(const struct search *x, uint64_t account)
+{
+    size_t i = 0;
+    while (i < x->arriving.n && x->arriving.at[i] != account) {
+        i++;
+    }
+    return i;
+}
+
+static enum err arriving_set(struct search *x, uint64_t account, bool is_arriving)
+{
+    const size_t i = arriving_find(x, account);
+    if (i == x->arriving.n && is_arriving) {
+        return backup_numbers_add(&x->arriving, account);
+    }
+    if (i < x->arriving.n && !is_arriving) {
+        x->arriving.at[i] = x->arriving.at[--x->arriving.n];
+    }
+    return OK;
+}
+
 /* --- logs --- */
 
+/* The request with which an account arrives may come once more, much later. If the first lies in the full backup, the
+ * second must not pass for it: the other shard would be cut before the move's end. */
 static enum err step_record(struct search *x, const struct repl_entry *entry)
 {
     struct step_seen seen = {.shard = x->shard, .index = entry->head.index, .before_full = is_before_full(x)};
@@ -82,6 +111,10 @@ static enum err step_record(struct search *x, const struct repl_entry *entry)
     if (seen.step.kind == BACKUP_MOVE_NONE ||
         (seen.step.kind == BACKUP_MOVE_ARRIVES && is_long_after(x, seen.step.entry_ms))) {
         return OK;
+    }
+    if (seen.step.kind == BACKUP_MOVE_ARRIVES && seen.step.account != 0 && x->knows_arriving &&
+        arriving_find(x, seen.step.account) == x->arriving.n) {
+        seen.index = x->out->spans[x->shard].least;
     }
     return buf_append(&x->steps, &seen, sizeof(seen));
 }
@@ -94,7 +127,13 @@ static enum err entry_record(void *ctx, const struct repl_entry *entry)
     struct entry_head head;
     struct slice op;
     span->most = entry->head.index;
-    if (!backup_entry_command(entry, &head, &op) || is_long_before(x, head.entry_ms)) {
+    if (!backup_entry_command(entry, &head, &op)) {
+        return OK;
+    }
+    if (head.method == METHOD_ARRIVE_BEGIN && x->knows_arriving) {
+        TRY(arriving_set(x, head.account.v, true));
+    }
+    if (is_long_before(x, head.entry_ms)) {
         return OK;
     }
     if (head.entry_ms > x->in->until_ms) {
@@ -149,6 +188,7 @@ static enum err logs_read(struct search *x, const struct backup_plan *plan, stru
     for (size_t i = 0; i < plan->n_all && is_long_before(x, plan->logs[i]->wall_ms); i++) {
         if (is_complete(x, plan->logs[i])) {
             x->complete = plan->logs[i];
+            x->knows_arriving = false;
             first = i + 1;
         }
     }
@@ -190,6 +230,9 @@ static enum err row_record(struct search *x, const struct load_row *row)
     struct backup_cause cause;
     if (row->letter != 'S') {
         return OK;
+    }
+    if (row->key.n == ARRIVAL_KEY_BYTES && row->key.p[0] == SHARD_ARRIVALS) {
+        return arriving_set(x, get_be64(row->key.p + 1), !row->gone);
     }
     if (cross_cause_decode(row->key, row->value, &cause.shard, &cause.index) &&
         cause.index <= backup_set_index_max(x->in->set, (struct shard_id){cause.shard})) {
@@ -353,6 +396,8 @@ static enum err shard_read(struct search *x, struct buf *why)
     const struct backup_visitor v = {.ctx = x, .rows = rows_record};
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, x->in->until_ms, &plan, why));
+    x->arriving.n = 0;
+    x->knows_arriving = is_recent(x, plan.full) && plan.full->left_out == 0;
     if (is_recent(x, plan.full)) {
         TRY(backup_input_read_file(x->in, plan.full, &v, why));
     }

@@ -5,6 +5,7 @@ extern "C" {
 }
 
 #include "busy_cluster.h"
+#include "shards.h"
 
 using namespace backup_test;
 
@@ -46,6 +47,23 @@ TEST(BackupCuts, EveryTimeHasEachAccountAndMessageOnceOrIsRefused)
         seed_check(seed, &restored);
     }
     EXPECT_GE(restored, static_cast<int>(2 * seeds)) << "too many times were refused";
+}
+
+TEST_F(Shards, AnArrivalThatIsRepeatedAfterTheTimeCutsNothingOff)
+{
+    move_until(1, 2, MOVE_SEALED);
+    while (home(1) != 2 && move_step(1, 1)) {
+    }
+    take(false);
+    while (move_step(1, 1)) {
+    }
+    tick(60000);
+    const uint32_t mail = append(3);
+    const uint64_t until_ms = at(1).now_ms;
+    tick(5000);
+    attempt_again();
+    take(true);
+    EXPECT_EQ(Owners({{mail, 3}}), restored(until_ms));
 }
 
 } // namespace

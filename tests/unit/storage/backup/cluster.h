@@ -105,6 +105,11 @@ class Cluster
         if (next == MOVER_SEND) {
             const Result got = send(r.shard.v, r.method, r.shard.v == 0 ? 0 : account, text(r.op), text(r.body),
                                     r.own_id ? &r.request_id : nullptr);
+            if (r.method == METHOD_ARRIVE_END) {
+                attempt_again = [this, to = r.shard.v, account, op = text(r.op)] {
+                    return send(to, METHOD_ARRIVE_END, account, op);
+                };
+            }
             if (!mover_answered(m, &r, got.status, slice_of(got.bytes), at(shard).now_ms)) {
                 at(r.shard.v).purge_all(); /* of an earlier stay */
             }
@@ -181,7 +186,7 @@ class Cluster
 
     std::vector<shard_test::Shard *> shards;
     std::map<uint32_t, std::string> handoff_ends; /* by shard: the OpHandoffDone that it sends next */
-    std::function<Result()> attempt_again;        /* the latest attempt of a handoff arrives once more */
+    std::function<Result()> attempt_again;        /* the latest attempt of a handoff or an arrival comes once more */
 
   private:
     struct Driver {
