@@ -65,13 +65,14 @@ class Bucket(MockCase):
     def test_old_chains_go_as_soon_as_the_lock_allows(self):
         self.s3.locked = True
         self.ctl("backup", "rotate", self.url)
-        self.assertIn("the old chain stays", self.ctl("backup", "rotate", self.url, "--full-every", "0", "--keep", "1"))
-        _, new = self.chains()
+        for _ in range(2):
+            self.assertIn("the old chain stays", self.ctl("backup", "rotate", self.url, "--full-every", "0", "--keep", "1"))
+        _, *new = self.chains()
         self.s3.locked = False
         self.s3.objects["backups/20200101T000000Z/data/late"] = b"x"
         self.s3.log.clear()
         self.ctl("backup", "rotate", self.url, "--keep", "1")
-        self.assertEqual(self.chains(), [new])
+        self.assertEqual(self.chains(), new, "an increment leaves two")
         self.assertFalse([r for r in self.s3.log if r.method == "GET" and ".base" in r.key])
 
     def test_an_outage_fails_the_run_and_the_next_makes_up_for_what_was_forgotten(self):

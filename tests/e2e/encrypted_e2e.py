@@ -35,8 +35,10 @@ class Folders(BackupCase):
         self.assertIn(", encrypted", self.ctl("backup", self.folder))
         self.assertEqual([any(marker in octets for octets in files(f).values()) for f in (plain, self.folder)], [True, False])
         self.assertIn("is not empty", self.ctl("backup", self.folder, status=1))
+        self.assertIn("is a backup itself", self.ctl("backup", "rotate", self.folder, status=1))
+        self.assertIn("is a backup itself", self.ctl("backup", "rotate", plain, key_file=""))
         self.assertIn("begin a new backup", self.ctl("backup", plain, "--incremental", status=1))
-        self.assertIn("is not encrypted", self.ctl("backup", "verify", plain))
+        self.assertRegex(self.ctl("backup", "verify", plain), "its chains are ignored.*\n.*is not encrypted")
         self.assertIn("backup.key_file is not set", self.ctl("backup", self.folder, "--incremental", key_file="", status=1))
         self.more_mail()
         self.ctl("backup", self.folder, "--incremental", key_file=self.key_file(new, self.key))
@@ -49,7 +51,9 @@ class Folders(BackupCase):
         self.assertRegex(self.ctl("backup", "rotate", self.folder), r"encrypted\n.*full backup, verified")
         self.assertIn("increment, verified", self.ctl("backup", "rotate", self.folder))
         self.assertIn("backup.key_file is not set", self.ctl("backup", "rotate", self.folder, key_file="", status=1))
+        os.makedirs(killed := os.path.join(self.folder, "20990101T000000Z", "manifests"))
         self.assertEqual(self.ctl("backup", "verify", self.folder).count(" 0 damaged"), 2)
+        os.removedirs(killed)
         next(pathlib.Path(self.folder).rglob("*.base.0")).unlink()
         self.assertIn("is missing", self.refusal(self.folder))
         self.assertEqual(self.ctl("backup", "rotate", self.folder, "--keep", "1").count(": removed"), 2)
@@ -69,6 +73,18 @@ class Folders(BackupCase):
         self.more_mail(2 * MIB)
         self.assertIn("is full", self.ctl("backup", "rotate", self.folder, status=1))
         self.assertEqual(files(self.folder).keys(), before)
+
+    def test_a_resumed_chain_is_verified_before_an_older_one_goes(self):
+        self.more_mail(3 * MIB // 2)
+        self.ctl("backup", "rotate", self.folder)
+        self.ctl("backup", "rotate", self.folder, "--full-every", "0")
+        newest = max(pathlib.Path(self.folder).iterdir())
+        for last_manifest in sorted(newest.rglob("*.[ab]"))[-2:]:
+            last_manifest.unlink()
+        largest = max(newest.rglob("*.base.0"), key=os.path.getsize)
+        largest.write_bytes(largest.read_bytes()[::-1])
+        self.assertRegex(self.ctl("backup", "rotate", self.folder, "--keep", "1", status=1), r"(?s)resuming.*is damaged")
+        self.assertEqual(len(os.listdir(self.folder)), 2)
 
     def test_a_stream_is_received_without_the_key(self):
         stream, plain = (subprocess.run(self.argv("backup", "-", **how), capture_output=True, check=True).stdout for how in ({}, {"key_file": ""}))

@@ -154,19 +154,22 @@ bool place_is_encrypted(const struct place *p, uint64_t chain)
     return p->kind == PLACE_BUCKET || (folder_has(p, chain, BACKUP_MANIFESTS) && !folder_has(p, chain, "manifest"));
 }
 
-/* SeaweedFS goes on listing the folder of a chain whose objects are deleted. */
+/* SeaweedFS goes on listing the folder of a chain whose objects are deleted, and a run that is killed at once leaves an
+ * empty one on disk. */
 enum err place_chains(const struct place *p, struct backup_chains *out, struct buf *why)
 {
     const size_t said = why->len;
     size_t kept = 0;
     if (p->kind != PLACE_BUCKET) {
-        return backup_chains_list(p->where, out, why);
+        TRY(backup_chains_list(p->where, out, why));
+    } else {
+        TRY(backup_chains_list_bucket(p->bucket, p->url, out, why));
     }
-    TRY(backup_chains_list_bucket(p->bucket, p->url, out, why));
     for (size_t i = 0; i < out->n; i++) {
         const struct backup_objects o = place_objects(p, out->began_s[i]);
         const enum err e = encrypted_check_empty(&o, why);
-        if (e == ERR_NONEMPTY) {
+        if (e == ERR_NONEMPTY ||
+            (p->kind == PLACE_FOLDER && (e != OK || p->keys.n == 0 || folder_has(p, out->began_s[i], "manifest")))) {
             out->began_s[kept++] = out->began_s[i];
             buf_truncate(why, said);
         } else if (e != OK) {
@@ -177,20 +180,35 @@ enum err place_chains(const struct place *p, struct backup_chains *out, struct b
     return OK;
 }
 
-enum err place_backups(const struct place *p, struct backup_chains *out, struct buf *why)
+enum err place_is_backup(const struct place *p, bool *out, struct buf *why)
 {
     const struct backup_objects o = place_objects(p, PLACE_ITSELF);
-    struct manifest_name own = {.text = ""};
-    out->n = 0;
-    if (place_is_encrypted(p, PLACE_ITSELF)) {
-        TRY(manifest_find(&o, NULL, &own, why));
+    struct manifest_name newest;
+    if (!place_is_encrypted(p, PLACE_ITSELF)) {
+        *out = folder_has(p, PLACE_ITSELF, "manifest");
+        return OK;
     }
-    if (own.text[0] == '\0' &&
-        (p->kind == PLACE_BUCKET || (access(p->where, R_OK) == 0 && !folder_has(p, PLACE_ITSELF, "manifest")))) {
+    TRY(manifest_find(&o, NULL, &newest, why));
+    *out = newest.text[0] != '\0';
+    return OK;
+}
+
+enum err place_backups(const struct place *p, struct backup_chains *out, struct buf *why)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    bool is_backup;
+    out->n = 0;
+    TRY(place_is_backup(p, &is_backup, why));
+    if (p->kind == PLACE_BUCKET || folder_has(p, PLACE_ITSELF, ".")) {
         TRY(place_chains(p, out, why));
     }
-    if (out->n == 0) {
-        out->began_s[out->n++] = PLACE_ITSELF;
+    if (is_backup && out->n > 0) {
+        verb_warn(p->verb, "%s is a backup itself, so its chains are ignored. The newest is %s", p->where,
+                  place_path(p, out->began_s[0], path));
+    }
+    if (is_backup || out->n == 0) {
+        out->n = 1;
+        out->began_s[0] = PLACE_ITSELF;
     }
     return OK;
 }

@@ -40,6 +40,8 @@ MUST_CHECK enum err place_lock(struct place *p, struct buf *why);
 MUST_CHECK enum err place_key_check(const struct place *p, struct buf *why);
 
 MUST_CHECK enum err place_chains(const struct place *p, struct backup_chains *out, struct buf *why);
+/* Whether the place has a manifest of its own. */
+MUST_CHECK enum err place_is_backup(const struct place *p, bool *out, struct buf *why);
 /* The backups of the place, the newest first: PLACE_ITSELF, unless it has no manifest but chains. */
 MUST_CHECK enum err place_backups(const struct place *p, struct backup_chains *out, struct buf *why);
 /* A backup's path or URL, which may lie in `out`. */

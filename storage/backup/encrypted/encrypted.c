@@ -1,5 +1,7 @@
 #include "storage/backup/encrypted/encrypted.h"
 
+#include <fnmatch.h>
+
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
@@ -42,13 +44,6 @@ static uint64_t began_ms_of(const struct manifest *m)
     return manifest_run_ms(m->head.name.text + MANIFEST_NUMBER_DIGITS + 1);
 }
 
-static enum err loss_refuse(void *ctx, const struct backup_entry *file)
-{
-    (void)ctx;
-    (void)file;
-    return ERR_CORRUPT;
-}
-
 /* The manifest's own run has checked what was older than RECENT_MS when it began. */
 static enum err intact_get(const struct backup_objects *o, const struct manifest_name *name, struct manifest *io,
                            struct buf *why)
@@ -61,8 +56,7 @@ static enum err intact_get(const struct backup_objects *o, const struct manifest
     const uint64_t since_ms = u64_minus(began_ms_of(io), RECENT_MS);
     const struct manifest *m = io;
     for (int checked = 1;; checked++, m = &ancestor) {
-        const struct presence p = {
-            .set = &m->set, .first = m->head.n_carried, .since_ms = since_ms, .lost = loss_refuse};
+        const struct presence p = {.set = &m->set, .first = m->head.n_carried, .since_ms = since_ms};
         TRY(presence_check(&p, why));
         if (checked == RECENT_MANIFESTS_MAX || m->head.increments == 0 || began_ms_of(m) < since_ms) {
             return OK;
@@ -140,11 +134,11 @@ enum err encrypted_verify_manifests(const struct backup_objects *o, struct buf *
 
 /* --- no files --- */
 
-/* Consoles make an empty object for a new folder. */
+/* Consoles make an empty object for a new folder, and a killed run may leave a temporary file in a folder. */
 static enum err object_refuse(void *ctx, const struct bucket_item *item)
 {
     (void)ctx;
-    return item->bytes > 0 ? ERR_NONEMPTY : OK;
+    return item->bytes > 0 && fnmatch(BACKUP_MANIFESTS "*.new", item->key, 0) != 0 ? ERR_NONEMPTY : OK;
 }
 
 enum err encrypted_check_empty(const struct backup_objects *o, struct buf *why)

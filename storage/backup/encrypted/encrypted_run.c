@@ -125,6 +125,8 @@ static enum err backup_continue(struct encrypted_run *r, struct buf *why)
     if (m.head.unfinished) {
         TRY(full_resume(r, &m.set, why));
     } else {
+        /* A lifecycle rule that expires objects takes the oldest file first. */
+        TRY(presence_check(&(struct presence){.set = &m.set, .spared = u64_minus(m.set.n, 1)}, why));
         *r->set = m.set;
         backup_set_init(&m.set);
     }
@@ -173,14 +175,17 @@ static enum err finished_add(struct encrypted_run *r, struct manifest_head *head
     return manifest_add(r, head, set, why);
 }
 
-/* The next run needs each shard's last file, and its last full backup if that lacks something. */
+/* The next run needs the oldest file, each shard's last one, and its last full backup if that lacks something. */
 static enum err carried_add(const struct encrypted_run *r, struct backup_set *to)
 {
     for (size_t i = 0; i < r->n_listed; i++) {
         const struct backup_entry *f = &r->set->files[i];
-        if (f == backup_set_tip(r->set, f->shard) ||
-            (f->left_out > 0 && f == backup_set_lacking(r->set, f->shard, BACKUP_NOW))) {
-            TRY(backup_set_add(to, f));
+        struct backup_entry carried = *f;
+        if (f->left_out > 0 && f != backup_set_lacking(r->set, f->shard, BACKUP_NOW)) {
+            carried.left_out = 0; /* a later full backup has replaced it */
+        }
+        if (i == 0 || f == backup_set_tip(r->set, f->shard) || carried.left_out > 0) {
+            TRY(backup_set_add(to, &carried));
         }
     }
     return OK;

@@ -66,7 +66,7 @@ enum err presence_check(const struct presence *p, struct buf *why)
     SCOPED(expected_fini) struct expected x = {.objects = &p->set->objects};
     x.files = mem_calloc(p->set->n + 1, sizeof(*x.files));
     TRY_ALLOC(x.files);
-    for (size_t i = p->first; i < p->set->n; i++) {
+    for (size_t i = p->first; i + p->spared < p->set->n; i++) {
         const struct backup_entry *f = &p->set->files[i];
         if (backup_entry_is_stored(f) && u64_max(f->wall_ms, manifest_run_ms(f->name)) >= p->since_ms) {
             x.files[x.n].file = f;
@@ -79,7 +79,7 @@ enum err presence_check(const struct presence *p, struct buf *why)
         if (f->bytes == backup_parts_bytes(x.objects, f->file)) {
             continue;
         }
-        const enum err e = p->lost(p->ctx, f->file);
+        const enum err e = p->lost == NULL ? ERR_CORRUPT : p->lost(p->ctx, f->file);
         if (e != OK) {
             return backup_objects_explain(x.objects, f->stem, e, "an object of this file is missing or cut", why);
         }

@@ -7,8 +7,10 @@
 struct presence {
     const struct backup_set *set;
     size_t first;      /* earlier files are not checked, */
+    size_t spared;     /* nor so many at the end, */
     uint64_t since_ms; /* nor those that were written before this time */
-    /* Is called for each file with a missing or cut object. An error ends the check, with that file in the reason. */
+    /* Is called for each file with a missing or cut object. An error ends the check, with that file in the reason.
+     * NULL: that error is ERR_CORRUPT. */
     enum err (*lost)(void *ctx, const struct backup_entry *file);
     void *ctx;
 };

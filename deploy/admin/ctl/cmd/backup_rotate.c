@@ -193,8 +193,13 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
     return OK;
 }
 
+/* An increment verifies no chain in a bucket, but a removal that has failed must not wait for a week. So it goes on, as
+ * long as two chains stay. */
 static enum err old_chains_remove(struct rotation *r)
 {
+    if (r->place->kind == PLACE_BUCKET && r->own.n > 1) {
+        r->good_s = u64_max(r->good_s, r->own.began_s[1]);
+    }
     while (r->own.n > r->keep && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }
@@ -261,6 +266,9 @@ static enum err full_take(struct rotation *r)
     } else {
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
+    if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
+        return EXPLAIN(&r->why, ERR_CORRUPT, "the next run begins a new chain");
+    }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
     r->own.began_s[0] = r->next_s;
@@ -277,9 +285,8 @@ static enum err increment_take(struct rotation *r)
         TRY(newest_clean(r));
         return e;
     }
-    /* A chain in a bucket is never verified whole, and a removal that has failed must not wait for a week. */
-    if (r->verified_s == r->own.began_s[0] || r->place->kind == PLACE_BUCKET) {
-        verified_record(r, r->own.began_s[0], &r->taken);
+    if (r->verified_s == r->own.began_s[0]) {
+        verified_record(r, r->verified_s, &r->taken);
     }
     verb_say(r->verb, "%s: increment, %s", path, verdict_of(r));
     return OK;
@@ -296,11 +303,16 @@ static enum err take_making_room(struct rotation *r, enum err (*take)(struct rot
     }
 }
 
+static bool newest_lacks_encryption(const struct rotation *r)
+{
+    return r->place->keys.n > 0 && !place_is_encrypted(r->place, r->own.began_s[0]);
+}
+
 static bool full_is_due(const struct rotation *r)
 {
     const uint64_t newest_s = r->own.began_s[0];
     return r->resumes || r->newest_is_long || u64_minus(r->now_s, newest_s) >= r->full_every_ms / 1000 ||
-           (r->place->keys.n > 0 && !place_is_encrypted(r->place, newest_s));
+           newest_lacks_encryption(r);
 }
 
 /* Gives back the space of an encrypted full backup that does not fit. */
@@ -329,6 +341,10 @@ static enum err rotation_take(struct rotation *r)
         rotation_warn(r, "this chain is damaged");
     }
     enum err e = take_making_room(r, full_take);
+    if (e == ERR_FULL && newest_lacks_encryption(r)) {
+        TRY(unfinished_chain_remove(r));
+        return EXPLAIN(&r->why, e, ". Enlarge it: with a key, that chain takes no increments");
+    }
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
         TRY(unfinished_chain_remove(r));
@@ -365,8 +381,25 @@ static enum err time_record(struct rotation *r)
     return OK;
 }
 
+/* Without a key this only warns, since earlier releases allow it. */
+static enum err nesting_check(struct rotation *r)
+{
+    bool is_backup;
+    TRY(place_is_backup(r->place, &is_backup, &r->why));
+    if (!is_backup) {
+        return OK;
+    }
+    TRY(buf_printf(&r->why, "%s is a backup itself, which a restore would take instead of the chains", r->folder));
+    if (r->place->keys.n > 0) {
+        return EXPLAIN(&r->why, ERR_NONEMPTY, ": use another folder");
+    }
+    rotation_warn(r, "use another folder");
+    return OK;
+}
+
 static enum err rotate_locked(struct rotation *r, struct slice cluster)
 {
+    TRY(nesting_check(r));
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
     TRY(rotation_take(r));

@@ -165,6 +165,13 @@ TEST_F(Encrypted, AnOldLogThatIsDamagedEndsTheChainAtItsMerge)
     EXPECT_EQ(ERR_CORRUPT, try_take(true));
 }
 
+TEST_F(Encrypted, AChainWhoseOldestObjectHasExpiredIsNotContinued)
+{
+    runs(20);
+    store.objects.erase(uploads_with("data/").front());
+    EXPECT_EQ(ERR_CORRUPT, try_take(true));
+}
+
 TEST_F(Encrypted, ARunThatAnotherHasOvertakenFails)
 {
     runs(1);
