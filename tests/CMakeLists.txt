@@ -68,6 +68,6 @@ if(NOT PB_FUZZ AND NOT PB_SANITIZE STREQUAL "thread")
 endif()
 
 if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
-  add_test(NAME unit_storage_backup_week COMMAND unit_storage_backup --gtest_filter=*ManyRuns*:EncryptedUnderFaults*)
-  set_tests_properties(unit_storage_backup_week PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT "PB_BACKUP_RUNS=10080;PB_SIM_SEEDS=30")
+  add_test(NAME backup_week COMMAND unit_storage_backup --gtest_filter=*ManyRuns*:EncryptedUnderFaults*)
+  set_tests_properties(backup_week PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT "PB_BACKUP_RUNS=10080;PB_SIM_SEEDS=30")
 endif()

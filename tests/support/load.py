@@ -12,6 +12,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("cluster_(nodes|accounts|backup|queue_kill9|queue_shared|sieve)", 1, 1000),
     ("cluster_", 2, 90),
     ("package_service", 2, 150),
+    ("backup_week", 2, 300),
     ("console_tasks", 2, 90),
     ("tidy_clang", 4, 10),  # minutes after a change, but it keeps both processors busy: the best test to end with
     ("bench_growth", 1, 40),
