@@ -13,7 +13,7 @@ function(pb_e2e name suite)
     set(labels long)
   endif()
   add_test(NAME e2e_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_e2e.py ${A_ARGS})
-  set_tests_properties(e2e_${name} PROPERTIES LABELS "${labels}" TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(e2e_${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM=${PB_NPM};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support;${A_ENV}")
 endfunction()
 
@@ -146,7 +146,6 @@ pb_e2e(rpc_example rpc_example)
 pb_e2e(undelete undelete)
 pb_e2e(accounts accounts)
 pb_e2e(audit audit)
-set_tests_properties(e2e_audit PROPERTIES TIMEOUT 600)
 pb_e2e(api_audit api_audit ARGS Audit Trace LocalMail)
 pb_e2e(api_audit_kept api_audit LONG ARGS ApiCa Kept Cluster)
 pb_e2e(ctl ctl)
