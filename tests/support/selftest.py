@@ -71,6 +71,10 @@ class Summary(unittest.TestCase):
             lines, far_over = budgets.compare(f"quick    = {minutes * 60 * 4:.2f} sec*proc (3 tests)\n")
             self.assertEqual((bool(lines), far_over), (named, failed), minutes)
 
+    def test_an_empty_cache_of_clang_tidy_breaks_no_budget(self):
+        for name, failed in (("tidy_clang", False), ("tidy_text", True)):
+            self.assertEqual(budgets.compare(f"9/9 Test #9: {name} ....   Passed  9000.00 sec\nfull    = 36100.00 sec*proc (9 tests)\n")[1], failed)
+
 
 class Changed(unittest.TestCase):
     SUITES = {"relay": ("full", "frontend/relay"), "relay_many": ("long", "frontend/relay deploy/integrations/**"), "imap": ("full", "frontend/imap")}
