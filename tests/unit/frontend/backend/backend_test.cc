@@ -183,6 +183,15 @@ struct Watching {
         s.run([&](struct conn *c) { EXPECT_EQ(OK, backend_watch_add(b, &ref, c, &w)); });
     }
 
+    /* Until it has heard of this MODSEQ, and has been woken for it. A later check then has no news for it. */
+    void await(uint64_t modseq)
+    {
+        EXPECT_TRUE(eventually([&] { return backend_watch_modseq(w) == modseq && s.notified > 0; }));
+        backend_watch_mute(w, false); /* waits for the lock under which the hint wakes */
+        s.run([](struct conn *) {});
+        s.run([](struct conn *) {});
+    }
+
     ~Watching()
     {
         s.run([&](struct conn *) { backend_watch_remove(w); });
@@ -195,8 +204,8 @@ TEST_F(SessionTest, EverySessionOfAnAccountIsWokenByItsChangesAndNoOther)
 {
     Account a = make_account("a", 1), b = make_account("b", 1);
     Watching one(port(), backend, ref_of(a)), other(port(), backend, ref_of(b));
-    ASSERT_TRUE(eventually([&] { return one.s.notified > 0 && other.s.notified > 0; }))
-        << "the first check of an account says where it stands, to those who watch it then";
+    ASSERT_EQ(OK, deliver(message("first"), b).e());
+    other.await(inbox(b).modseq);
     Watching two(port(), backend, ref_of(a));
     int before_one = one.s.notified, before_two = two.s.notified, before_other = other.s.notified;
     ASSERT_EQ(OK, deliver(message("wake up"), a).e());
@@ -210,7 +219,8 @@ TEST_F(SessionTest, AMutedWatchKeepsTrackButWakesNobody)
 {
     Account a = make_account("a", 1);
     Watching heard(port(), backend, ref_of(a));
-    ASSERT_TRUE(eventually([&] { return heard.s.notified > 0; }));
+    ASSERT_EQ(OK, deliver(message("first"), a).e());
+    heard.await(inbox(a).modseq);
     Watching muted(port(), backend, ref_of(a));
     backend_watch_mute(muted.w, true);
     muted.s.run([](struct conn *) {});
