@@ -6,6 +6,7 @@ are. What comes back is what was listed, once, and both frontends show it. Then 
 # Covers: storage/apply/op
 
 import re
+import subprocess
 import threading
 import time
 
@@ -36,18 +37,25 @@ def kill_leader(rig, c):
     c.run("start-node", str(n))
 
 
+def undelete_at(c, node, user, *options):
+    """c.ctl would ask the first node that runs, which may be the one that is about to die."""
+    argv = [c.program, "ctl", "--data", f"{c.dir}/node-{node}/data", "account", "undelete", address(user), *options]
+    return subprocess.run(argv, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
+
+
 def bring_back(rig, c):
     """While the node that leads most dies."""
     before = {u: len(listed(c, u)) for u in USERS}
     assert sum(before.values()) > 20, f"hardly anything was kept: {before}"
     leader = c.leader()
+    survivor = leader % c.nodes + 1
     killer = threading.Timer(0.3, c.kill, [[leader]])
     killer.start()
     for user in USERS:
-        out = c.ctl("account", "undelete", address(user), "--into", BOX)
+        out = undelete_at(c, survivor, user, "--into", BOX)
         m = re.fullmatch(r"(\d+) of (\d+) messages are back\n", out)
         assert m and int(m.group(1)) == int(m.group(2)) == before[user], f"{user}: {before[user]} were listed: {out}"
-        assert not listed(c, user), f"{user}: what is back is listed still"
+        assert not undelete_at(c, survivor, user, "--list"), f"{user}: what is back is listed still"
     killer.join()
     c.run("start-node", str(leader))
     c.wait_settled()
