@@ -20,6 +20,7 @@
 struct listed_name {
     struct reader_folder folder;
     struct imap_client_folder own;
+    size_t unquoted_bytes;
     bool renamed;       /* clients will see another name */
     bool maybe_virtual; /* the server may make it up from the messages of other folders */
 };
@@ -186,6 +187,7 @@ static enum err listed_name_make(struct folder_walk *w, const struct imap_respon
     *out = (struct listed_name){
         .folder = {.name = stored, .noselect = r->listed.noselect, .special_use = r->listed.special_use},
         .own = {.quoted_name = quoted},
+        .unquoted_bytes = r->listed.unquoted_bytes,
         .renamed = strcmp(shown, client_name) != 0};
     return OK;
 }
@@ -279,6 +281,13 @@ static void folder_add(const struct folder_walk *w, struct listed_name *name, st
     a->folders[a->n_folders++] = name->folder;
 }
 
+/* Without quotes, `Old `, `Old ()` and `Old` are all read as the last. */
+static bool may_be_two_folders(const struct listed_name *a, const struct listed_name *b)
+{
+    return a->unquoted_bytes != b->unquoted_bytes && a->unquoted_bytes != 0 && b->unquoted_bytes != 0 &&
+           strcmp(a->own.quoted_name, b->own.quoted_name) == 0;
+}
+
 static enum err own_folders_read(struct folder_walk *w, struct reader_account *a, struct buf *why)
 {
     const unsigned both = OFFERS_LIST_EXTENDED | OFFERS_SPECIAL_USE;
@@ -292,6 +301,11 @@ static enum err own_folders_read(struct folder_walk *w, struct reader_account *a
     a->folders = arena_calloc(w->arena, n + 1, sizeof(*a->folders));
     TRY_ALLOC(a->folders);
     for (size_t i = 0; i < n; i++) {
+        if (i > 0 && may_be_two_folders(&names[i - 1], &names[i])) {
+            source_account_report(w->client->account, READER_PROBLEM,
+                                  "a folder is left out: the source lists two unquoted names that both read as %s",
+                                  server_words_of(slice_str(names[i].own.quoted_name)).text);
+        }
         folder_add(w, &names[i], a);
     }
     if (w->n_public > 0) {

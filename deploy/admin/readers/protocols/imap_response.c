@@ -155,7 +155,14 @@ static bool list_response_parse(struct imap_cursor *c, struct imap_response *r)
             r->listed.special_use = folders_use_of(slice_sub(attribute, 1, attribute.n));
         }
     }
-    return imap_take(c, ')') && separator_parse(c, &r->listed.separator) && response_list_name_parse(c, &r->mailbox);
+    if (!imap_take(c, ')') || !separator_parse(c, &r->listed.separator)) {
+        return false;
+    }
+    const struct slice rest = slice_make(c->p, (size_t)(c->end - c->p));
+    if (memchr(rest.p, '"', rest.n) == NULL && memchr(rest.p, '{', rest.n) == NULL) {
+        r->listed.unquoted_bytes = rest.n;
+    }
+    return response_list_name_parse(c, &r->mailbox);
 }
 
 /* Namespace = nil / "(" 1*("(" string SP (DQUOTE QUOTED-CHAR DQUOTE / nil) *(Namespace-Response-Extension) ")") ")" */

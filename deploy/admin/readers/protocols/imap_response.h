@@ -33,7 +33,8 @@ struct imap_listed {
     char separator;
     bool noselect;
     bool has_children;
-    uint32_t special_use; /* the first that it has */
+    size_t unquoted_bytes; /* of the name and all that follows it; 0: there is a string among them */
+    uint32_t special_use;  /* the first that it has */
 };
 
 /* Of STATUS, and of the codes of OK. What the server does not say is 0. */
