@@ -133,8 +133,13 @@ MUST_CHECK enum err volume_replica_empty(struct volume *v, struct shard_id shard
  * has dropped. The standbys catch up by a copy, and the caller gives them their votes back.
  * OK: the log is above `index`. ERR_LOCKED: call again. ERR_NOT_LEADER, ERR_INVAL, ERR_FULL, ERR_NOMEM. */
 MUST_CHECK enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index);
-/* While it is on, all groups keep as little of their logs as one that is alone, and copies from them do not resume. */
-void volume_restoring(struct volume *v, bool on);
+/* While bodies of a backup come, copies from the groups do not resume. */
+enum volume_restore {
+    VOLUME_RESTORE_NONE,
+    VOLUME_RESTORE_LOADS,   /* all groups keep as little of their logs as one that is alone */
+    VOLUME_RESTORE_FOLLOWS, /* it has no end, so they keep their logs for nodes that are down */
+};
+void volume_restoring(struct volume *v, enum volume_restore restore);
 struct volume_status {
     uint64_t term;
     struct node_id leader; /* 0 = nobody known */

@@ -70,13 +70,17 @@ enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index)
     return ERR_LOCKED;
 }
 
-void volume_restoring(struct volume *v, bool on)
+void volume_restoring(struct volume *v, enum volume_restore restore)
 {
-    if (v->limits.restoring == on) {
+    const bool on = restore != VOLUME_RESTORE_NONE;
+    const bool short_logs = restore == VOLUME_RESTORE_LOADS;
+    if (v->limits.restoring == on && v->limits.short_logs == short_logs) {
         return;
     }
     v->limits.restoring = on;
+    v->limits.short_logs = short_logs;
     for (size_t i = 0; i < v->n_groups; i++) {
         v->groups[i]->limits.restoring = on;
+        v->groups[i]->limits.short_logs = short_logs;
     }
 }

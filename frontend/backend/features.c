@@ -70,6 +70,8 @@ static const enum feature needed[METHOD_MAX + 1] = {
     [METHOD_BALANCE] = FEATURE_PLANS,
     [METHOD_PLACEMENT_SET] = FEATURE_PLANS,
     [METHOD_RESTORE] = FEATURE_RESTORE,
+    [METHOD_FAILOVER] = FEATURE_FAILOVER,
+    [METHOD_LATE_MAIL] = FEATURE_FAILOVER,
 };
 
 enum feature feature_of_method(enum method method)

@@ -61,6 +61,9 @@ enum plant {
     PLANT_BUCKET_UNREAD,      /* an upload that is to be verified is not read back */
     PLANT_BUCKET_TRUSTED,     /* an increment continues the newest manifest without a look for lost uploads */
     PLANT_BUCKET_RESUMED,     /* an interrupted full backup is resumed without a look for lost uploads */
+    PLANT_FOLLOW_ANY_BASE,    /* a standby site takes a new full backup for one that it has reached */
+    PLANT_PROMOTE_ONE_RANGE,  /* every promotion takes the same range of UIDs */
+    PLANT_LATE_NO_HANDOFFS,   /* late mail that waits in a handoff is left behind */
 };
 
 #ifdef PB_PLANT

@@ -7,6 +7,7 @@
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"
+#include "proto/schema/failover.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/health.pb-c.h"

@@ -102,7 +102,8 @@
     X(AUDIT_ADD, audit_add, 121, OpAuditAdd, NONE)                                                                     \
     X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE)                                                                  \
     X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE)                                                                     \
-    X(RESTORE, restore, 124, OpRestore, RESULT(restore))
+    X(RESTORE, restore, 124, OpRestore, RESULT(restore))                                                               \
+    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail))
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \
@@ -169,6 +170,7 @@
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
+    X(FAILOVER, failover, 203, ReadFailover, ReadFailoverResult)                                                       \
     X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult)                                 \
     X(HEALTH, health, 205, ReadHealth, ReadHealthResult)                                                               \
     X(QUEUE_RELAYS, queue_relays, 207, ReadQueueRelays, ReadQueueRelaysResult)                                         \

@@ -12,7 +12,7 @@
 
 static bool has_sole_limits(const struct group *g)
 {
-    return g->limits.restoring || (group_is_alone(g) && !(g->limits.sole_until_backup && g->backed_up));
+    return g->limits.short_logs || (group_is_alone(g) && !(g->limits.sole_until_backup && g->backed_up));
 }
 
 static uint64_t entries_max(const struct group *g)

@@ -87,8 +87,9 @@ struct group_limits {
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
     bool sole_until_backup;
-    bool restoring; /* volume_restoring */
-    bool pinned;    /* volume_logs_pin */
+    bool restoring;  /* volume_restoring */
+    bool short_logs; /* likewise */
+    bool pinned;     /* volume_logs_pin */
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;

@@ -163,14 +163,15 @@ enum err restore_adopt(const struct restore_config *cfg, const struct repl_fsm *
     return restore_new(cfg, fsm, open_own, out);
 }
 
-static enum err own_entry(struct restore *r, uint64_t index, struct buf *scratch)
+static enum err own_entry_apply(struct restore *r, struct buf *scratch, size_t *out_bytes)
 {
     struct log_entry entry;
     TRY(txn_begin(r));
-    TRY(log_entry_get(r->txn, r->group.replica, index, &entry, scratch));
+    TRY(log_entry_get(r->txn, r->group.replica, r->group.next.applied + 1, &entry, scratch));
     TRY(group_apply(&r->group, r->txn, &entry, &r->spare));
     r->group.next.last_term = entry.term;
-    return commit_some(r, entry.data.n + entry.body_bytes, 1);
+    *out_bytes = entry.data.n + entry.body_bytes;
+    return OK;
 }
 
 static enum err configuration_put(struct restore *r, uint64_t index)
@@ -208,10 +209,28 @@ enum err restore_own_log(struct restore *r, uint64_t *io_entries)
     ASSERT(r->adopted);
     SCOPED_BUF(scratch, REPL_ENTRY_BYTES_MAX);
     while (r->group.next.applied < r->found.log_last) {
-        TRY(own_entry(r, r->group.next.applied + 1, &scratch));
+        size_t bytes;
+        TRY(own_entry_apply(r, &scratch, &bytes));
+        TRY(commit_some(r, bytes, 1));
         (*io_entries)++;
     }
     return own_log_drop(r);
+}
+
+enum err restore_own_log_peek(struct restore *r)
+{
+    ASSERT(r->adopted);
+    SCOPED_BUF(scratch, REPL_ENTRY_BYTES_MAX);
+    while (r->group.next.applied < r->found.log_last) {
+        size_t bytes;
+        TRY(own_entry_apply(r, &scratch, &bytes));
+    }
+    return OK;
+}
+
+struct repl_position restore_own_log_end(const struct restore *r)
+{
+    return (struct repl_position){.index = r->found.log_last, .term = r->found.last_term};
 }
 
 void restore_prefix(const struct restore *r, uint8_t out[5])

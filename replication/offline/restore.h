@@ -34,6 +34,10 @@ MUST_CHECK enum err restore_adopt(const struct restore_config *cfg, const struct
 /* Applies what its log has beyond that, whether it was committed or not: nobody is left who could say, and what was
  * acknowledged is in it. The group is this node alone afterwards. Adds the number of entries to *io_entries. */
 MUST_CHECK enum err restore_own_log(struct restore *r, uint64_t *io_entries);
+/* Applies the same entries, but only in the open transaction, which restore_free discards. */
+MUST_CHECK enum err restore_own_log_peek(struct restore *r);
+/* The end of that log. Of a group's replicas, the one with the highest term, and then index, has the most. */
+struct repl_position restore_own_log_end(const struct restore *r);
 void restore_prefix(const struct restore *r, uint8_t out[5]);
 /* Rows of the copy, in the order in which they were sent; *out_n: how many. */
 MUST_CHECK enum err restore_rows(struct restore *r, struct slice rows, uint64_t *out_n);

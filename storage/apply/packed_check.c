@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
+#include "proto/schema/failover.pb-c.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/context/op_internal.h"
@@ -63,7 +64,7 @@ static enum err check_chunk(const Pb__OpStageChunk *chunk, struct slice attachme
 static bool brings_new_mail(unsigned method)
 {
     return method == METHOD_DELIVER || method == METHOD_APPEND || method == METHOD_SEND ||
-           method == METHOD_IMPORT_MESSAGE || method == METHOD_STAGE_CHUNK;
+           method == METHOD_IMPORT_MESSAGE || method == METHOD_LATE_MAIL || method == METHOD_STAGE_CHUNK;
 }
 
 enum err storage_packed_check(unsigned method, struct slice request, struct slice attachment)
@@ -82,6 +83,8 @@ enum err storage_packed_check(unsigned method, struct slice request, struct slic
         return check_mail(OP_MAIL_REQUEST((const Pb__OpAppend *)op), attachment);
     case METHOD_IMPORT_MESSAGE:
         return check_mail(OP_MAIL_REQUEST((const Pb__OpImportMessage *)op), attachment);
+    case METHOD_LATE_MAIL:
+        return check_mail(OP_MAIL_REQUEST((const Pb__OpLateMail *)op), attachment);
     case METHOD_SEND:
         return check_mail(OP_MAIL_REQUEST((const Pb__OpSend *)op), attachment);
     default:

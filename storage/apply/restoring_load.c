@@ -11,6 +11,17 @@
 
 /* --- emptying --- */
 
+/* A new floor lies far above the log, so that the skip drops every entry whose body a wipe would delete. */
+void restoring_begin(const struct op_context *ox, struct restoring_row *row, uint64_t index)
+{
+    uint64_t floor = row->floor;
+    if (index + RESTORING_INDEX_GAP > floor) {
+        floor = u64_max(index, ox->pos.index) + RESTORING_INDEX_GAP;
+    }
+    *row = (struct restoring_row){
+        .version = ROW_VERSION, .phase = RESTORING_WIPING, .attempt = row->attempt, .floor = floor};
+}
+
 /* The rows that stay are not counted: there are some for each node and shard. */
 static enum err state_wipe(struct op_context *ox, bool *out_done)
 {
@@ -76,7 +87,7 @@ enum err restoring_rows_write(struct op_context *ox, struct slice rows)
 /* --- entries --- */
 
 /* Refuses what apply would take for damage, which stops the shard. */
-static enum err entry_check(const struct repl_entry *entry)
+static enum err entry_check(const struct repl_entry *entry, uint8_t level)
 {
     struct entry_head head;
     struct body_piece piece;
@@ -85,13 +96,13 @@ static enum err entry_check(const struct repl_entry *entry)
         return ERR_INVAL;
     }
     if (entry->head.type == REPL_ENTRY_COMMAND && entry_decode(entry->head.data, &head, &op) == OK &&
-        head.level > LEVEL_NOW) {
+        head.level > level) {
         return ERR_UNSUPPORTED;
     }
     return OK;
 }
 
-static enum err entries_check(const struct restoring_row *row, struct slice rest)
+static enum err entries_check(const struct restoring_row *row, struct slice rest, uint8_t level)
 {
     for (uint64_t n = 1;; n++) {
         struct repl_entry entry;
@@ -103,7 +114,7 @@ static enum err entries_check(const struct restoring_row *row, struct slice rest
             entry.head.index > row->floor) {
             return ERR_INVAL;
         }
-        TRY(entry_check(&entry));
+        TRY(entry_check(&entry, level));
     }
 }
 
@@ -115,7 +126,7 @@ enum err restoring_entries_check(struct op_context *ox, const struct restoring_r
     restoring_carry_key(&carry, &ox->store);
     TRY(store_optional(store_get_long(&ox->store, &carry, &all)));
     TRY(buf_append_slice(&all, bytes));
-    TRY(entries_check(row, buf_slice(&all)));
+    TRY(entries_check(row, buf_slice(&all), ox->head.level));
     *out_entries = slice_make(arena_dup(ox->arena, buf_slice(&all).p, all.len), all.len);
     TRY_ALLOC(out_entries->p);
     return OK;
@@ -135,8 +146,12 @@ enum err restoring_entries_apply(struct op_context *ox, struct restoring_row *ro
     struct repl_fsm fsm = {.ctx = NULL};
     struct repl_entry entry;
     struct key carry;
+    struct store saved = ox->store;
+    if (ox->head.shard.v == 0) { /* the saved directory has nodes and shards of its own */
+        saved.prefix[STORE_PREFIX_BYTES - 1] |= STORE_SHADOW;
+    }
     TRY(storage_fsm_new(&cfg, &machine));
-    storage_fsm_set_prefix(machine, ox->store.prefix);
+    storage_fsm_set_prefix(machine, saved.prefix);
     storage_fsm_bind(machine, &fsm);
     while (saved_entry_get(&entries, &entry) == OK) {
         TRY(load_entry(ox->store.t, ox->store.prefix, &fsm, &entry));

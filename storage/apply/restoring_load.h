@@ -5,6 +5,8 @@
 #include "storage/apply/context/op.h"
 #include "storage/apply/restoring.h"
 
+/* Lets the row begin anew, in RESTORING_WIPING, with room below its floor for saved entries up to `index`. */
+void restoring_begin(const struct op_context *ox, struct restoring_row *row, uint64_t index);
 /* Deletes the bodies up to an index, and some other rows. *out_next: the index for the next step. The row goes on to
  * RESTORING_LOADING when nothing is left. */
 MUST_CHECK enum err restoring_wipe(struct op_context *ox, struct restoring_row *row, uint64_t index,

@@ -1,6 +1,7 @@
 #include "storage/check/check.h"
 
 #include "proto/base/scope.h"
+#include "proto/rpc/method.h"
 #include "storage/apply/restoring.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/departures.h"
@@ -94,6 +95,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_ESTIMATES:
     case ACCOUNT_IMPORTED:
     case ACCOUNT_IMPORTED_FILES:
+    case ACCOUNT_FAILOVER:
         return true;
     }
     return false;
@@ -103,6 +105,9 @@ static bool is_account_table(uint8_t table)
 static enum err known_table(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_run *r = ctx;
+    if (rest.n > 0 && rest.p[0] >= STORE_SHADOW && restoring_gate(&r->store, METHOD_RESOLVE) == ERR_UNAVAILABLE) {
+        return OK; /* a promotion has not dropped it yet */
+    }
     if (rest.n == 0 || !is_shard_table(rest.p[0]) ||
         (rest.n > 1 && (rest.p[0] == SHARD_KEPT_TOTAL || rest.p[0] == SHARD_QUEUE_TOTAL))) {
         check_problem_row(r, prefix, rest, "a row of no known table");

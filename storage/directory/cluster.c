@@ -38,6 +38,9 @@ enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_clus
     out->directory_replicas = row->directory_replicas;
     out->balance_stopped = row->balance_stopped;
     out->restoring = row->restoring;
+    out->failover = row->failover;
+    out->reach_ms = row->reach_ms;
+    out->lag_max_ms = row->lag_max_ms;
     if (!dir_replicas_valid(out->replicas) || out->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX) {
         return ERR_CORRUPT;
     }
@@ -64,6 +67,9 @@ enum err dir_cluster_put(const struct store *s, const struct dir_cluster *c)
     row.directory_replicas = c->directory_replicas;
     row.balance_stopped = c->balance_stopped;
     row.restoring = c->restoring;
+    row.failover = c->failover;
+    row.reach_ms = c->reach_ms;
+    row.lag_max_ms = c->lag_max_ms;
     row.shards = c->shards;
     row.first_shards = c->first_shards;
     struct slice growth;

@@ -18,8 +18,17 @@ struct dir_cluster {
     bool restoring;        /* a backup is being restored: the cluster serves nobody */
     uint32_t shards;       /* account shards that serve; 0: none was ever added, and node.id has the number */
     uint32_t first_shards; /* how many the cluster began with; 0 likewise */
+    Pb__FailoverState failover;
+    uint64_t reach_ms; /* these two as in ClusterRow */
+    uint64_t lag_max_ms;
     struct dir_growth growth;
 };
+
+/* Whether shards are being filled, so that their sizes say nothing yet. */
+static inline bool dir_cluster_is_loading(const struct dir_cluster *c)
+{
+    return c->restoring && c->reach_ms == 0;
+}
 
 /* The defaults when nothing was ever set. ERR_CORRUPT. */
 MUST_CHECK enum err dir_cluster_get(const struct store *s, struct arena *a, struct dir_cluster *out);

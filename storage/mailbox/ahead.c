@@ -1,8 +1,11 @@
 #include "storage/mailbox/ahead.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/summary.h"
+
+#define AHEAD_UIDVALIDITIES ((uint64_t)1 << 16)
 
 /* The next number under a prefix of 4 or 8 bytes big-endian, from `from` on. */
 static enum err next_number(const struct store *s, const struct key *prefix, const struct key *from, size_t bytes,
@@ -51,16 +54,18 @@ static enum err forget_expunged(const struct store *s, struct account_id a, uint
 }
 
 /* No message will ever have the UIDs that are skipped. */
-static enum err skip_uids(const struct store *s, struct account_id a, uint32_t mailbox, struct mailbox_row *row)
+static enum err skip_uids(const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uids,
+                          struct mailbox_row *row)
 {
     SCOPED(summary_edit_fini) struct summary_edit edit = {.store = NULL};
     summary_edit_init(&edit, s, a, mailbox);
-    TRY(summary_edit_change(&edit, row, row->uidnext, row->uidnext + AHEAD_UIDS - 1, 0, SUMMARY_OF_GONE));
-    row->uidnext += AHEAD_UIDS;
+    TRY(summary_edit_change(&edit, row, row->uidnext, row->uidnext + uids - 1, 0, SUMMARY_OF_GONE));
+    row->uidnext += uids;
     return summary_edit_flush(&edit);
 }
 
-static enum err mailbox_advance(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t modseq)
+static enum err mailbox_advance(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t modseq,
+                                uint32_t uids)
 {
     struct mailbox_row row;
     bool remote = false;
@@ -76,31 +81,45 @@ static enum err mailbox_advance(const struct store *s, struct account_id a, uint
         TRY(remote_is_remote(s, a, &remote));
     }
     /* UIDNEXT stays if a source gives the UIDs, or if they are nearly used up. */
-    if (!remote && row.uidnext < UINT32_MAX - 2 * AHEAD_UIDS) {
-        TRY(skip_uids(s, a, mailbox, &row));
+    if (!remote && row.uidnext < UINT32_MAX - AHEAD_UIDS - uids) {
+        TRY(skip_uids(s, a, mailbox, uids, &row));
     }
     return mailbox_put(s, a, mailbox, &row);
+}
+
+static enum err row_advance(const struct store *s, struct account_id a, struct account_row *row, uint32_t ranges)
+{
+    row->modseq += ranges * AHEAD_MODSEQS;
+    TRY(account_put(s, a, row));
+    for (uint32_t mailbox = 0;; mailbox++) {
+        enum err e = next_mailbox(s, a, mailbox, &mailbox);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        TRY(mailbox_advance(s, a, mailbox, row->modseq, ranges * AHEAD_UIDS));
+    }
 }
 
 static enum err account_advance(const struct store *s, struct account_id a)
 {
     struct account_row row;
     enum err e = account_get(s, a, &row);
-    if (e != OK) {
+    if (e != OK || account_readable(row.state) != OK) {
         return store_optional(e);
     }
-    if (account_readable(row.state) != OK) {
-        return OK;
+    return row_advance(s, a, &row, 1);
+}
+
+/* A UIDVALIDITY is the time in seconds, or the account's last one plus 1 if that is higher. */
+enum err ahead_account_promote(const struct store *s, struct account_id a, uint32_t ranges, uint64_t now_ms)
+{
+    struct account_row row;
+    TRY(store_required(account_get(s, a, &row)));
+    const uint64_t uidvalidity = u64_max(row.uidvalidity, now_ms / 1000) + ranges * AHEAD_UIDVALIDITIES;
+    if (uidvalidity < UINT32_MAX - AHEAD_UIDS) {
+        row.uidvalidity = (uint32_t)uidvalidity;
     }
-    row.modseq += AHEAD_MODSEQS;
-    TRY(account_put(s, a, &row));
-    for (uint32_t mailbox = 0;; mailbox++) {
-        e = next_mailbox(s, a, mailbox, &mailbox);
-        if (e != OK) {
-            return store_optional(e);
-        }
-        TRY(mailbox_advance(s, a, mailbox, row.modseq));
-    }
+    return row_advance(s, a, &row, ranges);
 }
 
 enum err ahead_accounts(const struct store *s, uint32_t accounts, struct account_id *io_last)

@@ -20,3 +20,8 @@ static inline bool ahead_between(uint64_t since, uint64_t now)
 /* Moves up to `accounts` of the shard's accounts after *io_last ahead; *io_last is the last of them. ERR_NOTFOUND:
  * there are no more. */
 MUST_CHECK enum err ahead_accounts(const struct store *s, uint32_t accounts, struct account_id *io_last);
+
+#define AHEAD_RANGES_MAX 2000
+/* For a promotion: moves an account ahead by several such ranges. Folders that it gets later have another UIDVALIDITY
+ * than those that it got at the old site. */
+MUST_CHECK enum err ahead_account_promote(const struct store *s, struct account_id a, uint32_t ranges, uint64_t now_ms);

@@ -12,6 +12,9 @@
 #include "proto/base/kv.h"
 
 #define STORE_PREFIX_BYTES 5
+/* In the last byte of a prefix: the store is a second state within the same replica, whose tables' letters have this
+ * bit too. A standby site keeps the directory that it follows there. */
+#define STORE_SHADOW 0x80
 
 struct store {
     struct kv_txn *t;
@@ -32,7 +35,7 @@ enum shard_table {
     SHARD_RECEIPTS = 'j',        /* storage/apply/delivery/handoff_receipt.h */
     SHARD_KEPT = 'k',            /* ms(8) account(8): the account has kept rows of that time */
     SHARD_KEPT_TOTAL = 'K',      /* one row */
-    SHARD_RESTORE = 'L',         /* one row */
+    SHARD_RESTORE = 'L',         /* storage/apply/restoring.h */
     SHARD_REMOVED_NAMES = 'n',   /* one row, and name hash(8) account(8) */
     SHARD_MOVES = 'o',           /* account(8) */
     SHARD_PURGE = 'p',           /* account(8) mailbox(4) */
@@ -60,6 +63,7 @@ enum account_table {
     ACCOUNT_GRANTEES = 'G',         /* grantee(8) */
     ACCOUNT_HOLD = 'H',             /* one row */
     ACCOUNT_INDEX_OFF = 'I',        /* one row */
+    ACCOUNT_FAILOVER = 'J',         /* storage/mailbox/cut.h */
     ACCOUNT_SEND_COUNTS = 'L',      /* one row */
     ACCOUNT_MAILBOXES = 'M',        /* mailbox(4) */
     ACCOUNT_NODES = 'N',            /* node(4) */
@@ -146,9 +150,11 @@ static inline void key_u64(struct key *k, uint64_t v)
 
 static inline void key_shard(struct key *k, const struct store *s, enum shard_table table)
 {
-    k->n = 0;
-    key_bytes(k, s->prefix, STORE_PREFIX_BYTES);
-    key_u8(k, (uint8_t)table);
+    const unsigned letter = s->prefix[STORE_PREFIX_BYTES - 1];
+    memcpy(k->b, s->prefix, STORE_PREFIX_BYTES - 1);
+    k->b[STORE_PREFIX_BYTES - 1] = (uint8_t)(letter & (STORE_SHADOW - 1));
+    k->b[STORE_PREFIX_BYTES] = (uint8_t)(table | (letter & STORE_SHADOW));
+    k->n = STORE_PREFIX_BYTES + 1;
 }
 
 static inline void key_account(struct key *k, const struct store *s, struct account_id a, enum account_table table)

@@ -5,6 +5,7 @@
 #include "proto/mail/flags.h"
 #include "proto/mail/metadata.h"
 #include "proto/mail/queue.h"
+#include "storage/mailbox/cut.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/folder_log.h"
 #include "storage/mailbox/imported.h"
@@ -219,6 +220,7 @@ static const struct {
     {ACCOUNT_SUMMARIES, 9, 9, SUMMARY_RUN_BYTES, (SUMMARY_ROW_RUNS_MAX * SUMMARY_RUN_BYTES)},
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_FAILOVER, CUT_KEY_BYTES, CUT_KEY_BYTES, 0, CUT_VALUE_BYTES},
     {ACCOUNT_REMOTE, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_IMPORTED, IMPORTED_KEY_BYTES, IMPORTED_KEY_BYTES, 1, KV_CHUNK_BYTES},
     {ACCOUNT_IMPORTED_FILES, IMPORT_FILE_KEY_BYTES, IMPORT_FILE_KEY_BYTES, IMPORTED_FILE_VALUE_BYTES,

@@ -81,6 +81,8 @@ EDGES = {
     "storage/backup/encrypted/": APPLY + ["storage/backup/backup_", "storage/backup/encrypted/"],
     "storage/backup/take/": APPLY + ["storage/apply/", "storage/backup/backup_", "storage/backup/take/"],
     "storage/backup/restore/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/restore/"],
+    "storage/backup/failover/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/encrypted/",
+                                         "storage/backup/restore/", "storage/backup/failover/"],
     "storage/node/local/": ["proto/", "replication/volume.h", "storage/apply/context/entry.h", "storage/node/local/"],
     "storage/node/gossip/": ["proto/", "storage/directory/nodes.h", "storage/node/gossip/"],
     "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/gossip/tables_file.h"],

@@ -189,14 +189,15 @@ static enum err subscribe_if_room(struct op_context *ox, struct op_account *a, s
     return subscription_add(&ox->store, a->id, &a->row, name, ox->head.level);
 }
 
-enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name, uint32_t special_use,
-                                struct op_mailbox **out)
+static enum err subscribed_make(struct op_context *ox, struct op_account *a, struct slice name, uint32_t special_use,
+                                bool is_private, struct op_mailbox **out)
 {
     struct folder_place place;
     TRY(op_name_spell(ox, a, name, &name));
     TRY(name_canonical(ox->arena, name, &name));
     TRY(name_split(name, &place.path));
     TRY(folder_place_find(ox, a, &place));
+    place.is_private = is_private;
     const uint32_t subscriptions = a->row.subscriptions;
     TRY(subscribe_if_room(ox, a, name)); /* first: the new folder's event has to show it (RFC 5465, 5.4) */
     if (!folder_place_has_mailbox(&place)) {
@@ -211,6 +212,17 @@ enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, str
         return OK;
     }
     return folder_event_subscription(ox, a, name);
+}
+
+enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name, uint32_t special_use,
+                                struct op_mailbox **out)
+{
+    return subscribed_make(ox, a, name, special_use, false, out);
+}
+
+enum err folder_make_private(struct op_context *ox, struct op_account *a, struct slice name, struct op_mailbox **out)
+{
+    return subscribed_make(ox, a, name, SPECIAL_USE_NONE, true, out);
 }
 
 static enum err name_to_keep(struct op_context *ox, struct slice name, struct slice *out)

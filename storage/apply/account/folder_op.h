@@ -44,6 +44,9 @@ MUST_CHECK enum err folder_make_at(struct op_context *ox, struct op_account *a, 
  * parent of another. */
 MUST_CHECK enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name,
                                            uint32_t special_use, struct op_mailbox **out);
+/* As folder_make_subscribed, but the folders that are made start without rights. */
+MUST_CHECK enum err folder_make_private(struct op_context *ox, struct op_account *a, struct slice name,
+                                        struct op_mailbox **out);
 /* Hides a mailbox with this name, frees its quota and hands it to OpPurge. The tree is the caller's. Its messages are
  * kept if the entry says so, unless they are copies of a source's. */
 MUST_CHECK enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice name);

@@ -17,6 +17,7 @@ struct change {
     struct queue_work *q;
     const Pb__OpQueueChange *req;
     char *reason;
+    const char *script_owner; /* NULL: anybody */
     Pb__OpQueueChangeResult *answer;
 };
 
@@ -123,7 +124,7 @@ static enum err recipient_hold_mails(const struct change *c, const struct row *r
     const uint32_t before = *io_held;
     SCOPED_BUF(packed, SIZE_MAX / 2);
     TRY(outcome_unpack(r->arena, to, r->head.body_bytes, &outcome));
-    const size_t n = outcome_mails_of(outcome, c->req->script_owner, mails);
+    const size_t n = outcome_mails_of(outcome, c->script_owner, mails);
     for (size_t i = 0; i < n; i++) {
         if (mails[i]->hold[0] == '\0') {
             mails[i]->hold = c->reason;
@@ -138,10 +139,10 @@ static enum err recipient_hold_mails(const struct change *c, const struct row *r
     return to->outcome.data == NULL ? ERR_NOMEM : OK;
 }
 
-/* The handoff is delivered as before, and these mails then enter the queue as held parcels. */
-static enum err script_mails_hold(const struct change *c, const struct row *r)
+/* The handoff is delivered as before, and these mails then enter the queue as held parcels. held: the recipients that
+ * the caller has held in the row. */
+static enum err script_mails_hold(const struct change *c, const struct row *r, uint32_t held)
 {
-    uint32_t held = 0;
     for (size_t i = 0; i < r->copies.n_recipients; i++) {
         if (r->copies.outcomes && r->copies.recipients[i]->has_outcome) {
             TRY(recipient_hold_mails(c, r, r->copies.recipients[i], &held));
@@ -166,7 +167,25 @@ static enum err handoff_change(const struct change *c, uint64_t index, uint32_t 
     struct row r = {.arena = &arena};
     handoff_key(&r.key, c->q->store, index, slot);
     TRY(row_read(c->q->store, &r));
-    return c->req->script_owner[0] != '\0' ? script_mails_hold(c, &r) : scheduled_change(c, &r);
+    return c->req->script_owner[0] != '\0' ? script_mails_hold(c, &r, 0) : scheduled_change(c, &r);
+}
+
+enum err handoff_hold_outgoing(struct queue_work *q, uint64_t index, uint32_t slot, char *reason)
+{
+    Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
+    const struct change c = {.q = q, .reason = reason, .answer = &answer};
+    SCOPED_ARENA(arena, OP_ARENA_BYTES);
+    struct row r = {.arena = &arena};
+    uint32_t held = 0;
+    handoff_key(&r.key, q->store, index, slot);
+    TRY(row_read(q->store, &r));
+    for (size_t i = 1; r.send != NULL && i < r.send->n_mails; i++) {
+        if (r.send->mails[i]->hold[0] == '\0') {
+            r.send->mails[i]->hold = reason;
+            held += sending_recipients(r.send->mails[i]);
+        }
+    }
+    return script_mails_hold(&c, &r, held);
 }
 
 static enum err message_change(const struct change *c, uint64_t index)
@@ -182,7 +201,7 @@ static enum err message_change(const struct change *c, uint64_t index)
 
 enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChange *req, char *reason, Pb__OpQueueChangeResult *io)
 {
-    const struct change c = {.q = q, .req = req, .reason = reason, .answer = io};
+    const struct change c = {.q = q, .req = req, .reason = reason, .script_owner = req->script_owner, .answer = io};
     for (size_t i = 0; i < req->n_handoffs; i++) {
         TRY(message_change(&c, req->handoffs[i]));
     }

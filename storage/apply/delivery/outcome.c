@@ -119,7 +119,7 @@ size_t outcome_mails_of(const Pb__Outcome *o, const char *originator, Pb__QueueM
     size_t n = 0;
     for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
         for (size_t k = 0; choices[i] != NULL && k < choices[i]->n_mails; k++) {
-            if (strcmp(choices[i]->mails[k]->message->originator, originator) == 0) {
+            if (originator == NULL || strcmp(choices[i]->mails[k]->message->originator, originator) == 0) {
                 out[n++] = choices[i]->mails[k];
             }
         }

@@ -13,7 +13,8 @@ MUST_CHECK enum err outcomes_unpack(struct op_context *ox, const Pb__OpDeliver *
 MUST_CHECK enum err outcome_unpack(struct arena *arena, const Pb__Recipient *r, uint32_t body_bytes,
                                    const Pb__Outcome **out);
 
-/* The mails of this originator in an unpacked outcome, whichever way it is chosen. Returns their number. */
+/* The mails of this originator (NULL: of any) in an unpacked outcome, whichever way it is chosen. Returns their number.
+ */
 #define OUTCOME_ALL_MAILS_MAX (4 * OUTCOME_MAILS_MAX)
 size_t outcome_mails_of(const Pb__Outcome *o, const char *originator, Pb__QueueMail *out[OUTCOME_ALL_MAILS_MAX]);
 

@@ -40,6 +40,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     if (row->key.p[0] == ACCOUNT_IMPORTED_FILES) {
         return ox->head.level < LEVEL_LATE_FILES;
     }
+    if (row->key.p[0] == ACCOUNT_FAILOVER) {
+        return ox->head.level < LEVEL_FAILOVER;
+    }
     if (row->key.p[0] == ACCOUNT_FOLDER_LOG) {
         return ox->head.level < LEVEL_NOTIFY;
     }

@@ -55,7 +55,9 @@ static enum err release_parcel(struct queue_parcel *p, const struct command *c, 
 {
     (void)c;
     p->row.command = PARCEL_COMMAND_NONE;
-    p->content->reply = NULL;
+    if (!parcel_is_notice(&p->row)) { /* a promotion holds notices too */
+        p->content->reply = NULL;
+    }
     if (queue_is_undeliverable(&p->row)) {
         p->row.site = queue_undeliverable_site(p);
     }

@@ -1,11 +1,13 @@
 /* OpRestore: a step of a restore into this shard (apply/restoring.h). A step that was taken before does nothing, and
  * every answer says where the shard stands. ERR_STALE (another attempt; a step of settling after its time), ERR_INVAL
- * (a step before its time, bad data), ERR_LOCKED (the log has not skipped yet), ERR_NONEMPTY, ERR_EXISTS. */
+ * (a step before its time, bad data), ERR_LOCKED (the log has not skipped yet), ERR_NONEMPTY, ERR_EXISTS, ERR_PERM (the
+ * shard has a part in a failover). */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "replication/offline/load.h"
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/apply/directory/growth_op.h"
+#include "storage/apply/failover/failover_steps.h"
 #include "storage/apply/restoring_load.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/directory/cluster.h"
@@ -16,13 +18,20 @@
 #include "storage/queue/queue_totals.h"
 
 #define AHEAD_ACCOUNTS 50
+#define FIELD_FAILOVER 12
 
 struct plan {
     struct restoring_row row;
-    bool empty;           /* STATUS, BEGIN */
+    struct failover_row failover;
+    bool empty;           /* STATUS, BEGIN, FOLLOW */
     bool due;             /* the step has something to do */
     struct slice entries; /* ENTRIES */
 };
+
+static struct failover_work failover_of(struct op_context *ox, const Pb__OpRestore *req, struct plan *p)
+{
+    return (struct failover_work){.ox = ox, .req = req, .restoring = &p->row, .row = &p->failover, .empty = p->empty};
+}
 
 /* --- prepare --- */
 
@@ -111,8 +120,8 @@ static enum err input_check(struct op_context *ox, const Pb__OpRestore *req, str
     if (req->step == PB__OP_RESTORE__STEP__FULL_END) {
         return valid_if(req->index != 0 && req->index <= p->row.floor);
     }
-    if (ox->head.shard.v == 0) {
-        return ERR_INVAL; /* the saved directory's entries would change this cluster's nodes */
+    if (ox->head.shard.v == 0 && p->failover.state != FAILOVER_STANDBY_SITE) {
+        return ERR_INVAL; /* it has no shadow directory */
     }
     return restoring_entries_check(ox, &p->row, pb_slice(req->data), &p->entries);
 }
@@ -155,7 +164,7 @@ static enum err step_check(struct op_context *ox, const Pb__OpRestore *req, stru
         return ERR_LOCKED;
     }
     if (req->step == PB__OP_RESTORE__STEP__LOADED) {
-        return valid_if(req->offset == p->row.offset);
+        return valid_if(req->offset == p->row.offset && p->failover.state != FAILOVER_STANDBY_SITE);
     }
     if (req->first_shards > req->shards || req->shards > SHARDS_MAX) {
         return ERR_INVAL;
@@ -175,8 +184,21 @@ static enum err restore_prepare(struct op_context *ox, const void *request, void
         return ERR_INVAL;
     }
     TRY(restoring_get(&ox->store, &p->row));
+    TRY(failover_get(&ox->store, &p->failover));
+    if (p->failover.state == FAILOVER_NONE &&
+        (req->step == PB__OP_RESTORE__STEP__STATUS || req->step == PB__OP_RESTORE__STEP__FOLLOW)) {
+        TRY(empty_check(ox, &p->empty));
+    }
     if (req->step == PB__OP_RESTORE__STEP__STATUS) {
-        return empty_check(ox, &p->empty);
+        return OK;
+    }
+    if (req->step >= PB__OP_RESTORE__STEP__FOLLOW && ox->head.level >= LEVEL_FAILOVER) {
+        const struct failover_work w = failover_of(ox, req, p);
+        return failover_step_check(&w, &p->due);
+    }
+    if (p->failover.state == FAILOVER_REPLACED ||
+        (p->failover.state != FAILOVER_NONE && req->step == PB__OP_RESTORE__STEP__BEGIN)) {
+        return ERR_PERM;
     }
     if (req->step == PB__OP_RESTORE__STEP__BEGIN) {
         return begin_check(ox, req, p);
@@ -210,24 +232,16 @@ static enum err first_shards_take(struct op_context *ox, const Pb__OpRestore *re
     return dir_cluster_put(&ox->store, &cluster);
 }
 
-/* A new floor lies far above the log, so that the skip drops every entry whose body a wipe would delete. */
 static enum err restore_begin(struct op_context *ox, const Pb__OpRestore *req, struct restoring_row *row)
 {
-    uint64_t floor = row->floor;
-    if (req->index + RESTORING_INDEX_GAP > floor) {
-        floor = u64_max(req->index, ox->pos.index) + RESTORING_INDEX_GAP;
-    }
-    *row = (struct restoring_row){.version = ROW_VERSION,
-                                  .phase = RESTORING_WIPING,
-                                  .attempt = row->attempt,
-                                  .backup = req->backup,
-                                  .until_ms = req->until_ms,
-                                  .floor = floor};
+    restoring_begin(ox, row, req->index);
+    row->backup = req->backup;
+    row->until_ms = req->until_ms;
     return cluster_mark(ox, true);
 }
 
 /* Queued mail may have left since the backup, and a copy made for a test must not write to anybody. */
-static enum err queue_stop(struct op_context *ox)
+static enum err queue_stop(struct op_context *ox, const char *reason)
 {
     struct op_account *shard;
     struct hold hold;
@@ -237,8 +251,7 @@ static enum err queue_stop(struct op_context *ox)
     TRY(op_account_any(ox, 0, &shard));
     shard->dirty = true; /* it may have no row yet */
     TRY(hold_get_switch(&ox->store, &hold));
-    return hold_put(&ox->store, shard->id, hold.on ? hold.since_ms : ox->head.entry_ms,
-                    slice_str("restored from a backup"));
+    return hold_put(&ox->store, shard->id, hold.on ? hold.since_ms : ox->head.entry_ms, slice_str(reason));
 }
 
 /* Each account is also taken into the entry's rows in work, so that the nodes' full-text indexes hear of it. */
@@ -251,7 +264,7 @@ static enum err restore_ahead(struct op_context *ox, struct restoring_row *row)
         if (e == ERR_NOTFOUND) {
             row->phase = RESTORING_READY;
             TRY(handoff_fences_drop(&ox->store));
-            return queue_stop(ox);
+            return queue_stop(ox, "restored from a backup");
         }
         TRY(e);
         TRY(store_optional(op_account_any(ox, last.v, &a)));
@@ -260,10 +273,28 @@ static enum err restore_ahead(struct op_context *ox, struct restoring_row *row)
     return OK;
 }
 
+static enum err promotion_ahead(const struct failover_work *w)
+{
+    bool done;
+    TRY(failover_ahead(w, &done));
+    if (!done) {
+        return OK;
+    }
+    w->restoring->phase = RESTORING_READY;
+    if (w->row->state == FAILOVER_DRILL) {
+        TRY(queue_stop(w->ox, "a drill sends nothing"));
+    }
+    return handoff_fences_drop(&w->ox->store);
+}
+
 static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struct plan *p, uint64_t *out_index,
                           struct buf *out_data)
 {
     struct restoring_row *row = &p->row;
+    const struct failover_work w = failover_of(ox, req, p);
+    if (req->step >= PB__OP_RESTORE__STEP__FOLLOW) {
+        return failover_step_take(&w);
+    }
     switch ((int)req->step) {
     case PB__OP_RESTORE__STEP__BEGIN:
         return restore_begin(ox, req, row);
@@ -275,6 +306,9 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
     case PB__OP_RESTORE__STEP__FULL_END:
         row->offset += input_bytes(req);
         row->index = req->index;
+        if (p->failover.state == FAILOVER_STANDBY_SITE) { /* the planner needs its size long before LOADED */
+            TRY(load_end(ox->store.t, ox->store.prefix));
+        }
         return load_drop_bodies(ox->store.t, ox->store.prefix, row->index + 1, row->floor); /* they come again */
     case PB__OP_RESTORE__STEP__ENTRIES:
         row->offset += input_bytes(req);
@@ -283,6 +317,9 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
         row->phase = RESTORING_LOADED;
         return load_end(ox->store.t, ox->store.prefix);
     case PB__OP_RESTORE__STEP__AHEAD:
+        if (failover_is_promoted(&p->failover)) {
+            return promotion_ahead(&w);
+        }
         return restore_ahead(ox, row);
     case PB__OP_RESTORE__STEP__OPEN:
         row->phase = RESTORING_OPEN;
@@ -304,6 +341,14 @@ static enum err restore_commit(struct op_context *ox, const void *request, void 
         TRY(step_take(ox, request, p, &answer.index, &data));
         TRY(restoring_put(&ox->store, &p->row));
     }
+    if (p->due && p->failover.state != FAILOVER_NONE) {
+        TRY(failover_put(&ox->store, &p->failover));
+    }
+    if (p->failover.state != FAILOVER_NONE) {
+        answer.failover = pb_bytes(slice_make(&p->failover, sizeof(p->failover)));
+        answer.saved_index = p->row.index;
+        answer.floor = p->row.floor;
+    }
     if (p->row.phase >= RESTORING_READY) {
         TRY(queue_totals_get(&ox->store, &queue));
     }
@@ -319,10 +364,18 @@ static enum err restore_commit(struct op_context *ox, const void *request, void 
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t restore_level(struct slice request)
+{
+    if (op_highest_field(request) >= FIELD_FAILOVER) {
+        return LEVEL_FAILOVER;
+    }
+    return LEVEL_RESTORE;
+}
+
 STORAGE_OP(restore) = {
     .method = METHOD_RESTORE,
     .grows = true,
-    .level = LEVEL_RESTORE,
+    .level_of = restore_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = restore_prepare,
     .commit = restore_commit,

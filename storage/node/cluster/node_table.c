@@ -36,6 +36,7 @@ struct node_table {
     uint64_t generation; /* atomic */
     uint8_t level;       /* atomic */
     bool restoring;      /* atomic */
+    bool is_drill;       /* atomic */
 };
 
 /* --- the next version --- */
@@ -64,6 +65,8 @@ static enum err rows_advance(struct node_table *t, struct tables *fresh, uint64_
         struct table_content *old = t->now;
         t->now = content;
         __atomic_store_n(&t->level, (uint8_t)u32_max(t->level, content->cluster.level), __ATOMIC_RELAXED);
+        __atomic_store_n(&t->is_drill, content->cluster.failover == PB__FAILOVER_STATE__FAILOVER_DRILL,
+                         __ATOMIC_RELAXED);
         __atomic_store_n(&t->restoring, content->cluster.restoring, __ATOMIC_RELAXED);
         __atomic_add_fetch(&t->generation, news, __ATOMIC_RELEASE);
         pthread_mutex_unlock(&t->lock);
@@ -358,6 +361,11 @@ int64_t node_table_backup_s(struct node_table *t)
 bool node_table_restoring(struct node_table *t)
 {
     return __atomic_load_n(&t->restoring, __ATOMIC_RELAXED);
+}
+
+bool node_table_is_drill(struct node_table *t)
+{
+    return __atomic_load_n(&t->is_drill, __ATOMIC_RELAXED);
 }
 
 uint8_t node_table_level(struct node_table *t)

@@ -51,6 +51,8 @@ int64_t node_table_backup_s(struct node_table *t);
 uint8_t node_table_level(struct node_table *t);
 /* Likewise whether a backup is being restored into it. */
 bool node_table_restoring(struct node_table *t);
+/* And whether it is a standby site in a drill, which sends no mail. */
+bool node_table_is_drill(struct node_table *t);
 /* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
 /* The same for their plans. */

@@ -3,6 +3,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "storage/apply/restoring.h"
 #include "storage/mailbox/account_next.h"
 #include "storage/mailbox/index_switch.h"
 
@@ -44,6 +45,11 @@ static enum err indexed_next(const struct index_round *r, struct shard_id shard,
 static enum err account_wanted(const struct store *s, const struct index_job *job, struct account_row *out)
 {
     bool off = false;
+    struct restoring_row restore;
+    TRY(restoring_get(s, &restore));
+    if (restore.phase == RESTORING_WIPING || restore.phase == RESTORING_LOADING) {
+        return ERR_NOTFOUND; /* its rows are not all there, or may still be replaced */
+    }
     TRY(account_get(s, job->account, out));
     TRY(index_switch_get(s, job->account, &off));
     if (off || job->drop || account_readable(out->state) != OK) {

@@ -189,7 +189,7 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     if (status == OK && write_method(w) == METHOD_CROSS_COPY_START) {
         p->on.cross_copy_started(p->on.ctx);
     }
-    if (status == OK && write_method(w) == METHOD_RESTORE) {
+    if (status == OK && (write_method(w) == METHOD_RESTORE || write_method(w) == METHOD_LATE_MAIL)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->write.proposal.shard}); /* they may be among its rows */
     }
     w->done(w, status, result);

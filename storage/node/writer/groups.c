@@ -276,7 +276,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     g->voters = 0;
     g->sharing_host = 0;
     check_nodes(g, now_ms);
-    restores_set(g->node, node_table_restoring(g->cluster->table));
+    restores_set(g->node, g->cluster->table);
     for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         run_group(g, (struct shard_id){i}, now_ms);
     }

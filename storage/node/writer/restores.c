@@ -2,15 +2,43 @@
 
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
-#include "storage/apply/restoring.h"
+#include "proto/base/minmax.h"
+#include "storage/apply/failover/failover_row.h"
 
 METRIC_GAUGE(metric_restoring, "pillarbox_cluster_restoring",
              "1 while a backup is being restored into the cluster, which serves nobody then");
+METRIC_GAUGE(metric_lag, "pillarbox_standby_site_lag_seconds",
+             "How much mail a standby site lacks, as a time; -1 until its first load is complete; 0 in other clusters");
+METRIC_GAUGE(metric_lag_max, "pillarbox_standby_site_lag_max_seconds",
+             "The --lag-max of a standby site; 0 in other clusters");
+METRIC_GAUGE(metric_replaced, "pillarbox_cluster_replaced",
+             "1 once the cluster has learned that a standby site was promoted in its place");
+METRIC_GAUGE(metric_drill, "pillarbox_cluster_drill", "1 in a standby site that serves as a drill");
 
-void restores_set(const struct node_common *n, bool restoring)
+static void failover_export(const struct node_common *n, const struct dir_cluster *c)
 {
-    metric_set(&metric_restoring, restoring);
-    volume_restoring(n->volume, restoring);
+    int64_t lag_s = 0;
+    int64_t lag_max_s = 0;
+    if (c->failover == FAILOVER_STANDBY_SITE) {
+        lag_s = c->reach_ms == 0 ? -1 : (int64_t)(u64_minus(clock_wall_ms(n->clock), c->reach_ms) / 1000);
+        lag_max_s = (int64_t)(c->lag_max_ms / 1000);
+    }
+    metric_set(&metric_lag, lag_s);
+    metric_set(&metric_lag_max, lag_max_s);
+    metric_set(&metric_replaced, c->failover == FAILOVER_REPLACED);
+    metric_set(&metric_drill, c->failover == FAILOVER_DRILL);
+}
+
+void restores_set(const struct node_common *n, struct node_table *table)
+{
+    const struct dir_cluster c = node_table_cluster(table);
+    enum volume_restore restore = VOLUME_RESTORE_NONE;
+    if (c.restoring && c.failover != FAILOVER_REPLACED) {
+        restore = dir_cluster_is_loading(&c) ? VOLUME_RESTORE_LOADS : VOLUME_RESTORE_FOLLOWS;
+    }
+    volume_restoring(n->volume, restore);
+    metric_set(&metric_restoring, c.restoring);
+    failover_export(n, &c);
 }
 
 static enum err skip_step(const struct node_common *n, struct shard_id shard)

@@ -318,7 +318,7 @@ TEST_F(Floor, FollowersAtTheirFloorTakeWhatALeaderHasBeforeItHeardOfThat)
 TEST_F(Floor, ARestoreStopsBeforeItFillsOneFollower)
 {
     start_with_small({3});
-    volume_restoring(nodes[1]->volume, true);
+    volume_restoring(nodes[1]->volume, VOLUME_RESTORE_LOADS);
     EXPECT_EQ(fill(), ERR_FULL);
     run(500);
     EXPECT_EQ(state(3), state(1));

@@ -128,7 +128,7 @@ static void input_make(struct balancer *b, uint64_t now_ms)
     b->input = (struct model_input){.table = s->table,
                                     .n_shards = n_shards,
                                     .directory_replicas = s->settings.directory_replicas,
-                                    .stopped = s->settings.balance_stopped || s->settings.restoring,
+                                    .stopped = s->settings.balance_stopped || dir_cluster_is_loading(&s->settings),
                                     .now_ms = now_ms,
                                     .wall_ms = conditions_wall_ms(conditions)};
     if (s->table.plans == NULL) { /* the node knows the level before its tables have it */

@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/scheduler/queue_gauges.h"
 #include "storage/node/jobs/scheduler/relay_hosts_thread.h"
 #include "storage/node/requests/node_calls.h"
@@ -109,6 +110,9 @@ void scheduler_thread_turned(struct scheduler_thread *t)
 
 static uint64_t term_led(const struct scheduler_thread *t, struct shard_id shard)
 {
+    if (node_table_is_drill(t->worker.cluster->table)) {
+        return 0;
+    }
     return worker_term(&t->worker, shard);
 }
 
