@@ -11,6 +11,7 @@
 
 extern "C" {
 #include "proto/base/explain.h"
+#include "storage/backup/backup_chains.h"
 #include "storage/backup/encrypted/encrypted_run.h"
 #include "storage/backup/take/backup_take.h"
 }
@@ -191,6 +192,11 @@ class BackupBucket : public Bucket
         return e;
     }
 
+    void chain_begin()
+    {
+        backup_chain_prefix(1800000000 + ++happened["new chains"], &at);
+    }
+
     /* Repeats a run until it succeeds. The bucket may crash after each failure, and gets well in the end. */
     void persist(const std::function<enum err()> &run_once)
     {
@@ -201,7 +207,7 @@ class BackupBucket : public Bucket
         for (int i = 0; e != OK && i < 8; i++) {
             happened["failed runs"]++;
             if (e == ERR_CORRUPT || e == ERR_NONEMPTY) {
-                snprintf(at.prefix, sizeof(at.prefix), "%d/", static_cast<int>(++happened["new chains"]));
+                chain_begin();
             } else if (i >= 3) {
                 faults = NONE;
             } else if (happens(500)) {

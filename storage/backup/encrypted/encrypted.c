@@ -111,11 +111,17 @@ enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struc
     if (m.head.unfinished) {
         return backup_objects_explain(o, "", ERR_STALE, "its full backup is not finished", why);
     }
-    TRY(backup_set_init_like(io, &m.set));
-    TRY(manifest_gather(&m, 0, io, why));
+    return encrypted_gather(&m, io, why);
+}
+
+enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf *why)
+{
+    TRY(backup_set_init_like(io, &m->set));
+    TRY(manifest_gather(m, 0, io, why));
     for (size_t i = 0; i < io->n; i++) {
         if (!backup_entry_continues(&io->files[i], backup_set_before(io, &io->files[i]))) {
-            return backup_objects_explain(o, "", ERR_CORRUPT, "a log does not go on where the one before ends", why);
+            return backup_objects_explain(&io->objects, "", ERR_CORRUPT,
+                                          "a log does not go on where the one before ends", why);
         }
     }
     return OK;

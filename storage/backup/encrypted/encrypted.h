@@ -19,6 +19,8 @@ MUST_CHECK enum err encrypted_newest_intact(const struct backup_objects *o, cons
  * ERR_STALE: the full backup is unfinished. */
 MUST_CHECK enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struct backup_set *io,
                                    struct buf *why);
+/* The same from a finished manifest, which is used up. */
+MUST_CHECK enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf *why);
 /* Reads all copies of the manifests that a restore needs. */
 MUST_CHECK enum err encrypted_verify_manifests(const struct backup_objects *o, struct buf *why);
 /* ERR_NONEMPTY: there is an object. */

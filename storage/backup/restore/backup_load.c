@@ -3,27 +3,11 @@
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/schema/read.pb-c.h"
 #include "storage/backup/restore/backup_cuts.h"
-#include "storage/backup/restore/backup_settle.h"
-#include "storage/backup/restore/backup_upload.h"
-#include "storage/kv/kv_mem.h"
+#include "storage/backup/restore/backup_phases.h"
 
 #define RUNS_MAX 3
-/* In pauses of the connection. */
-#define SETTLE_PAUSES_MAX 120
-#define PROGRESS_PAUSES 120
-#define CATCH_UP_PAUSES_MAX (4 * 3600 * 24)
-
-/* Where a shard stood at its last answer. */
-struct load_position {
-    uint32_t phase;
-    uint64_t offset;
-    uint64_t applied;
-    uint64_t queued;
-};
 
 struct loading {
     const struct backup_load_config *cfg;
@@ -32,24 +16,16 @@ struct loading {
     uint64_t *cuts;
     uint64_t *bytes; /* by shard of the backup */
     uint64_t name;   /* of the backup and the time */
-    uint64_t attempt;
-    struct load_position *shards; /* of the cluster; only a shard's own step writes to its element */
-    struct backup_restore_config store;
-    struct backup_restored restored;
-    struct backup_shard directory;
+    struct backup_phases phases;
 };
 
 static const struct shard_id directory = {0};
 
 static void loading_fini(struct loading *x)
 {
-    backup_shard_fini(&x->directory);
-    if (x->store.kv != NULL) {
-        kv_close(x->store.kv);
-    }
+    backup_phases_fini(&x->phases);
     mem_free(x->cuts);
     mem_free(x->bytes);
-    mem_free(x->shards);
 }
 
 /* --- the backup --- */
@@ -73,59 +49,24 @@ static enum err backup_open(struct loading *x, struct buf *why)
     x->in = (struct backup_input){.set = cfg->set, .dir = cfg->dir, .until_ms = cfg->until_ms};
     x->name = hash_stable(cfg->set->cluster.b, sizeof(cfg->set->cluster.b)) + BACKUP_PAGE_BYTES;
     x->bytes = mem_calloc(cfg->set->shards + 1, sizeof(*x->bytes));
-    x->shards = mem_calloc(SHARDS_MAX + 1, sizeof(*x->shards));
-    if (x->bytes == NULL || x->shards == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY_ALLOC(x->bytes);
+    TRY(backup_phases_init(&x->phases, cfg, x->out, why));
     TRY(backup_cuts_find(&x->in, &x->cuts, why));
     x->in.cuts = x->cuts;
     for (struct shard_id shard = {0}; shard.v <= cfg->set->shards; shard.v++) {
         TRY(shard_measure(x, shard, why));
     }
-    x->store = (struct backup_restore_config){.set = cfg->set,
-                                              .dir = cfg->dir,
-                                              .node = {1},
-                                              .until_ms = cfg->until_ms,
-                                              .dedupe_ms = cfg->dedupe_ms,
-                                              .cuts = x->cuts};
-    TRY(kv_mem_new(&x->store.kv));
-    x->directory = (struct backup_shard){.cfg = &x->store, .shard = directory, .out = &x->restored, .why = why};
-    return backup_shard_fill(&x->directory);
+    x->phases.store.cuts = x->cuts;
+    return backup_shard_fill(&x->phases.directory);
 }
 
 /* --- steps of a shard --- */
-
-static enum err step_send(const struct backup_connection *l, struct loading *x, struct shard_id shard,
-                          Pb__OpRestore *op, const Pb__OpRestoreResult **out, struct buf *why)
-{
-    TRY(backup_step_send(l, shard, op, out, why));
-    x->shards[shard.v] = (struct load_position){
-        .phase = (*out)->phase, .offset = (*out)->offset, .applied = (*out)->applied, .queued = (*out)->queued};
-    return OK;
-}
-
-/* Repeats a step until the shard is beyond the phase. */
-static enum err phase_end(const struct backup_connection *l, struct loading *x, struct shard_id shard,
-                          Pb__OpRestore__Step step, enum restoring_phase phase, struct buf *why)
-{
-    Pb__OpRestore op = PB__OP_RESTORE__INIT;
-    op.step = step;
-    op.attempt = x->attempt;
-    op.shards = x->out->shards;
-    op.first_shards = u32_min(x->restored.first_shards, op.shards);
-    while (x->shards[shard.v].phase <= phase) {
-        const Pb__OpRestoreResult *answer;
-        TRY(step_send(l, x, shard, &op, &answer, why));
-        op.index = answer->index;
-    }
-    return OK;
-}
 
 static Pb__OpRestore begin_of(const struct loading *x, struct shard_id shard)
 {
     Pb__OpRestore op = PB__OP_RESTORE__INIT;
     op.step = PB__OP_RESTORE__STEP__BEGIN;
-    op.attempt = shard.v == directory.v ? 0 : x->attempt;
+    op.attempt = shard.v == directory.v ? 0 : x->phases.attempt;
     op.index = backup_set_index_max(x->in.set, shard);
     op.backup = x->name;
     op.until_ms = x->in.until_ms;
@@ -134,67 +75,10 @@ static Pb__OpRestore begin_of(const struct loading *x, struct shard_id shard)
 
 static enum err shard_close(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
+    struct loading *x = user;
     const Pb__OpRestoreResult *answer;
-    Pb__OpRestore op = begin_of(user, shard);
-    return step_send(l, user, shard, &op, &answer, why);
-}
-
-static enum err shard_wipe(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
-{
-    return phase_end(l, user, shard, PB__OP_RESTORE__STEP__WIPE, RESTORING_WIPING, why);
-}
-
-static enum err shard_ahead(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
-{
-    return phase_end(l, user, shard, PB__OP_RESTORE__STEP__AHEAD, RESTORING_LOADED, why);
-}
-
-static enum err shard_reopen(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
-{
-    return phase_end(l, user, shard, PB__OP_RESTORE__STEP__OPEN, RESTORING_READY, why);
-}
-
-/* --- replicas --- */
-
-/* A node that is up and lacks the entry; 0: none does. A node that is down catches up when it is back, as ever. */
-static uint64_t node_behind(const Pb__ReadShardResult *group, uint64_t index, bool *out_any_down)
-{
-    uint64_t node = group->log_last < index ? group->leader : 0;
-    *out_any_down = false;
-    for (size_t i = 0; i < group->n_servers; i++) {
-        const Pb__ShardServer *s = group->servers[i];
-        *out_any_down = *out_any_down || s->down;
-        if (!s->down && s->behind + index > group->log_last) {
-            node = s->node;
-        }
-    }
-    return node;
-}
-
-/* Waits until the replicas have the shard's last step, and for a while until they have their votes back. */
-static enum err shard_await(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
-{
-    const struct loading *x = user;
-    Pb__ReadShard req = PB__READ_SHARD__INIT;
-    req.shard = shard.v;
-    for (unsigned pauses = 1; pauses < CATCH_UP_PAUSES_MAX; pauses++) {
-        ProtobufCMessage *reply = NULL;
-        bool any_down;
-        enum err e = l->call(l, shard, METHOD_SHARD, &req.base, &reply, NULL);
-        if (e != OK) {
-            return EXPLAIN(why, e, "shard %u: its group: %s", shard.v, err_text(e));
-        }
-        const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
-        const struct node_id behind = {node_behind(group, x->shards[shard.v].applied, &any_down)};
-        if (behind.v == 0 && (group->settled || any_down || pauses > SETTLE_PAUSES_MAX)) {
-            return OK;
-        }
-        if (behind.v != 0 && pauses % PROGRESS_PAUSES == 0 && x->cfg->waits != NULL) {
-            x->cfg->waits(x->cfg->ctx, shard, behind);
-        }
-        l->pause(l);
-    }
-    return EXPLAIN(why, ERR_TIMEOUT, "shard %u: its replicas have not caught up within a day", shard.v);
+    Pb__OpRestore op = begin_of(x, shard);
+    return backup_phases_send(l, &x->phases, shard, &op, &answer, why);
 }
 
 /* --- rows --- */
@@ -202,10 +86,9 @@ static enum err shard_await(const struct backup_connection *l, struct shard_id s
 static enum err shard_fill(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct loading *x = user;
-    struct load_position *at = &x->shards[shard.v];
+    struct load_position *at = &x->phases.shards[shard.v];
     struct backup_restored *totals = &x->out->totals;
-    struct backup_upload u = {
-        .cfg = x->cfg, .connection = l, .shard = shard, .attempt = x->attempt, .taken = at->offset, .why = why};
+    struct backup_upload u = backup_phases_upload(l, &x->phases, shard, why);
     if (at->phase > RESTORING_LOADING) {
         if (x->cfg->progress != NULL && shard.v <= x->in.set->shards) {
             x->cfg->progress(x->cfg->ctx, x->bytes[shard.v]);
@@ -213,10 +96,10 @@ static enum err shard_fill(const struct backup_connection *l, struct shard_id sh
         return OK;
     }
     if (at->offset == 0) {
-        TRY(shard_await(l, shard, x, why));
+        TRY(backup_phases_await(l, shard, &x->phases, why));
     }
     if (shard.v == directory.v) {
-        TRY(backup_upload_shard(&u, &x->directory));
+        TRY(backup_upload_shard(&u, &x->phases.directory));
     } else {
         TRY(backup_upload_files(&u, &x->in));
     }
@@ -246,6 +129,10 @@ static enum err cluster_admit(const struct backup_connection *l, struct loading 
     const Pb__OpRestoreResult *now;
     TRY(backup_step_send(l, directory, &status, &now, why));
     bool closed = now->phase != RESTORING_NONE && now->phase != RESTORING_OPEN;
+    if (now->failover.len > 0) {
+        return EXPLAIN(why, ERR_NONEMPTY,
+                       "the cluster is or was a standby site, or has been replaced by one: restore into a new cluster");
+    }
     if (now->phase != RESTORING_NONE && now->backup == x->name) {
         return OK;
     }
@@ -266,8 +153,8 @@ static enum err directory_close(const struct backup_connection *l, struct loadin
     const Pb__OpRestoreResult *answer;
     Pb__OpRestore op = begin_of(x, directory);
     op.afresh = afresh;
-    TRY(step_send(l, x, directory, &op, &answer, why));
-    x->attempt = answer->attempt;
+    TRY(backup_phases_send(l, &x->phases, directory, &op, &answer, why));
+    x->phases.attempt = answer->attempt;
     return OK;
 }
 
@@ -275,7 +162,7 @@ static enum err directory_close(const struct backup_connection *l, struct loadin
  * restored cluster has added since. */
 static enum err shards_count(const struct backup_connection *l, struct loading *x, struct buf *why)
 {
-    bool sends = x->shards[0].phase <= RESTORING_LOADING;
+    bool sends = x->phases.shards[0].phase <= RESTORING_LOADING;
     if (sends && x->cfg->prepare != NULL) {
         TRY(x->cfg->prepare(x->cfg->ctx, x->bytes, why));
     }
@@ -293,30 +180,26 @@ static enum err cluster_restore(const struct backup_connection *l, struct loadin
 {
     const uint32_t n = x->out->shards;
     TRY(l->each(l, 1, n, shard_close, x, why));
-    TRY(l->each(l, 0, n, shard_wipe, x, why));
+    TRY(l->each(l, 0, n, backup_phases_wipe, &x->phases, why));
     TRY(l->each(l, 1, n, shard_fill, x, why));
-    if (x->shards[0].phase <= RESTORING_LOADING) {
+    if (x->phases.shards[0].phase <= RESTORING_LOADING) {
         x->out->totals.lost = 0;
-        TRY(backup_settle(l, x->attempt, x->in.set->shards, &x->directory, &x->out->totals, why));
+        TRY(backup_settle(l, x->phases.attempt, x->in.set->shards, &x->phases.directory, &x->out->totals, why));
     }
     TRY(shard_fill(l, directory, x, why));
-    TRY(l->each(l, 0, n, shard_ahead, x, why));
-    TRY(l->each(l, 0, n, shard_await, x, why));
-    TRY(l->each(l, 1, n, shard_reopen, x, why));
-    for (uint32_t i = 1; i <= n; i++) {
-        x->out->totals.queued += x->shards[i].queued;
-    }
-    return shard_reopen(l, directory, x, why);
+    TRY(l->each(l, 0, n, backup_phases_ahead, &x->phases, why));
+    TRY(l->each(l, 0, n, backup_phases_await, &x->phases, why));
+    return backup_phases_open(l, &x->phases, why);
 }
 
 static enum err run_once(const struct backup_connection *l, struct loading *x, bool afresh, struct buf *why)
 {
     TRY(cluster_admit(l, x, afresh, why));
     TRY(directory_close(l, x, afresh, why));
-    if (x->shards[0].phase != RESTORING_OPEN) {
+    if (x->phases.shards[0].phase != RESTORING_OPEN) {
         TRY(shards_count(l, x, why));
     }
-    x->out->before = x->shards[0].phase == RESTORING_OPEN;
+    x->out->before = x->phases.shards[0].phase == RESTORING_OPEN;
     if (x->out->before) {
         return OK;
     }

@@ -17,7 +17,8 @@ struct backup_load_config {
     void *ctx;
     /* May refuse a restore that has not begun yet. */
     enum err (*admit)(void *ctx, const uint64_t *bytes, struct buf *why);
-    /* The directory is closed, and rows are to be sent: the cluster needs at least the backup's number of shards. */
+    /* The directory is closed, and rows are to be sent: the cluster needs at least the backup's number of shards.
+     * A standby site that is loaded gives no bytes. */
     enum err (*prepare)(void *ctx, const uint64_t *bytes, struct buf *why);
     /* So many more bytes of the input are in the cluster. Any thread. */
     void (*progress)(void *ctx, uint64_t bytes);

@@ -183,33 +183,46 @@ static enum err own_missing(struct backup_shard *x)
                    x->shard.v);
 }
 
-static enum err fill_from_store(struct backup_shard *x)
+enum err backup_shard_adopt(struct backup_shard *x)
 {
     const struct restore_config cfg = {.kv = x->cfg->kv, .shard = x->shard, .node = x->cfg->node};
     struct repl_fsm fsm;
     TRY(machine_new(x, &fsm));
-    enum err e = restore_adopt(&cfg, &fsm, &x->r);
+    TRY(restore_adopt(&cfg, &fsm, &x->r));
+    set_prefix(x);
+    return OK;
+}
+
+static enum err fill_from_store(struct backup_shard *x)
+{
+    enum err e = backup_shard_adopt(x);
     if (e == ERR_NOTFOUND) {
         return own_missing(x);
     }
     TRY(e);
-    set_prefix(x);
     TRY(restore_own_log(x->r, &x->out->entries));
     return settle_state(x);
 }
 
-static enum err fill_from_backup(struct backup_shard *x)
+enum err backup_shard_fill_by(struct backup_shard *x, enum err (*read)(void *ctx, const struct backup_visitor *v),
+                              void *ctx)
 {
     const struct restore_config cfg = {.kv = x->cfg->kv, .shard = x->shard, .node = x->cfg->node};
-    const struct backup_input in = {x->cfg->set, x->cfg->dir, x->cfg->until_ms, x->cfg->cuts};
     const struct backup_visitor v = {
         .ctx = x, .rows = take_rows, .full_end = take_full_end, .entry = take_entry, .broken = &x->out->broken};
     struct repl_fsm fsm = {.ctx = NULL};
     TRY(machine_new(x, &fsm));
     TRY(restore_begin(&cfg, &fsm, &x->r));
     set_prefix(x);
-    TRY(backup_input_read(&in, x->shard, &v, x->why));
+    TRY(read(ctx, &v));
     return settle_state(x);
+}
+
+static enum err files_read(void *ctx, const struct backup_visitor *v)
+{
+    const struct backup_shard *x = ctx;
+    const struct backup_input in = {x->cfg->set, x->cfg->dir, x->cfg->until_ms, x->cfg->cuts};
+    return backup_input_read(&in, x->shard, v, x->why);
 }
 
 enum err backup_shard_fill(struct backup_shard *x)
@@ -218,7 +231,7 @@ enum err backup_shard_fill(struct backup_shard *x)
     if (x->cfg->set == NULL) {
         return fill_from_store(x);
     }
-    return fill_from_backup(x);
+    return backup_shard_fill_by(x, files_read, x);
 }
 
 enum err backup_shard_end(struct backup_shard *x)

@@ -6,6 +6,7 @@
 #include "proto/rpc/method.h"
 #include "replication/offline/restore.h"
 #include "storage/apply/fsm.h"
+#include "storage/backup/restore/backup_input.h"
 #include "storage/backup/restore/backup_restore.h"
 
 struct backup_shard {
@@ -24,6 +25,11 @@ static inline uint64_t backup_restore_wall_ms(const struct backup_restore_config
 
 /* Writes and commits the shard's rows and entries. The caller has set cfg, shard, out and why; the rest is 0. */
 MUST_CHECK enum err backup_shard_fill(struct backup_shard *x);
+/* The same from another input than cfg's. `read` gives it to the visitor. */
+MUST_CHECK enum err backup_shard_fill_by(struct backup_shard *x,
+                                         enum err (*read)(void *ctx, const struct backup_visitor *v), void *ctx);
+/* Takes over the replica that cfg's store has, and changes nothing yet. ERR_NOTFOUND, without a reason. */
+MUST_CHECK enum err backup_shard_adopt(struct backup_shard *x);
 /* Its state, in a transaction that restore_commit ends. */
 MUST_CHECK enum err backup_shard_store(struct backup_shard *x, struct store *out);
 /* Applies an entry in that transaction, as if a node had proposed it now. */

@@ -16,13 +16,15 @@ struct paging {
     size_t page_entries;
     uint64_t offset; /* of the page */
     uint64_t full_index;
+    uint64_t after, last; /* the entries that are wanted */
+    bool shadows;
     struct buf dead;  /* the tombstones of bodies */
     struct buf bytes; /* of one row or entry */
 };
 
 static void paging_init(struct paging *p, struct backup_upload *u, uint64_t full_index)
 {
-    *p = (struct paging){.u = u, .step = PB__OP_RESTORE__STEP__ROWS, .full_index = full_index};
+    *p = (struct paging){.u = u, .step = PB__OP_RESTORE__STEP__ROWS, .full_index = full_index, .last = UINT64_MAX};
     buf_init(&p->page, BACKUP_PAGE_BYTES);
     buf_init(&p->dead, SIZE_MAX / 2);
     buf_init(&p->bytes, SAVED_ENTRY_BYTES_MAX);
@@ -92,6 +94,9 @@ static enum err rows_upload(void *ctx, struct slice rows)
         p->u->rows++;
         if (row.letter == 'Q') {
             TRY(buf_append_slice(&p->dead, row.bytes));
+        } else if (row.letter == 'S' && p->shadows) {
+            TRY(page_add(p, row.bytes));
+            p->page.base[p->page.off + p->page.len - row.bytes.n + COPY_ROW_HEAD_BYTES + 1] |= STORE_SHADOW;
         } else if (row.letter == 'S' ? !restoring_keeps(p->u->shard, row.key) : row.index <= p->full_index) {
             TRY(page_add(p, row.bytes));
         }
@@ -120,6 +125,9 @@ static enum err full_end(void *ctx, uint64_t index, uint64_t term)
 static enum err entry_upload(void *ctx, const struct repl_entry *entry)
 {
     struct paging *p = ctx;
+    if (entry->head.index <= p->after || entry->head.index > p->last) {
+        return OK;
+    }
     p->u->entries++;
     p->u->bytes += entry->head.data.n + entry->body.n;
     buf_reset(&p->bytes);
@@ -154,6 +162,29 @@ enum err backup_upload_files(struct backup_upload *u, const struct backup_input 
         TRY(backup_input_read(in, u->shard, &v, u->why));
     }
     return input_end(&p);
+}
+
+enum err backup_upload_full(struct backup_upload *u, const struct backup_input *in, const struct backup_entry *full)
+{
+    SCOPED(paging_fini) struct paging p = {.u = NULL};
+    const struct backup_visitor v = {.ctx = &p, .rows = rows_upload, .full_end = full_end, .broken = &u->broken};
+    paging_init(&p, u, full->index);
+    p.shadows = u->shard.v == 0;
+    return backup_input_read_file(in, full, &v, u->why);
+}
+
+enum err backup_upload_log(struct backup_upload *u, const struct backup_input *in, const struct backup_entry *log,
+                           uint64_t after, uint64_t last)
+{
+    SCOPED(paging_fini) struct paging p = {.u = NULL};
+    const struct backup_visitor v = {.ctx = &p, .entry = entry_upload};
+    paging_init(&p, u, 0);
+    p.step = PB__OP_RESTORE__STEP__ENTRIES;
+    p.offset = u->taken;
+    p.after = after;
+    p.last = last;
+    TRY(backup_input_read_file(in, log, &v, u->why));
+    return page_upload(&p);
 }
 
 static enum err store_walk(struct paging *p, const struct store *s)

@@ -1,6 +1,5 @@
 /* Sends a shard's rows and entries to its leader, as the steps ROWS to LOADED of OpRestore. They are cut into the same
- * pages on every run, so pages that the shard has taken are left out, and two runs at once send the same. For
- * backup_load.c. */
+ * pages on every run, so pages that the shard has taken are left out, and two runs at once send the same. */
 #pragma once
 
 #include "storage/backup/restore/backup_load.h"
@@ -23,3 +22,10 @@ struct backup_upload {
 MUST_CHECK enum err backup_upload_files(struct backup_upload *u, const struct backup_input *in);
 /* From a shard that is restored in this process. */
 MUST_CHECK enum err backup_upload_shard(struct backup_upload *u, struct backup_shard *from);
+
+/* For a standby site, whose input does not end. The directory's rows go into its shadow. */
+MUST_CHECK enum err backup_upload_full(struct backup_upload *u, const struct backup_input *in,
+                                       const struct backup_entry *full);
+/* The entries of a log that lie above `after`, up to `last`. They follow all that the shard has taken. */
+MUST_CHECK enum err backup_upload_log(struct backup_upload *u, const struct backup_input *in,
+                                      const struct backup_entry *log, uint64_t after, uint64_t last);

@@ -92,12 +92,13 @@ void simulate(uint64_t seed, const DiskFaults &faults)
 
 struct RestoreFaults {
     bool in_bucket = false;
+    bool fails_over = false;
 };
 
 void simulate(uint64_t seed, const RestoreFaults &faults)
 {
     restoring::Happened happened;
-    restoring::run(seed, &happened, faults.in_bucket);
+    faults.fails_over ? restoring::failover_run(seed, &happened) : restoring::run(seed, &happened, faults.in_bucket);
 }
 
 struct LongTimeFaults {
@@ -514,6 +515,21 @@ TEST(PlantedInRestores, AHalfRestoredClusterThatServesIsFound)
 TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 {
     must_be_the_cause(PLANT_RESTORE_UNSETTLED, RestoreFaults{});
+}
+
+TEST(PlantedInFailovers, ANewChainThatIsJoinedWithoutItsLogsIsFound)
+{
+    must_be_the_cause(PLANT_FOLLOW_ANY_BASE, RestoreFaults{true, true});
+}
+
+TEST(PlantedInFailovers, ASecondPromotionWithTheSameUidsIsFound)
+{
+    must_be_the_cause(PLANT_PROMOTE_ONE_RANGE, RestoreFaults{true, true});
+}
+
+TEST(PlantedInFailovers, LateMailThatIsLeftInAHandoffIsFound)
+{
+    must_be_the_cause(PLANT_LATE_NO_HANDOFFS, RestoreFaults{true, true});
 }
 
 TEST(PlantedInBuckets, AnUploadThatIsNotReadBackIsFound)

@@ -107,7 +107,7 @@ void Connected::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply 
     if (c->method == METHOD_SHARD) {
         return reply(group_of(n, c->shard));
     }
-    if (c->method == METHOD_HANDOFFS_ENDED) {
+    if (c->method == METHOD_HANDOFFS_ENDED || c->method == METHOD_FAILOVER) {
         return serve(n, c, reply);
     }
     if (c->method == METHOD_BACKUP_LOG) {
@@ -132,9 +132,11 @@ void Connected::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply 
 }
 
 /* Some writes arrive once more, much later. */
-post::Answer Connected::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account)
+post::Answer Connected::ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account,
+                            const std::string &body)
 {
     const post::CallRef c = own_call(nodes[0].get(), shard, m, account, mail::pack(request));
+    c->body = body;
     for (const uint64_t until = now() + TIMEOUT_MS; now() < until && !testing::Test::HasFailure(); step_ms(AGAIN_MS)) {
         auto answer = std::make_shared<std::optional<post::Answer>>();
         const Reply reply = [answer](const post::Answer &a) { *answer = a; };

@@ -30,7 +30,8 @@ class Connected : public virtual post::Post
         std::shared_ptr<ProtobufCMessage> reply;
     };
 
-    post::Answer ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account = 0);
+    post::Answer ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account = 0,
+                     const std::string &body = "");
     /* One run of `ctl backup`, whose clock shows ctl_ms. The logs must last until it ends. */
     struct backup_taken back_up(Saved *saved, bool incremental, uint64_t ctl_ms);
     /* Around each call of a Ctl. */

@@ -11,7 +11,7 @@ constexpr uint64_t SEEDS = 20;
 #endif
 
 /* The variables are those of sim_mail. */
-restoring::Happened seeds_run(bool in_bucket, uint64_t usual_seeds)
+restoring::Happened seeds_run(void (*run)(uint64_t, restoring::Happened *), uint64_t usual_seeds, const char *wanted)
 {
     const uint64_t only = post::env("PB_SIM_SEED", 0);
     const uint64_t seeds = only != 0 ? only : post::env("PB_SIM_SEEDS", usual_seeds);
@@ -19,10 +19,10 @@ restoring::Happened seeds_run(bool in_bucket, uint64_t usual_seeds)
     for (uint64_t seed = only != 0 ? only : post::env("PB_SIM_FROM", 1); seed <= seeds && !testing::Test::HasFailure();
          seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
-        restoring::run(seed, &happened, in_bucket);
+        run(seed, &happened);
     }
     EXPECT_GT(happened["moves begun"], 0u);
-    EXPECT_TRUE(only != 0 || happened["restores to a time"] > 0);
+    EXPECT_TRUE(only != 0 || happened[wanted] > 0) << wanted;
     EXPECT_GT(happened["requests turned away"], 0u);
     for (const auto &[what, n] : happened) {
         if (post::env("PB_SIM_COUNTS", 0) != 0) {
@@ -34,12 +34,18 @@ restoring::Happened seeds_run(bool in_bucket, uint64_t usual_seeds)
 
 TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
 {
-    seeds_run(false, SEEDS);
+    seeds_run([](uint64_t seed, restoring::Happened *h) { restoring::run(seed, h); }, SEEDS, "restores to a time");
 }
 
 TEST(RestoreSim, DoesSoFromABucketThatFailsStallsFlipsBitsAndForgets)
 {
-    EXPECT_GT(seeds_run(true, SEEDS / 2)["uploads forgotten"], 0u);
+    const auto in_bucket = [](uint64_t seed, restoring::Happened *h) { restoring::run(seed, h, true); };
+    EXPECT_GT(seeds_run(in_bucket, SEEDS / 2, "restores to a time")["uploads forgotten"], 0u);
+}
+
+TEST(RestoreSim, AStandbySiteFollowsIsPromotedAndTakesTheLateMailOnce)
+{
+    seeds_run(restoring::failover_run, SEEDS / 2, "late messages");
 }
 
 } // namespace

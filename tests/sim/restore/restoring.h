@@ -26,6 +26,12 @@ using Happened = std::map<std::string, uint64_t>;
 /* One seed, from the first mail to the last comparison. */
 void run(uint64_t seed, Happened *happened, bool in_bucket = false);
 
+/* The same for a standby site (failover.cc). */
+void failover_run(uint64_t seed, Happened *happened);
+
+post::PostOptions source_options(uint64_t seed);
+post::PostOptions target_options(uint64_t seed, uint32_t shards);
+
 /* A backup in a directory of its own. */
 struct Saved {
     Saved();
@@ -59,7 +65,7 @@ class Source : public Connected
     }
     void save(Saved *out);
 
-  private:
+  protected:
     void prepare() override;
     void clients() override;
     void calling() override;
@@ -99,7 +105,7 @@ class Target : public Connected
     /* When all replicas agree. */
     void each_shard(const std::function<void(uint32_t, const struct store *)> &look_at);
 
-  private:
+  protected:
     void clients() override;
     void calling() override;
     void replied(Ctl *ctl, uint32_t shard, enum method m, const ProtobufCMessage *reply) override;

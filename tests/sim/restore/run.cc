@@ -2,8 +2,6 @@ extern "C" {
 #include "proto/base/arena.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "replication/log/body.h"
-#include "replication/offline/check.h"
 #include "storage/backup/restore/backup_account.h"
 #include "storage/backup/restore/backup_cuts.h"
 #include "storage/check/check.h"
@@ -11,138 +9,51 @@ extern "C" {
 }
 
 #include "../mail/swarm.h"
-#include "restoring.h"
+#include "offline.h"
 
 namespace restoring
 {
 
+post::PostOptions source_options(uint64_t seed)
+{
+    post::PostOptions o = post::swarm(seed);
+    o.ms = post::env("PB_SIM_MS", 2000);
+    o.nodes = o.voters = 3;
+    o.shards = 4;
+    o.first_shard = 1;
+    o.empty_shards = seed % 2;
+    o.accounts = 1;
+    o.devices = 2;
+    o.pause_ms = 200;
+    o.log_entries_max = seed % 4 == 0 ? (seed % 8 == 0 ? 150 : 30) : 100000;
+    o.skew_ms = seed % 3 == 0 ? 0 : 700;
+    o.dead_ms = 1000;
+    o.election_ms = 600;
+    o.delay_ms = o.commit_ms = o.call_delay_ms = 2;
+    o.handoffs = o.named = true;
+    o.backup_per_min = o.move_per_min = o.jump_per_min = o.table_per_min = o.change_per_min = 0;
+    o.partition_per_min = o.stall_per_min = o.blackout_per_min = o.call_partition_per_min = o.call_loss_percent = 0;
+    o.packed_from_ms = 0;
+    return o;
+}
+
+post::PostOptions target_options(uint64_t seed, uint32_t shards)
+{
+    post::PostOptions o = post::swarm(~seed);
+    o.shards = shards;
+    o.accounts = 0;
+    o.dead_ms = 1500;
+    o.stall_ms = 2000;
+    o.election_ms = 600;
+    o.crash_per_min = std::max(o.crash_per_min, 15);
+    o.partition_per_min = std::min(o.partition_per_min, 1);
+    o.backup_per_min = o.move_per_min = o.table_per_min = o.change_per_min = 0;
+    o.packed_from_ms = 0;
+    return o;
+}
+
 namespace
 {
-
-using Rows = std::map<std::string, std::string>;
-constexpr size_t BODY_KEY_BYTES = 10;   /* index, ordinal */
-constexpr size_t ACCOUNT_KEY_BYTES = 9; /* table, account */
-
-Rows rows_of(const struct store *s, char letter)
-{
-    const std::string prefix = std::string(reinterpret_cast<const char *>(s->prefix), 4) + letter;
-    struct kv_cursor *c;
-    struct slice k, v;
-    Rows rows;
-    EXPECT_EQ(kv_cursor_open(s->t, &c), OK);
-    enum err e = kv_cursor_seek(c, packed_mail::view(prefix), &k, &v);
-    for (; e == OK && k.n > 5 && memcmp(k.p, prefix.data(), 5) == 0; e = kv_cursor_next(c, &k, &v)) {
-        rows[std::string(k.p + 5, k.p + k.n)] = std::string(v.p, v.p + v.n);
-    }
-    kv_cursor_close(c);
-    return rows;
-}
-
-/* Replicas delete dead bodies when they like. The pieces of a staged body die with it. */
-Rows live_chunks_of(const struct store *s)
-{
-    Rows dead = rows_of(s, 'Q');
-    for (const auto &[key, value] : rows_of(s, 'P')) {
-        struct repl_piece piece = {};
-        std::string body(BODY_KEY_BYTES, '\xff');
-        const std::string whole = std::string(reinterpret_cast<const char *>(s->prefix), 4) + 'P' + key;
-        EXPECT_EQ(body_piece_row_decode(packed_mail::view(whole), packed_mail::view(value), &piece), OK);
-        put_be64(reinterpret_cast<uint8_t *>(body.data()), piece.index);
-        if (dead.count(key.substr(0, 8) + std::string(2, '\0')) != 0) {
-            dead[body] = "";
-        }
-    }
-    Rows chunks = rows_of(s, 'B');
-    for (auto it = chunks.begin(); it != chunks.end();) {
-        it = dead.count(it->first.substr(0, BODY_KEY_BYTES)) != 0 ? chunks.erase(it) : std::next(it);
-    }
-    return chunks;
-}
-
-uint64_t account_in(const std::string &key)
-{
-    const bool is_accounts = key[0] == SHARD_ACCOUNTS && key.size() > ACCOUNT_KEY_BYTES;
-    return is_accounts ? get_be64(reinterpret_cast<const uint8_t *>(key.data()) + 1) : 0;
-}
-
-bool lives_in(const struct store *s, uint64_t account)
-{
-    struct account_row row;
-    return account_get_live(s, {account}, &row) == OK;
-}
-
-/* Left out: the restore's own rows, and those that have the time of the restore. */
-Rows state_of(uint32_t shard, const struct store *s)
-{
-    Rows rows;
-    for (const auto &[key, value] : rows_of(s, 'S')) {
-        const bool timed = key[0] == SHARD_PURGE || (key[0] == SHARD_ACCOUNTS && !lives_in(s, account_in(key)));
-        if (!restoring_keeps({shard}, packed_mail::view(key)) && (key[0] != SHARD_ACCOUNTS || account_in(key) != 0)) {
-            rows[key] = timed ? "" : value;
-        }
-    }
-    return rows;
-}
-
-void must_be_in(const Rows &some, const Rows &all, const char *what)
-{
-    for (const auto &[key, value] : some) {
-        const auto it = all.find(key);
-        ASSERT_TRUE(it != all.end()) << what << ": the other lacks " << testing::PrintToString(key);
-        ASSERT_TRUE(it->second == value) << what << ": the other differs at " << testing::PrintToString(key);
-    }
-}
-
-void must_be_equal(const Rows &offline, const Rows &other, const char *what)
-{
-    SCOPED_TRACE(what);
-    must_be_in(offline, other, "offline");
-    must_be_in(other, offline, "not offline");
-}
-
-struct Memory {
-    Memory()
-    {
-        EXPECT_EQ(kv_mem_new(&kv), OK);
-    }
-    ~Memory()
-    {
-        if (t != nullptr) {
-            kv_abort(t);
-        }
-        kv_close(kv);
-    }
-    struct kv *kv = nullptr;
-    struct kv_txn *t = nullptr;
-};
-
-struct Offline : Memory {
-    Offline(const Saved &saved, uint64_t until_ms, bool new_cluster)
-    {
-        struct backup_restore_config cfg = {};
-        struct backup_restored totals;
-        struct repl_check_totals checked = {};
-        packed_mail::Buffer why;
-        cfg.set = &saved.set;
-        cfg.dir = saved.dir.c_str();
-        cfg.kv = kv;
-        cfg.node = {1};
-        cfg.until_ms = until_ms;
-        cfg.new_cluster = new_cluster;
-        EXPECT_EQ(backup_restore_cluster(&cfg, &totals, &why.b), OK) << why.str();
-        EXPECT_EQ(totals.lost, 0u) << totals.lost_name;
-        EXPECT_EQ(kv_begin(kv, false, &t), OK);
-        const struct repl_check check = {this, [](void *, const char *what, struct slice) { ADD_FAILURE() << what; },
-                                         [](void *ctx, struct shard_id shard, const uint8_t prefix[5]) {
-                                             Offline *me = static_cast<Offline *>(ctx);
-                                             me->shards[shard.v].t = me->t;
-                                             memcpy(me->shards[shard.v].prefix, prefix, 5);
-                                         },
-                                         [](void *, const uint8_t *, uint64_t, uint16_t, uint64_t, bool) {}, nullptr};
-        EXPECT_EQ(repl_check_run(t, &check, &checked), OK);
-    }
-    std::map<uint32_t, struct store> shards;
-};
 
 void shards_check(const Offline &offline)
 {
@@ -252,44 +163,6 @@ void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
         account_check(saved, until_ms, offline, account);
         account_alone_check(saved, until_ms, offline, account);
     }
-}
-
-post::PostOptions source_options(uint64_t seed)
-{
-    post::PostOptions o = post::swarm(seed);
-    o.ms = post::env("PB_SIM_MS", 2000);
-    o.nodes = o.voters = 3;
-    o.shards = 4;
-    o.first_shard = 1;
-    o.empty_shards = seed % 2;
-    o.accounts = 1;
-    o.devices = 2;
-    o.pause_ms = 200;
-    o.log_entries_max = seed % 4 == 0 ? (seed % 8 == 0 ? 150 : 30) : 100000;
-    o.skew_ms = seed % 3 == 0 ? 0 : 700;
-    o.dead_ms = 1000;
-    o.election_ms = 600;
-    o.delay_ms = o.commit_ms = o.call_delay_ms = 2;
-    o.handoffs = o.named = true;
-    o.backup_per_min = o.move_per_min = o.jump_per_min = o.table_per_min = o.change_per_min = 0;
-    o.partition_per_min = o.stall_per_min = o.blackout_per_min = o.call_partition_per_min = o.call_loss_percent = 0;
-    o.packed_from_ms = 0;
-    return o;
-}
-
-post::PostOptions target_options(uint64_t seed, uint32_t shards)
-{
-    post::PostOptions o = post::swarm(~seed);
-    o.shards = shards;
-    o.accounts = 0;
-    o.dead_ms = 1500;
-    o.stall_ms = 2000;
-    o.election_ms = 600;
-    o.crash_per_min = std::max(o.crash_per_min, 15);
-    o.partition_per_min = std::min(o.partition_per_min, 1);
-    o.backup_per_min = o.move_per_min = o.table_per_min = o.change_per_min = 0;
-    o.packed_from_ms = 0;
-    return o;
 }
 
 void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_t other_ms, Happened *happened)

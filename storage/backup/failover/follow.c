@@ -1,0 +1,315 @@
+#include "storage/backup/failover/follow.h"
+
+#include "proto/base/explain.h"
+#include "proto/base/hash.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/plant.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_numbers.h"
+#include "storage/backup/restore/backup_damaged.h"
+#include "storage/mailbox/pb.h"
+
+struct pass {
+    const struct follow_config *cfg;
+    struct backup_input in;
+    struct backup_phases phases;
+    struct backup_loaded loaded;
+    struct failover_row row; /* the cluster, its shards, and the owner */
+    uint64_t *bytes;         /* by shard; only until the first pass has ended */
+    bool any_is_ahead;       /* atomic */
+    bool any_loads;          /* atomic: a shard needs its full backup */
+};
+
+static const struct shard_id directory = {0};
+
+static void pass_fini(struct pass *x)
+{
+    backup_phases_fini(&x->phases);
+    mem_free(x->bytes);
+}
+
+/* --- the way of one shard --- */
+
+/* A full backup of a shard, and the logs that continue it. */
+struct series {
+    const struct backup_set *set;
+    const struct backup_entry *full;
+    const struct backup_entry *last;
+};
+
+static uint64_t full_name(const struct backup_entry *full)
+{
+    return hash_stable(full->name, strlen(full->name)) | 1;
+}
+
+/* name 0: the latest. */
+static bool series_find(const struct backup_set *set, struct shard_id shard, uint64_t name, struct series *out)
+{
+    const struct backup_entry *last = backup_set_tip(set, shard);
+    for (const struct backup_entry *f = last; f != NULL; f = backup_set_before(set, f)) {
+        if (f->kind == BACKUP_FULL && (name == 0 || full_name(f) == name)) {
+            *out = (struct series){.set = set, .full = f, .last = last};
+            return true;
+        }
+        if (f->kind == BACKUP_FULL) {
+            last = backup_set_before(set, f);
+        }
+    }
+    return false;
+}
+
+/* Finds the logs that lead from the shard's state to another full backup. They must have been saved after it: only
+ * that shows both to be of one history, since a cluster that was put back to older disks uses its indexes again. */
+static bool overlap_find(const struct pass *x, const struct failover_status *at, const struct backup_entry *full,
+                         struct series *out)
+{
+    return at->index != 0 && x->cfg->other != NULL && series_find(x->cfg->other, full->shard, at->full, out) &&
+           out->last->index >= full->index && out->last->wall_ms >= full->wall_ms && out->full->left_out == 0;
+}
+
+static enum err goal_find(const struct pass *x, struct shard_id shard, struct series *out, struct buf *why)
+{
+    if (!series_find(x->in.set, shard, 0, out)) {
+        return EXPLAIN(why, ERR_CORRUPT, "shard %u: the backup has nothing of it", shard.v);
+    }
+    return OK;
+}
+
+static enum err shard_survey(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct pass *x = user;
+    struct failover_status at;
+    struct series goal;
+    struct series own;
+    TRY(failover_status_get(l, shard, &at, why));
+    TRY(goal_find(x, shard, &goal, why));
+    if (at.full != full_name(goal.full) && !overlap_find(x, &at, goal.full, &own)) {
+        __atomic_store_n(&x->any_loads, true, __ATOMIC_RELAXED);
+    } else if (at.index > goal.last->index) {
+        __atomic_store_n(&x->any_is_ahead, true, __ATOMIC_RELAXED);
+    }
+    return OK;
+}
+
+/* --- its steps --- */
+
+struct shard_pass {
+    struct pass *pass;
+    const struct backup_connection *connection;
+    struct shard_id shard;
+    struct failover_status at;
+    struct buf *why;
+};
+
+static enum err shard_step(struct shard_pass *s, struct failover_step *step)
+{
+    return failover_step_send(s->connection, &s->pass->phases, s->shard, step, &s->at, s->why);
+}
+
+struct failover_step follow_step_of(const struct failover_row *pass)
+{
+    struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__FOLLOW);
+    step.op.shards = pass->shards;
+    step.failover.cluster = pb_bytes(slice_make(&pass->cluster, sizeof(pass->cluster)));
+    step.failover.owner = pass->owner;
+    return step;
+}
+
+static enum err shard_join(struct shard_pass *s)
+{
+    const struct follow_config *cfg = s->pass->cfg;
+    struct failover_step step = follow_step_of(&s->pass->row);
+    step.op.index = backup_set_index_max(cfg->load.set, s->shard) + FAILOVER_INDEX_GAP;
+    step.op.afresh = cfg->load.afresh;
+    step.failover.urgent = cfg->urgent;
+    step.failover.lag_max_ms = cfg->lag_max_ms;
+    return shard_step(s, &step);
+}
+
+static enum err logs_upload(struct backup_upload *u, const struct series *from, uint64_t after, uint64_t last)
+{
+    const struct backup_input in = {.set = from->set, .dir = from->set->objects.url};
+    SCOPED(backup_numbers_fini) struct backup_numbers places = {.at = NULL};
+    for (const struct backup_entry *f = from->last; f != from->full && f->index > after;
+         f = backup_set_before(from->set, f)) {
+        if (f->first <= last && after < last) {
+            TRY(backup_numbers_add(&places, (uint64_t)(f - from->set->files)));
+        }
+    }
+    while (places.n > 0) {
+        TRY(backup_upload_log(u, &in, &from->set->files[places.at[--places.n]], after, last));
+    }
+    return OK;
+}
+
+/* Afterwards the shard belongs to the goal's full backup: it has come up to it by logs, or it is empty. */
+static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
+{
+    const struct follow_config *cfg = s->pass->cfg;
+    struct backup_upload u = backup_phases_upload(s->connection, &s->pass->phases, s->shard, s->why);
+    struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__REBASE);
+    struct series own;
+    step.op.backup = full_name(goal->full);
+    if (goal->last->index + RESTORING_INDEX_GAP > s->at.floor) {
+        step.op.index = goal->last->index + FAILOVER_INDEX_GAP;
+    } else if (s->at.full == step.op.backup) {
+        return OK;
+    } else if (planted(PLANT_FOLLOW_ANY_BASE) && s->at.index != 0) {
+        return shard_step(s, &step);
+    } else if (overlap_find(s->pass, &s->at, goal->full, &own)) {
+        const enum err e = logs_upload(&u, &own, s->at.index, goal->full->index);
+        if (e != ERR_CORRUPT) {
+            TRY(e);
+            return shard_step(s, &step);
+        }
+        buf_reset(s->why);
+    }
+    if (s->at.full != 0 && cfg->reloads != NULL) {
+        cfg->reloads(cfg->load.ctx, s->shard);
+    }
+    step.op.step = PB__OP_RESTORE__STEP__RELOAD;
+    return shard_step(s, &step);
+}
+
+static enum err ahead_explain(struct buf *why)
+{
+    return EXPLAIN(why, ERR_CORRUPT, "the bucket has lost a run of which the site has a part");
+}
+
+static enum err shard_load(struct shard_pass *s, const struct series *goal)
+{
+    struct pass *x = s->pass;
+    struct backup_upload u = backup_phases_upload(s->connection, &x->phases, s->shard, s->why);
+    if (s->at.index > goal->last->index) {
+        return ahead_explain(s->why);
+    }
+    if (s->at.index == 0) {
+        TRY(backup_phases_await(s->connection, s->shard, &x->phases, s->why));
+        TRY(backup_upload_full(&u, &x->in, goal->full));
+        s->at.index = goal->full->index;
+    }
+    return logs_upload(&u, goal, s->at.index, UINT64_MAX);
+}
+
+static enum err shard_follow(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct pass *x = user;
+    struct shard_pass s = {.pass = x, .connection = l, .shard = shard, .why = why};
+    struct failover_step empty = failover_step_of(PB__OP_RESTORE__STEP__RELOAD);
+    struct series goal;
+    TRY(shard_join(&s));
+    if (shard.v > x->in.set->shards) {
+        if (s.at.full != 0) {
+            TRY(shard_step(&s, &empty));
+        }
+        return backup_phases_wipe(l, shard, &x->phases, why);
+    }
+    TRY(goal_find(x, shard, &goal, why));
+    TRY(shard_rebase(&s, &goal));
+    TRY(backup_phases_wipe(l, shard, &x->phases, why));
+    return shard_load(&s, &goal);
+}
+
+static enum err shard_close(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
+{
+    return shard_join(&(struct shard_pass){.pass = user, .connection = l, .shard = shard, .why = why});
+}
+
+/* --- the cluster --- */
+
+static enum err state_check(const struct pass *x, const struct failover_status *now, struct buf *why)
+{
+    if (failover_is_promoted(&now->row)) {
+        return EXPLAIN(why, ERR_STALE, "the site has been promoted");
+    }
+    if (now->row.state != FAILOVER_STANDBY_SITE && (now->phase != RESTORING_NONE || !now->empty)) {
+        return EXPLAIN(why, ERR_NONEMPTY, "a standby site begins as a new cluster, without a domain or a restore");
+    }
+    if (now->row.state != FAILOVER_NONE && !u128_eq(&now->row.cluster, &x->row.cluster) && !x->cfg->load.afresh) {
+        return EXPLAIN(why, ERR_EXISTS, "the site follows another cluster");
+    }
+    return OK;
+}
+
+static enum err first_load_admit(struct pass *x, const struct failover_status *now, struct buf *why)
+{
+    const struct backup_load_config *cfg = &x->cfg->load;
+    x->any_loads = true;
+    x->bytes = mem_calloc(cfg->set->shards + 1, sizeof(*x->bytes));
+    TRY_ALLOC(x->bytes);
+    for (struct shard_id shard = {0}; shard.v <= cfg->set->shards; shard.v++) {
+        TRY(backup_input_bytes(&x->in, shard, &x->bytes[shard.v], why));
+    }
+    if (cfg->admit == NULL || u128_eq(&now->row.cluster, &x->row.cluster)) {
+        return OK;
+    }
+    return cfg->admit(cfg->ctx, x->bytes, why);
+}
+
+/* Changes nothing, so that a chain which cannot be followed leaves the site whole. */
+static enum err pass_survey(const struct backup_connection *l, struct pass *x, const struct failover_status *now,
+                            struct buf *why)
+{
+    bool lacks_rows = false;
+    uint32_t shards;
+    TRY(state_check(x, now, why));
+    if (now->row.reach_ms == 0 || !u128_eq(&now->row.cluster, &x->row.cluster)) {
+        TRY(first_load_admit(x, now, why));
+    } else {
+        TRY(l->shards(l, &shards));
+        TRY(l->each(l, 0, u32_min(shards, x->row.shards), shard_survey, x, why));
+    }
+    if (x->any_loads) {
+        TRY(backup_lacks_state(&x->in, &lacks_rows, why));
+    }
+    if (lacks_rows) {
+        return EXPLAIN(why, ERR_CORRUPT, "the backup lacks damaged rows, and replicas cannot do without them");
+    }
+    return OK;
+}
+
+/* The directory is asked again after the number of shards: a pass that is late must not close a shard which the
+ * promoted cluster has added since. In a first load all shards are closed at once, so that their logs skip together. */
+static enum err pass_begin(const struct backup_connection *l, struct pass *x, struct buf *why)
+{
+    const struct backup_load_config *cfg = &x->cfg->load;
+    TRY(shard_close(l, directory, x, why));
+    if (cfg->prepare != NULL) {
+        TRY(cfg->prepare(cfg->ctx, x->bytes, why));
+    }
+    TRY(l->shards(l, &x->loaded.shards));
+    if (x->loaded.shards < x->row.shards) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster has %u shards, and the backup needs %u", x->loaded.shards,
+                       x->row.shards);
+    }
+    TRY(shard_close(l, directory, x, why));
+    if (x->bytes == NULL) {
+        return OK;
+    }
+    return l->each(l, 1, x->loaded.shards, shard_close, x, why);
+}
+
+enum err follow_pass(const struct backup_connection *l, const struct follow_config *cfg, struct buf *why)
+{
+    const struct backup_set *set = cfg->load.set;
+    SCOPED(pass_fini) struct pass x = {.cfg = cfg, .in = {.set = set, .dir = cfg->load.dir, .until_ms = BACKUP_NOW}};
+    struct failover_step end = failover_step_of(PB__OP_RESTORE__STEP__FOLLOWED);
+    struct failover_status now;
+    x.row = (struct failover_row){.cluster = set->cluster, .shards = set->shards, .owner = rng_u64(rng_system())};
+    TRY(backup_phases_init(&x.phases, &cfg->load, &x.loaded, why));
+    TRY(failover_status_get(l, directory, &now, why));
+    TRY(pass_survey(l, &x, &now, why));
+    if (x.any_is_ahead && now.row.complete == now.attempt) {
+        return OK; /* the site has all of a run that the bucket has lost, and the next run saves it again */
+    }
+    if (x.any_is_ahead) {
+        return ahead_explain(why);
+    }
+    x.phases.attempt = now.attempt + 1;
+    TRY(pass_begin(l, &x, why));
+    TRY(l->each(l, 0, x.loaded.shards, shard_follow, &x, why));
+    end.failover.reach_ms = backup_set_reach_ms(set);
+    return failover_step_send(l, &x.phases, directory, &end, &now, why);
+}

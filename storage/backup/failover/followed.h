@@ -1,0 +1,39 @@
+/* The chains in a bucket that a standby site follows. All functions block, and have the errors of
+ * storage/backup/encrypted/encrypted.h. */
+#pragma once
+
+#include "storage/backup/backup_chains.h"
+#include "storage/backup/encrypted/manifest.h"
+
+struct followed_chain {
+    uint64_t began_s;
+    struct manifest_name newest; /* in the bucket */
+    struct manifest_name loaded; /* the newest intact one */
+    struct backup_set set;
+};
+
+/* The two newest finished chains of one cluster. */
+struct followed {
+    struct backup_objects root; /* without a prefix. The caller sets it; the rest is zero at first */
+    struct followed_chain chains[2];
+    size_t n;
+    bool is_outdated; /* another cluster has a newer finished chain */
+};
+
+/* It can be refreshed again afterwards. */
+void followed_fini(struct followed *f);
+/* Reads the manifests that are new. A cluster of zeros: that of the newest finished chain. ERR_NOTFOUND: there is no
+ * such chain. */
+MUST_CHECK enum err followed_refresh(struct followed *f, struct u128 cluster, struct buf *why);
+/* The chain that reaches furthest. Right after a full backup that is the older one. */
+const struct followed_chain *followed_target(const struct followed *f);
+/* NULL: there is only one. */
+const struct backup_set *followed_other(const struct followed *f);
+
+/* When the last run of any cluster began, and by when the next one should be there. Both are 0 without a run. */
+struct followed_schedule {
+    uint64_t last_ms;
+    uint64_t overdue_ms;
+};
+MUST_CHECK enum err followed_schedule(const struct backup_objects *root, struct followed_schedule *out,
+                                      struct buf *why);
