@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/config/config.h"
 #include "deploy/admin/backup/log_pin.h"
 #include "deploy/admin/backup/lacks.h"
@@ -12,6 +13,8 @@
 #include "proto/base/scope.h"
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted_run.h"
+#include "storage/backup/failover/failover_calls.h"
+#include "storage/backup/failover/promotions.h"
 
 enum err backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
@@ -215,11 +218,38 @@ static enum err resumption_check(const struct backup *b, struct buf *why)
     return OK;
 }
 
+/* This is how a site learns that its standby site has been promoted. */
+static enum err replacement_check(const struct backup *b, struct buf *why)
+{
+    const struct backup_objects root = place_objects(b->place, PLACE_ITSELF);
+    SCOPED(backup_client_close) struct backup_client client = {.shared = NULL};
+    struct u128 successor;
+    bool is_replaced = false;
+    char hex[33];
+    if (b->place->kind == PLACE_BUCKET && b->chain != PLACE_ITSELF) {
+        TRY(promotions_find_successor(&root, &b->set->cluster, &successor, &is_replaced, why));
+    }
+    if (!is_replaced) {
+        return OK;
+    }
+    u128_hex(&successor, hex);
+    verb_warn(b->verb, "the standby site %s has been promoted, and has replaced this cluster", hex);
+    TRY(backup_client_open(&client, b->verb, 0));
+    TRY(failover_replace(&client.connection, why));
+    return EXPLAIN(why, ERR_PERM,
+                   "this cluster now answers 451, and its queue is stopped. Keep its disks for `pillarbox ctl cluster "
+                   "late-mail`");
+}
+
 static enum err encrypted_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *run,
                                struct buf *why)
 {
     TRY(resumption_check(b, why));
     TRY(files_take(b, map, run, why));
+    if (b->before_commit != NULL) {
+        TRY(b->before_commit(b->ctx, why));
+    }
+    TRY(replacement_check(b, why));
     return encrypted_run_commit(run, why);
 }
 
@@ -245,7 +275,6 @@ static enum err encrypted_write(struct backup *b, const Pb__ReadMapResult *map, 
 
 static enum err files_write(struct backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
-    memcpy(b->set->cluster.b, map->cluster_id.data, sizeof(b->set->cluster.b));
     b->set->shards = map->shards;
     if (b->incremental ? place_is_encrypted(b->place, b->chain) : b->place->keys.n > 0) {
         return encrypted_write(b, map, why);
@@ -262,8 +291,13 @@ enum err backup_make(struct backup *b, struct buf *why)
     if (map->cluster_id.len != sizeof(b->set->cluster.b) || map->shards > SHARDS_MAX) {
         return ERR_PROTOCOL;
     }
-    if (map->cluster != NULL && map->cluster->restoring) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster is being restored");
+    memcpy(b->set->cluster.b, map->cluster_id.data, sizeof(b->set->cluster.b));
+    TRY(replacement_check(b, why));
+    if (verb_is_restoring(map)) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster %s", verb_closed_text(map));
+    }
+    if (verb_failover(map) == FAILOVER_DRILL) {
+        return EXPLAIN(why, ERR_PERM, "the cluster is a standby site in a drill, of which no backup is taken");
     }
     if (b->one_shard && b->shard > map->shards) {
         return EXPLAIN(why, ERR_INVAL, "there are shards 0 (the directory) to %u", map->shards);

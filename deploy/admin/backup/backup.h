@@ -16,6 +16,9 @@ struct backup {
     bool one_shard;
     uint32_t shard;
     uint64_t node; /* only the shards that it leads; 0: any */
+    /* For an encrypted backup: its files are taken, and its manifest is to be written. May be NULL. */
+    enum err (*before_commit)(void *ctx, struct buf *why);
+    void *ctx;
     /* what was done */
     uint64_t began_us;
     struct backup_taken taken;

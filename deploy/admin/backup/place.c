@@ -62,7 +62,9 @@ enum err place_open(struct place *p, struct verb *v, const struct place_config *
     *p = (struct place){.verb = v, .where = cfg->where != NULL ? cfg->where : "-"};
     p->shows_progress = cfg->shows_progress;
     p->url = mem_strdup(p->where);
+    p->key_file = mem_strdup(cfg->key_file);
     TRY_ALLOC(p->url);
+    TRY_ALLOC(p->key_file);
     for (size_t n = strlen(p->url); n > 0 && p->url[n - 1] == '/'; n--) {
         p->url[n - 1] = '\0';
     }
@@ -97,6 +99,16 @@ void place_close(struct place *p)
     }
     keyring_fini(&p->keys);
     mem_free(p->url);
+    mem_free(p->key_file);
+}
+
+void place_keys_reload(struct place *p)
+{
+    SCOPED(keyring_fini) struct keyring keys = {.n = 0};
+    SCOPED_BUF(quiet, BACKUP_PATH_BYTES_MAX);
+    if (keyring_read(p->key_file, &keys, &quiet) == OK) {
+        p->keys = keys;
+    }
 }
 
 enum err place_lock(struct place *p, struct buf *why)
@@ -222,8 +234,10 @@ enum err place_summarize(const struct place *p, uint64_t chain, struct place_sum
     } else {
         TRY(place_load(p, chain, BACKUP_NOW, &m.set, why));
     }
-    *out = (struct place_summary){
-        .cluster = m.set.cluster, .files = m.head.files_before + m.set.n, .unfinished = m.head.unfinished};
+    *out = (struct place_summary){.cluster = m.set.cluster,
+                                  .files = m.head.files_before + m.set.n,
+                                  .reach_ms = backup_set_reach_ms(&m.set),
+                                  .unfinished = m.head.unfinished};
     return OK;
 }
 

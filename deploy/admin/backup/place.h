@@ -23,6 +23,7 @@ struct place {
     const char *where;
     enum place_kind { PLACE_FOLDER, PLACE_BUCKET, PLACE_STREAM } kind;
     struct keyring keys; /* without any, new backups are plain */
+    char *key_file;
     struct bucket *bucket;
     char *url; /* `where` without slashes at its end */
     int fd;    /* of the stream, or of the folder's lock; else 0 */
@@ -34,6 +35,8 @@ struct place {
 /* Reads the keys, and makes sure that a bucket answers. */
 MUST_CHECK enum err place_open(struct place *p, struct verb *v, const struct place_config *cfg, struct buf *why);
 void place_close(struct place *p);
+/* For a command that outlasts a change of keys. They stay if their file cannot be read now. */
+void place_keys_reload(struct place *p);
 /* Makes a folder if it is missing, and locks it until the place is closed. Other places need neither. */
 MUST_CHECK enum err place_lock(struct place *p, struct buf *why);
 /* ERR_INVAL: it is a bucket, and there is no key. */
@@ -52,6 +55,7 @@ bool place_is_encrypted(const struct place *p, uint64_t chain);
 struct place_summary {
     struct u128 cluster;
     uint64_t files;
+    uint64_t reach_ms;
     bool unfinished;
 };
 MUST_CHECK enum err place_summarize(const struct place *p, uint64_t chain, struct place_summary *out, struct buf *why);

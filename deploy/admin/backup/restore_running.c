@@ -1,9 +1,9 @@
-/* Restores a backup into a running, empty cluster (storage/backup/restore/backup_load.h). */
+#include "deploy/admin/backup/restore_running.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/admin/backup/restore.h"
 #include "deploy/admin/backup/restore_fit.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
@@ -12,8 +12,8 @@
 #include "frontend/backend/backend_node.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "storage/backup/restore/backup_load.h"
 
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
@@ -21,15 +21,6 @@
 #define END_MS 15000 /* for all nodes to hear of the end */
 #define END_POLL_MS 50
 #define END_CALL_MS 1000
-
-struct running {
-    struct verb *verb;
-    const struct backup_set *set;
-    const struct restore_asked *asked;
-    struct backup_client connection;
-    struct verb_progress progress;
-    uint64_t bytes; /* atomic */
-};
 
 static struct restore_sizes sizes_of(const struct running *r, const uint64_t *bytes)
 {
@@ -57,6 +48,9 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
     if (e != OK) {
         return EXPLAIN(why, e, "the cluster has %u shards, and cannot get the backup's %u: %s", shards, sizes.shards,
                        err_text(e));
+    }
+    if (bytes == NULL) {
+        return OK;
     }
     for (uint32_t i = 0; i <= sizes.shards; i++) {
         all += bytes[i];
@@ -102,7 +96,7 @@ static enum err members_await(struct running *r, struct buf *why)
         }
         arena_reset(&r->verb->arena);
         if (!socket_is_missing(r) && verb_map(r->verb, &map) == OK) {
-            members = verb_members(map);
+            members = size_max(verb_members(map), 1); /* a node that nobody can join has no row */
         }
         if (members < r->asked->nodes) {
             backend_pause(MEMBERS_POLL_MS);
@@ -130,8 +124,7 @@ static bool node_is_restoring(struct running *r, uint64_t node)
            verb_is_restoring((const Pb__ReadMapResult *)(const void *)reply.message);
 }
 
-/* The nodes hear by gossip that the restore has ended, and serve nobody until then. */
-static void end_await(struct running *r)
+void running_end_await(struct running *r)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + END_MS;
     uint64_t nodes[NODES_MAX + 1] = {0};
@@ -145,36 +138,53 @@ static void end_await(struct running *r)
     }
 }
 
+struct backup_load_config running_config(struct running *r, const struct backup_set *set)
+{
+    r->set = set;
+    return (struct backup_load_config){.set = r->set,
+                                       .dir = r->asked->from,
+                                       .until_ms = r->asked->until_ms,
+                                       .dedupe_ms = r->asked->dedupe_ms,
+                                       .afresh = r->asked->afresh,
+                                       .ctx = r,
+                                       .admit = on_admit,
+                                       .prepare = on_prepare,
+                                       .progress = on_progress,
+                                       .waits = on_waits};
+}
+
+enum err running_open(struct running *r, enum feature needs, const char *audited, struct buf *why)
+{
+    r->progress = verb_progress_begin(r->verb, "MiB restored", 0);
+    TRY(members_await(r, why));
+    TRY(verb_require(r->verb, needs));
+    TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "%s from=%s", audited, r->asked->from)));
+    return backup_client_open(&r->connection, r->verb, 0);
+}
+
+void running_close(struct running *r)
+{
+    verb_progress_end(&r->progress);
+    backup_client_close(&r->connection);
+}
+
 static enum err running_restore(struct running *r, struct backup_loaded *out, struct buf *why)
 {
-    const struct backup_load_config cfg = {.set = r->set,
-                                           .dir = r->asked->from,
-                                           .until_ms = r->asked->until_ms,
-                                           .dedupe_ms = r->asked->dedupe_ms,
-                                           .afresh = r->asked->afresh,
-                                           .ctx = r,
-                                           .admit = on_admit,
-                                           .prepare = on_prepare,
-                                           .progress = on_progress,
-                                           .waits = on_waits};
-    TRY(members_await(r, why));
-    TRY(verb_require(r->verb, FEATURE_RESTORE));
-    TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
-    TRY(backup_client_open(&r->connection, r->verb, 0));
+    const struct backup_load_config cfg = running_config(r, r->set);
+    TRY(running_open(r, FEATURE_RESTORE, "restore=all", why));
     TRY(backup_load(&r->connection.connection, &cfg, out, why));
-    end_await(r);
+    running_end_await(r);
     return OK;
 }
 
 enum err restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
-    struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin(v, "MiB restored", 0)};
+    struct running r = {.verb = v, .set = set, .asked = a};
     struct backup_loaded loaded = {.before = false};
     const uint64_t began_us = clock_perf_us();
     SCOPED_BUF(why, 8192);
     enum err e = running_restore(&r, &loaded, &why);
-    verb_progress_end(&r.progress);
-    backup_client_close(&r.connection);
+    running_close(&r);
     TRY(verb_fail_why(v, e, &why));
     if (loaded.before) {
         verb_say(v, "the restore before this one was complete");

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "deploy/admin/backup/backup.h"
+#include "deploy/admin/backup/overlap.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_place.h"
 #include "deploy/admin/verbs/directory/list.h"
@@ -16,6 +17,8 @@
 
 #define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
 #define WHY_BYTES_MAX 8192
+/* The logs may not reach back to an older run, and its chain would then get a second full backup. */
+#define OVERLAP_AGE_MS_MAX (12 * 3600 * 1000)
 
 static const struct verb_param params[] = {
     {"folder", PARAM_TEXT, PARAM_ARG, "the folder or bucket URL of the chains"},
@@ -41,7 +44,8 @@ struct rotation {
     struct backup_chains remains; /* encrypted ones that were never finished, or whose manifests are gone */
     bool resumes;                 /* the newest chain is an unfinished one of this cluster, and next_s is its name */
     bool has_others;
-    bool newest_is_long; /* it will soon have too many files */
+    bool newest_is_long;      /* it will soon have too many files */
+    uint64_t newest_reach_ms; /* 0: there is no such chain, or it is damaged */
     uint64_t now_s;
     uint64_t next_s;         /* the name for a new chain: later than any in the folder */
     uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
@@ -92,6 +96,9 @@ static enum err chain_sort(struct rotation *r, uint64_t began_s, bool is_newest,
         r->remains.began_s[r->remains.n++] = began_s;
     } else {
         r->newest_is_long = r->newest_is_long || (r->own.n == 0 && chain.files > BACKUP_FILES_MAX / 4 * 3);
+        if (r->own.n == 0) {
+            r->newest_reach_ms = chain.reach_ms;
+        }
         r->own.began_s[r->own.n++] = began_s;
     }
     return OK;
@@ -237,6 +244,10 @@ static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bo
                          .bytes_per_s = r->bytes_per_s,
                          .incremental = incremental,
                          .verify = true};
+    SCOPED(overlap_close) struct overlap *overlap = NULL;
+    if (!incremental && r->place->kind == PLACE_BUCKET && r->newest_reach_ms + OVERLAP_AGE_MS_MAX > r->now_s * 1000) {
+        TRY(overlap_open(&run, r->own.began_s[0], &overlap));
+    }
     TRY(backup_make(&run, &r->why));
     backup_report(&run);
     return OK;
@@ -339,6 +350,7 @@ static enum err rotation_take(struct rotation *r)
             return added;
         }
         rotation_warn(r, "this chain is damaged");
+        r->newest_reach_ms = 0;
     }
     enum err e = take_making_room(r, full_take);
     if (e == ERR_FULL && newest_lacks_encryption(r)) {

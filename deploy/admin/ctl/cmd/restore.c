@@ -4,6 +4,7 @@
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/lacks.h"
 #include "deploy/admin/backup/restore.h"
+#include "deploy/admin/backup/standby_site.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_place.h"
 #include "deploy/config/local_time.h"
@@ -37,6 +38,11 @@ static const struct verb_param params[] = {
      .max = DIR_NODES_LIVE_MAX},
     {"afresh", PARAM_FLAG, PARAM_OPTION, "throw away an unfinished restore of another backup or time"},
     {"force", PARAM_FLAG, PARAM_OPTION, "restore although the backup seems too large"},
+    {"follow", PARAM_FLAG, PARAM_OPTION, "make the running cluster a standby site, which loads each new backup run",
+     .excludes = "until|damaged|account"},
+    {"once", PARAM_FLAG, PARAM_OPTION, "end when the standby site has the last run", .needs = "follow"},
+    {"lag_max", PARAM_DURATION, PARAM_OPTION, "how far the standby site may be behind without an alert",
+     .label = "TIME", .otherwise = "5min", .needs = "follow"},
     {"damaged", PARAM_FLAG, PARAM_OPTION, "only what is damaged in the running cluster, each in its place",
      .excludes = "until|nodes|afresh|force|account"},
     {"account", PARAM_USER, PARAM_OPTION, "only this user's mail", .label = "NAME", .excludes = "nodes|afresh|force"},
@@ -168,6 +174,9 @@ static enum err restore_run(struct verb *v)
     SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
     TRY(ctl_place_open(v, a.from, &place));
+    if (verb_given(v, "follow")) {
+        return standby_site_follow(v, &a, &(struct follow_asked){verb_number(v, "lag_max"), verb_given(v, "once")});
+    }
     if (verb_given(v, "damaged")) {
         return restore_damaged(v, &a);
     }
@@ -189,7 +198,8 @@ CTL_CMD(restore) = {
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
             "Restored, or what is damaged there",
     .params = params,
-    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--damaged [--tmp DIR]] "
+    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--follow [--once] [--lag-max TIME]] "
+             "[--damaged [--tmp DIR]] "
              "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
     .run = restore_run,
 };

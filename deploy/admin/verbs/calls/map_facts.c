@@ -107,3 +107,25 @@ bool verb_is_restoring(const Pb__ReadMapResult *map)
 {
     return map->cluster != NULL && map->cluster->restoring;
 }
+
+const char *verb_closed_text(const Pb__ReadMapResult *map)
+{
+    switch ((int)verb_failover(map)) {
+    case PB__FAILOVER_STATE__FAILOVER_NONE:
+        return "is being restored";
+    case PB__FAILOVER_STATE__FAILOVER_STANDBY_SITE:
+        return "is a standby site";
+    case PB__FAILOVER_STATE__FAILOVER_REPLACED:
+        return "has been replaced by its standby site";
+    default:
+        return "is being promoted";
+    }
+}
+
+Pb__FailoverState verb_failover(const Pb__ReadMapResult *map)
+{
+    if (map->cluster == NULL) {
+        return PB__FAILOVER_STATE__FAILOVER_NONE;
+    }
+    return map->cluster->failover;
+}

@@ -24,3 +24,6 @@ size_t verb_nodes_down(const Pb__ReadMapResult *map);
 /* The cluster's setting. */
 uint32_t verb_replicas(const Pb__ReadMapResult *map);
 bool verb_is_restoring(const Pb__ReadMapResult *map);
+/* Why such a cluster serves nobody: "is being restored". */
+const char *verb_closed_text(const Pb__ReadMapResult *map);
+Pb__FailoverState verb_failover(const Pb__ReadMapResult *map);

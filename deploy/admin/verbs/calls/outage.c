@@ -39,6 +39,7 @@ bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum m
     if (waited_ms < RESTORED_MS || restoring_allows(method) || !verb_is_restoring(map)) {
         return false;
     }
-    verb_warn_plain(v, "the cluster is being restored, and serves nobody until that has ended");
+    verb_warn_plain(v, "the cluster %s, and serves nobody%s", verb_closed_text(map),
+                    verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_NONE ? " until that has ended" : "");
     return true;
 }

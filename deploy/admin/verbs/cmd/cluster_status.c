@@ -98,7 +98,9 @@ static void head_give(struct verb *v, const Pb__ReadMapResult *map)
              shards_led_by(map, map->node), map->n_leaders, led);
     verb_say(v, "level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u", level, map->node, known,
              verb_replicas(map));
-    if (verb_is_restoring(map)) {
+    if (verb_is_restoring(map) && verb_failover(map) != PB__FAILOVER_STATE__FAILOVER_NONE) {
+        verb_say(v, "closed   the cluster %s, and serves nobody", verb_closed_text(map));
+    } else if (verb_is_restoring(map)) {
         verb_say(v, "restore  not complete: the cluster serves nobody until `restore` has ended");
     }
 }
@@ -198,7 +200,8 @@ static enum err cluster_status_run(struct verb *v)
     if (verb_given(v, "shards")) {
         leaders_list(v, map);
     }
-    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map) ||
+    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 ||
+        (verb_is_restoring(map) && verb_failover(map) != PB__FAILOVER_STATE__FAILOVER_STANDBY_SITE) ||
         worst > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
         return verb_end_unhealthy(v, ERR_UNAVAILABLE);
     }

@@ -1,3 +1,4 @@
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 
@@ -9,6 +10,11 @@ static enum err start_shard(struct verb *v, struct shard_id shard, void *user)
 
 static enum err queue_start_run(struct verb *v)
 {
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    if (verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_DRILL) {
+        return verb_fail(v, ERR_PERM, NULL, "the cluster is a standby site in a drill, which sends nothing");
+    }
     return verb_queue_shards(v, start_shard, NULL);
 }
 

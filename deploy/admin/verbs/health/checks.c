@@ -11,6 +11,11 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_RESTORING] = {"restoring", NULL, HEALTH_CRITICAL, "shards", "Nobody can get, read or send mail.",
                          "Wait for the restore, or run it again if it was interrupted.",
                          "pillarbox ctl cluster status"},
+    [CHECK_SITE_REPLACED] =
+        {"site_replaced", "PillarboxSiteReplaced", HEALTH_CRITICAL, "shards",
+         "Whoever still connects to this site, and users whose last mail lies only here.",
+         "Send all traffic to the new site. Then stop these nodes, and see `pillarbox ctl help cluster late-mail`.",
+         NULL},
     [CHECK_SHARDS_WITHOUT_LEADER] = {"shards_without_leader", "PillarboxShardsWithoutLeader", HEALTH_CRITICAL, "shards",
                                      NULL,
                                      "Bring a majority of the storage nodes back. If they are lost for good, see "
@@ -169,6 +174,11 @@ const struct health_check health_checks[CHECKS] = {
         {"backup_missing", "PillarboxBackupMissing", HEALTH_WARNING, "backup",
          "All users: there is nothing to restore their mail from.",
          "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
+    [CHECK_STANDBY_SITE_LAGS] =
+        {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
+         "All users: a promotion would take longer, or lack the mail that has come since.",
+         "Look at the output of `pillarbox ctl restore --follow` here, and of `backup rotate` at the first site.",
+         NULL},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES_SOON] =
         {"cluster_certificate_expires_soon", "PillarboxClusterCertificateExpiresSoon", HEALTH_WARNING, "certificates",
          "Nobody yet. Once it has expired, mail stops for everybody.",
@@ -205,6 +215,10 @@ const struct health_check health_checks[CHECKS] = {
          "Nobody yet. Mail stands still for the users of a shard while its voter is down.",
          "Have three nodes or more, run `pillarbox ctl cluster replicas 3`, and pin no shard to fewer nodes.",
          "pillarbox ctl shard status"},
+    [CHECK_STANDBY_SITE] = {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody: the first site serves them.",
+                            "If the first site is lost, see `pillarbox ctl help cluster promote`.", NULL},
+    [CHECK_DRILL] = {"drill", NULL, HEALTH_NOTE, "backup", "All users: meanwhile this site does not stand by.",
+                     "When the drill is over, empty the data directories, and follow the bucket again.", NULL},
     [CHECK_NO_BACKUP] = {"no_backup", NULL, HEALTH_NOTE, "backup",
                          "All users, if the stores are lost and you have no other backup.",
                          "Run `pillarbox ctl backup rotate FOLDER` every hour, and set storage.backup_age_max to be "

@@ -2,6 +2,7 @@
  */
 #include <string.h>
 
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
 #include "proto/base/calendar.h"
@@ -57,7 +58,7 @@ static const Pb__Figure *missing_figure(const Pb__Process *p, const char *reason
     return NULL;
 }
 
-static void missing_evaluate(const struct health_process *p, struct findings *f)
+static void missing_evaluate(const struct health_survey *s, const struct health_process *p, struct findings *f)
 {
     struct finding *x;
     if (health_figure_value(missing_figure(p->report, "unconfigured")) > 0) {
@@ -68,6 +69,9 @@ static void missing_evaluate(const struct health_process *p, struct findings *f)
                     "set auth.insecure. If it serves no users, empty the keys of its ports with logins.";
         x->command = NULL;
         return;
+    }
+    if (verb_failover(s->map) == PB__FAILOVER_STATE__FAILOVER_STANDBY_SITE) {
+        return; /* it reads those of ACME once it is promoted */
     }
     if (health_figure_value(missing_figure(p->report, "acme")) > 0) {
         x = finding_add(f, CHECK_CERTIFICATE_MISSING, "%s has no certificate: ACME has obtained none yet.", p->title);
@@ -167,7 +171,7 @@ void evaluate_certificates(const struct health_survey *s, struct findings *f)
     for (size_t i = 0; i < s->n_processes; i++) {
         if (s->processes[i].up) {
             endings_add(&e, &s->processes[i], f);
-            missing_evaluate(&s->processes[i], f);
+            missing_evaluate(s, &s->processes[i], f);
         }
     }
     for (size_t i = 0; i < e.n; i++) {

@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
 #include "proto/base/minmax.h"
+#include "storage/apply/failover/failover_row.h"
 
 #define LOSSES_S 1800
 #define LOSSES 5
@@ -38,11 +39,37 @@ static const char *leaderless_action(const struct health_survey *s, const char *
            "the voters of these shards.";
 }
 
+static void lag_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const Pb__ClusterRow *c = s->map->cluster;
+    const uint64_t lag_s = u64_minus(s->map->wall_ms, c->reach_ms) / 1000;
+    if (c->reach_ms == 0) {
+        finding_add(f, CHECK_STANDBY_SITE_LAGS, "This standby site has not completed its first load.");
+    } else if (lag_s > c->lag_max_ms / 1000) {
+        finding_add(f, CHECK_STANDBY_SITE_LAGS, "This standby site is %s behind, and its --lag-max is %s.",
+                    findings_duration(f, lag_s), findings_duration(f, c->lag_max_ms / 1000));
+    } else {
+        finding_add(f, CHECK_STANDBY_SITE, "This is a standby site, and it is %s behind.", findings_duration(f, lag_s));
+    }
+}
+
+static void failover_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const Pb__FailoverState state = verb_failover(s->map);
+    if (state == FAILOVER_STANDBY_SITE) {
+        lag_evaluate(s, f);
+    } else if (state == FAILOVER_REPLACED) {
+        finding_add(f, CHECK_SITE_REPLACED, "A standby site has replaced this cluster, which serves nobody any more.");
+    } else if (verb_is_restoring(s->map)) {
+        finding_add(f, CHECK_RESTORING, "A %s has not ended, and the cluster serves nobody until it has.",
+                    state == FAILOVER_NONE ? "restore" : "promotion");
+    } else if (state == FAILOVER_DRILL) {
+        finding_add(f, CHECK_DRILL, "This standby site serves as a drill. It sends no mail.");
+    }
+}
+
 static void shards_evaluate(const struct health_survey *s, struct findings *f)
 {
-    if (verb_is_restoring(s->map)) {
-        finding_add(f, CHECK_RESTORING, "A restore has not ended, and the cluster serves nobody until it has.");
-    }
     if (s->leaderless == 0) {
         return;
     }
@@ -251,7 +278,7 @@ static void backup_evaluate(const struct health_survey *s, struct findings *f)
     const uint64_t taken_s = health_max(s, FIGURE_BACKUP_S);
     const uint64_t age_max_s = health_max(s, FIGURE_BACKUP_AGE_MAX_S);
     const uint64_t age_s = u64_minus(s->map->wall_ms / 1000, taken_s);
-    if (!backup_is_known(s)) {
+    if (!backup_is_known(s) || (verb_failover(s->map) != FAILOVER_NONE && verb_failover(s->map) != FAILOVER_PROMOTED)) {
         return;
     }
     if (taken_s == 0 && age_max_s == 0) {
@@ -266,6 +293,7 @@ static void backup_evaluate(const struct health_survey *s, struct findings *f)
 
 void evaluate_cluster(const struct health_survey *s, struct findings *f)
 {
+    failover_evaluate(s, f);
     shards_evaluate(s, f);
     redundancy_evaluate(s, f);
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {

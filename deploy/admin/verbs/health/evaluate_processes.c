@@ -1,4 +1,5 @@
 /* Frontends, relays and the API: whether they run, and what only they know. */
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
 
@@ -78,7 +79,7 @@ static void frontends_evaluate(const struct health_survey *s, struct findings *f
     } else if (none && !k.listened && role_count(s, PB__PROCESS__ROLE__FRONTEND, false) == 0) {
         unknown_add(f, "No frontend has reported yet to the storage nodes, which have just started.",
                     "Ask again in 15 seconds.");
-    } else if (none) {
+    } else if (none && verb_failover(s->map) != PB__FAILOVER_STATE__FAILOVER_STANDBY_SITE) {
         finding_add(f, CHECK_NO_FRONTEND, "No frontend runs.")->command = advice_state_command(f, s->pods, "");
     }
 }

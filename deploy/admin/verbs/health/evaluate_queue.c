@@ -1,6 +1,7 @@
 /* Mail that waits: in the queue, between shards, and of held accounts. */
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
 
@@ -54,6 +55,9 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     const uint64_t messages = health_sum(s, FIGURE_QUEUE_MESSAGES);
     const uint64_t stopped = health_sum(s, FIGURE_QUEUE_STOPPED);
     const uint64_t undeliverable = health_sum(s, FIGURE_QUEUE_UNDELIVERABLE);
+    if (verb_failover(s->map) == PB__FAILOVER_STATE__FAILOVER_DRILL) {
+        return;
+    }
     if (messages > QUEUE_MESSAGES_MAX) {
         finding_add(f, CHECK_QUEUE_LONG, "%" PRIu64 " messages wait in the queue.", messages);
     }

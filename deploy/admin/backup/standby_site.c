@@ -1,0 +1,338 @@
+#include "deploy/admin/backup/standby_site.h"
+
+#include "deploy/admin/backup/backup.h"
+#include "deploy/admin/backup/restore_running.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/hash.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_parallel.h"
+#include "storage/backup/failover/follow.h"
+#include "storage/backup/failover/followed.h"
+#include "storage/backup/failover/promote.h"
+#include "storage/backup/failover/promotions.h"
+
+#define POLL_MS 3000
+#define RETRY_MS_MAX 30000
+#define WATCH_MS_MAX 30000 /* that a promotion waits to see whether another run comes */
+#define WATCH_POLL_MS 1000
+#define TRIES_MAX 100 /* of a promotion, whose pass a follower may take over every ten minutes */
+
+struct site {
+    struct running running;
+    struct verb *verb;
+    const struct backup_connection *connection;
+    struct followed followed;
+    struct failover_status status; /* of the directory */
+    struct buf why;
+};
+
+static void site_close(struct site *s)
+{
+    if (s->running.verb != NULL) {
+        running_close(&s->running);
+    }
+    followed_fini(&s->followed);
+    buf_fini(&s->why);
+}
+
+static enum err status_read(struct site *s)
+{
+    return failover_status_get(s->connection, (struct shard_id){0}, &s->status, &s->why);
+}
+
+static enum err site_open(struct site *s, const struct restore_asked *a, const char *audited)
+{
+    buf_init(&s->why, BACKUP_WHY_BYTES_MAX);
+    if (a->place != NULL && a->place->kind != PLACE_BUCKET) {
+        return EXPLAIN(&s->why, ERR_INVAL, "a standby site follows a bucket, and %s is no bucket's URL", a->from);
+    }
+    if (a->place != NULL) {
+        TRY(place_key_check(a->place, &s->why));
+        s->followed.root = place_objects(a->place, PLACE_ITSELF);
+    }
+    s->running = (struct running){.verb = s->verb, .asked = a};
+    s->connection = &s->running.connection.connection;
+    TRY(running_open(&s->running, FEATURE_FAILOVER, audited, &s->why));
+    return status_read(s);
+}
+
+/* --- a pass --- */
+
+static void reload_tell(void *ctx, struct shard_id shard)
+{
+    const struct running *r = ctx;
+    verb_warn(r->verb, "shard %u is loaded again: no saved log leads to its latest full backup", shard.v);
+}
+
+static enum err pass_run(struct site *s, struct follow_config cfg)
+{
+    cfg.load = running_config(&s->running, &followed_target(&s->followed)->set);
+    cfg.other = followed_other(&s->followed);
+    cfg.reloads = reload_tell;
+    const enum err e = follow_pass(s->connection, &cfg, &s->why);
+    verb_progress_end(&s->running.progress);
+    s->running.progress = verb_progress_begin(s->verb, "MiB restored", 0);
+    if (e == ERR_UNSUPPORTED) {
+        return EXPLAIN(&s->why, e, ". The standby site must be upgraded before the first site");
+    }
+    if (e != OK) {
+        followed_fini(&s->followed); /* the bucket may have lost something since */
+        return e;
+    }
+    return status_read(s);
+}
+
+/* --- following --- */
+
+struct follower {
+    struct site *site;
+    const struct follow_asked *asked;
+    struct u128 cluster;
+    struct manifest_name loaded;
+    uint64_t warned; /* a hash of the last failure; 0: the last round had none */
+    bool has_read;   /* the bucket's chains, with these keys and credentials */
+    bool is_over;
+};
+
+static enum err news_load(struct follower *f)
+{
+    struct site *s = f->site;
+    char time[BACKUP_TIME_BYTES];
+    place_keys_reload(s->running.asked->place);
+    TRY(followed_refresh(&s->followed, f->cluster, &s->why));
+    const struct followed_chain *target = followed_target(&s->followed);
+    f->has_read = true;
+    f->cluster = target->set.cluster;
+    if (strcmp(target->loaded.text, f->loaded.text) != 0) {
+        TRY(pass_run(s, (struct follow_config){.lag_max_ms = u64_max(f->asked->lag_max_ms, 1000)}));
+        f->loaded = target->loaded;
+        backup_time_text(s->status.row.reach_ms, time);
+        verb_say(s->verb, "the standby site has the mail up to %s", time);
+        verb_flush(s->verb);
+    }
+    if (s->followed.is_outdated) {
+        return EXPLAIN(&s->why, ERR_INVAL,
+                       "the newest chain is of another cluster than the one that this site follows. --afresh throws "
+                       "the site's mail away, and follows that one");
+    }
+    return OK;
+}
+
+static enum err follower_round(struct follower *f)
+{
+    struct site *s = f->site;
+    const Pb__ReadMapResult *map;
+    arena_reset(&s->verb->arena);
+    buf_reset(&s->why);
+    TRY(backup_client_map(&s->running.connection, &map));
+    if (verb_failover(map) == FAILOVER_PROMOTED || verb_failover(map) == FAILOVER_DRILL) {
+        f->is_over = !verb_is_restoring(map) || f->asked->once;
+        return OK;
+    }
+    return news_load(f);
+}
+
+/* A key or credentials that stop working may be about to be replaced. Those that never worked are a mistake. */
+static bool is_lasting(const struct follower *f, enum err e)
+{
+    return f->asked->once || e == ERR_NONEMPTY || e == ERR_EXISTS || (!f->has_read && (e == ERR_AUTH || e == ERR_PERM));
+}
+
+static void failure_tell(struct follower *f, enum err e)
+{
+    struct slice why = buf_slice(&f->site->why);
+    if (why.n == 0) {
+        why = slice_str(err_text(e));
+    }
+    const uint64_t failure = hash_stable(why.p, why.n) | 1;
+    if (failure != f->warned && e != ERR_STALE) {
+        verb_warn(f->site->verb, "%.*s; trying again", (int)why.n, (const char *)why.p);
+    }
+    f->warned = failure;
+}
+
+static enum err follower_run(struct follower *f)
+{
+    for (uint32_t pause_ms = POLL_MS;; backend_pause(pause_ms)) {
+        const enum err e = follower_round(f);
+        if (f->is_over) {
+            verb_say(f->site->verb, "the site has been promoted, and follows no more");
+        }
+        if (f->is_over || is_lasting(f, e)) {
+            return e;
+        }
+        pause_ms = u32_min(pause_ms + POLL_MS, RETRY_MS_MAX);
+        if (e != OK) {
+            failure_tell(f, e);
+        } else {
+            pause_ms = POLL_MS;
+            f->warned = 0;
+        }
+    }
+}
+
+enum err standby_site_follow(struct verb *v, const struct restore_asked *a, const struct follow_asked *follow)
+{
+    SCOPED(site_close) struct site s = {.verb = v};
+    struct follower f = {.site = &s, .asked = follow};
+    TRY(verb_fail_why(v, site_open(&s, a, "restore=follow"), &s.why));
+    if (!a->afresh && s.status.row.state == FAILOVER_STANDBY_SITE) {
+        f.cluster = s.status.row.cluster;
+    }
+    return verb_fail_why(v, follower_run(&f), &s.why);
+}
+
+/* --- the promotion --- */
+
+static enum err silence_check(struct site *s)
+{
+    struct followed_schedule first;
+    char last[BACKUP_TIME_BYTES];
+    char overdue[BACKUP_TIME_BYTES];
+    TRY(followed_schedule(&s->followed.root, &first, &s->why));
+    struct followed_schedule now = first;
+    while (now.last_ms == first.last_ms && now.overdue_ms <= clock_wall_ms(clock_system()) + WATCH_MS_MAX) {
+        if (now.overdue_ms <= clock_wall_ms(clock_system())) {
+            return OK;
+        }
+        backend_pause(WATCH_POLL_MS);
+        TRY(followed_schedule(&s->followed.root, &now, &s->why));
+    }
+    backup_time_text(now.last_ms, last);
+    backup_time_text(now.overdue_ms, overdue);
+    return EXPLAIN(&s->why, ERR_LOCKED,
+                   "backups still arrive: the last run began at %s, and the next is overdue only at %s. If the first "
+                   "site is down or isolated, give --force",
+                   last, overdue);
+}
+
+static enum err rivals_check(struct site *s, const struct u128 *own)
+{
+    struct u128 successor;
+    bool is_replaced;
+    char hex[33];
+    TRY(promotions_find_successor(&s->followed.root, &s->status.row.cluster, &successor, &is_replaced, &s->why));
+    if (!is_replaced) {
+        return silence_check(s);
+    }
+    if (u128_eq(&successor, own)) {
+        return OK;
+    }
+    u128_hex(&successor, hex);
+    return EXPLAIN(&s->why, ERR_LOCKED,
+                   "the standby site %s has been promoted already, and this one lacks its mail. --force replaces that "
+                   "site too",
+                   hex);
+}
+
+static enum err last_pass_run(struct site *s)
+{
+    TRY(followed_refresh(&s->followed, s->status.row.cluster, &s->why));
+    const struct followed_chain *target = followed_target(&s->followed);
+    if (strcmp(target->loaded.text, target->newest.text) != 0) {
+        verb_warn(s->verb, "the bucket has lost objects of the last runs");
+    }
+    if (target->set.unsure) {
+        verb_warn(s->verb, "the backup is unsure: " BACKUP_UNSURE);
+    }
+    return pass_run(s, (struct follow_config){.urgent = true});
+}
+
+static enum err following_end(struct site *s, const struct promote_asked *asked)
+{
+    if (!asked->as_is && !asked->drill) {
+        const enum err e = last_pass_run(s);
+        if (e == ERR_CORRUPT || e == ERR_NOTFOUND) {
+            return EXPLAIN(&s->why, e, ". --as-is promotes the site with the mail that it has");
+        }
+        return e;
+    }
+    if (s->status.row.reach_ms == 0) {
+        return EXPLAIN(&s->why, ERR_INVAL, "the standby site has not completed its first load");
+    }
+    if (!asked->as_is) {
+        return OK;
+    }
+    if (s->status.row.complete != s->status.attempt) {
+        verb_warn(s->verb, "the site has only a part of a run: mail and accounts that were on their way between "
+                           "shards may be missing or doubled");
+    }
+    return promote_stop_pass(s->connection, &s->why);
+}
+
+/* The record is written only when the site is sure to be promoted, since it closes the old site. */
+static enum err promotion_begin(struct site *s, const struct promote_asked *asked, uint32_t *io_ranges)
+{
+    const Pb__ReadMapResult *map;
+    struct u128 own;
+    if (asked->drill) {
+        return following_end(s, asked);
+    }
+    TRY(backup_client_map(&s->running.connection, &map));
+    if (map->cluster_id.len != sizeof(own.b)) {
+        return ERR_PROTOCOL;
+    }
+    memcpy(own.b, map->cluster_id.data, sizeof(own.b));
+    if (!asked->force) {
+        TRY(rivals_check(s, &own));
+    }
+    TRY(following_end(s, asked));
+    return promotions_add(&s->followed.root, &own, &s->status.row.cluster, io_ranges, &s->why);
+}
+
+static enum err promotion_try(struct site *s, const struct promote_asked *asked, struct backup_loaded *out)
+{
+    struct promote_config cfg = {.ranges = 1, .drill = asked->drill, .as_is = asked->as_is};
+    buf_reset(&s->why);
+    TRY(status_read(s));
+    const uint32_t state = s->status.row.state;
+    if (state == FAILOVER_STANDBY_SITE) {
+        TRY(promotion_begin(s, asked, &cfg.ranges));
+    } else if (state == FAILOVER_DRILL && !asked->drill) {
+        return EXPLAIN(&s->why, ERR_INVAL, "the site is in a drill: empty its data directories, and follow again");
+    } else if (state != FAILOVER_DRILL && (state != FAILOVER_PROMOTED || asked->drill)) {
+        return EXPLAIN(&s->why, ERR_INVAL, "the cluster is no standby site (see `pillarbox ctl help restore`)");
+    }
+    const enum err e = promote_run(s->connection, &cfg, out, &s->why);
+    if (e == ERR_LOCKED) {
+        return EXPLAIN(&s->why, e, ": the site has only a part of a run. Let `restore --follow` complete it");
+    }
+    TRY(e);
+    running_end_await(&s->running);
+    return status_read(s);
+}
+
+static void promotion_say(struct site *s, const struct promote_asked *asked, const struct backup_loaded *loaded)
+{
+    char time[BACKUP_TIME_BYTES];
+    backup_time_text(s->status.row.reach_ms, time);
+    verb_say(s->verb, "%s, and has the mail up to %s",
+             asked->drill ? "the site serves as a drill, sends nothing" : "the site is promoted, serves", time);
+    if (loaded->totals.queued > 0 && !asked->drill) {
+        verb_say(s->verb,
+                 "messages in the inherited queue: %llu. They are held, since the old site may have sent them (see "
+                 "`pillarbox ctl queue list`)",
+                 (unsigned long long)loaded->totals.queued);
+    }
+    if (loaded->totals.lost > 0) {
+        verb_warn(s->verb, "accounts that were moving, and that no shard has: %llu, such as %s",
+                  (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
+    }
+}
+
+enum err standby_site_promote(struct verb *v, const struct restore_asked *a, const struct promote_asked *promote)
+{
+    SCOPED(site_close) struct site s = {.verb = v};
+    struct backup_loaded loaded = {.before = false};
+    enum err e = ERR_STALE;
+    TRY(verb_fail_why(v, site_open(&s, a, promote->drill ? "promote=drill" : "promote=yes"), &s.why));
+    for (int tries = 0; e == ERR_STALE && tries < TRIES_MAX; tries++) {
+        e = promotion_try(&s, promote, &loaded);
+    }
+    TRY(verb_fail_why(v, e, &s.why));
+    promotion_say(&s, promote, &loaded);
+    return OK;
+}

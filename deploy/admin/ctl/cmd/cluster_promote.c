@@ -1,0 +1,40 @@
+#include "deploy/admin/backup/standby_site.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_place.h"
+#include "proto/base/scope.h"
+
+static const struct verb_param params[] = {
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the bucket that the site follows", .label = "URL",
+     .excludes = "drill"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "although backups still arrive, or another site has been promoted",
+     .needs = "from"},
+    {"drill", PARAM_FLAG, PARAM_OPTION, "serve for a test: the site sends no mail, and does not use the bucket"},
+    {"as_is", PARAM_FLAG, PARAM_OPTION, "load nothing more, as when the bucket is lost or damaged"},
+    {NULL},
+};
+
+static enum err cluster_promote_run(struct verb *v)
+{
+    SCOPED(place_close) struct place place = {.bucket = NULL};
+    const struct promote_asked promote = {
+        .drill = verb_given(v, "drill"), .force = verb_given(v, "force"), .as_is = verb_given(v, "as_is")};
+    struct restore_asked a = {.from = verb_text_or(v, "from", ""),
+                              .until_ms = BACKUP_NOW,
+                              .data_dir = ctl_of(v)->data_dir,
+                              .dedupe_ms = ctl_of(v)->dedupe_ms,
+                              .force = true};
+    if (!promote.drill) {
+        a.place = &place;
+        TRY(ctl_place_open(v, a.from, &place));
+    }
+    return standby_site_promote(v, &a, &promote);
+}
+
+CTL_CMD(cluster_promote) = {
+    .name = "cluster promote",
+    .group = GROUP_CLUSTER,
+    .help = "let a standby site (`restore --follow`) serve in the place of the first site, or as a drill",
+    .params = params,
+    .usage = "--from URL [--force] [--as-is] | --drill [--as-is]",
+    .run = cluster_promote_run,
+};

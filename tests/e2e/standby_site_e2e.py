@@ -1,0 +1,358 @@
+#!/usr/bin/env python3
+"""A standby site. `Page` runs the commands of deploy/docs/operating/standby-site.md in its order."""
+# Covers: storage/backup/** storage/apply/failover deploy/admin/backup deploy/admin/ctl/cmd
+
+import json
+import pathlib
+import re
+import secrets
+import shlex
+import shutil
+import smtplib
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+
+import case
+import health
+import mail
+import mbsync
+import pillarbox
+import s3_mock
+from backup_case import inbox
+from queue_case import eventually
+from remote import Remote
+from wire import Imap, ManageSieve, Smtp
+
+PAGE = pathlib.Path(pillarbox.ROOT, "deploy/docs/operating/standby-site.md")
+PAGE_URL = "https://s3.example.net/mail-backups/prod"
+
+
+def address(user):
+    return f"{user}@{pillarbox.DOMAIN}"
+
+
+def subjects_of(messages):
+    return sorted(re.search(rb"(?m)^Subject: (\S+)", m)[1].decode() for m in messages)
+
+
+class Site(pillarbox.Server):
+    def says(self, *words, status=0):
+        r = self.ctl(*words, check=False)
+        assert r.returncode == status, f"{words}: {r.returncode}\n{r.stdout}{r.stderr}"
+        return r.stdout + r.stderr
+
+    def imap(self, user):
+        c = Imap(self.ports["imap"])
+        c.login(address(user), "pw-" + user)
+        return c
+
+    def deliver(self, subject, *users, size=600):
+        with smtplib.LMTP("127.0.0.1", self.ports["lmtp"], local_hostname="client.example.test") as c:
+            for user in users:
+                c.sendmail("sender@example.test", [address(user)], f"Subject: {subject}\r\n\r\n".encode() + mail.dense(1, size))
+
+    def submit(self, subject, *recipients, options=()):
+        with smtplib.SMTP("127.0.0.1", self.ports["submission"], local_hostname="client.example.test") as c:
+            c.login(address("alice"), "pw-alice")
+            c.sendmail(address("alice"), recipients, f"From: {address('alice')}\r\nSubject: {subject}\r\n\r\nHello.\r\n", options)
+
+    def subjects(self, user, box="INBOX"):
+        return subjects_of(inbox(self, user, box))
+
+    def status(self, item, box="INBOX"):
+        with self.imap("alice") as c:
+            return int(re.search(rb"(\d+)\)", c.must(f"STATUS {box} ({item})")[0])[1])
+
+    def queue(self):
+        return {to: parcel["state"] for parcel in json.loads(self.ctl("queue", "list", "--json").stdout) for to in parcel["to"]}
+
+    def gauge(self, name):
+        return int(re.search(rf"(?m)^pillarbox_{name} (\S+)", self.get("/metrics")[1])[1])
+
+    def rcpt_code(self):
+        with Smtp.greeted(self.ports["smtp"]) as c:
+            c.ask("MAIL FROM:<>")
+            return c.ask(f"RCPT TO:<{address('nobody')}>")[0]
+
+
+class SitesCase(unittest.TestCase):
+    def setUp(self):
+        self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="pb-"))
+        self.addCleanup(shutil.rmtree, self.scratch)
+        self.s3, self.remote = s3_mock.Mock(), Remote()
+        self.addCleanup(self.s3.close)
+        self.addCleanup(self.remote.close)
+        self.url = self.s3.url("prod")
+        self.key = self.scratch / "key"
+        self.key.write_text(secrets.token_hex(32) + "\n")
+        self.credentials = self.s3.credentials(str(self.scratch / "credentials"))
+        unreachable = Remote()
+        self.first = self.site(2, unreachable.settings())
+        unreachable.close()
+        self.first.add_domain()
+        for user in ("alice", "bob"):
+            self.first.add_user(user)
+        self.first.deliver("saved", "alice", "bob")
+
+    def site(self, shards=1, settings=None):
+        site = Site({"backup.key_file": self.key, "backup.credentials_file": self.credentials, "storage.shards": shards,
+                     "storage.sole_log": "64 MiB", **case.NO_WARNINGS, **self.remote.settings(), **(settings or {})}, split=False).start()
+        self.addCleanup(site.stop)
+        return site
+
+    def rotate(self, *options):
+        return self.first.says("backup", "rotate", self.url, *options)
+
+    def follow(self, site, *options, status=0):
+        return site.says("restore", "--from", self.url, "--follow", "--once", *options, status=status)
+
+    def standby_site(self):
+        site = self.site()
+        self.follow(site)
+        return site
+
+    def promote(self, site, *options, status=0):
+        return site.says("cluster", "promote", "--from", self.url, *options, status=status)
+
+    def background(self, site, *words):
+        ctl = subprocess.Popen([site.program, "ctl", "--data", site.data, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                               preexec_fn=pillarbox.die_with_parent)
+        self.addCleanup(lambda: (ctl.kill(), ctl.wait(), ctl.stdout.close()))
+        return ctl
+
+    def assert_sound(self, site):
+        site.kill9()
+        status, said = site.check()
+        self.assertEqual(status, 0, said)
+
+
+class Page(SitesCase):
+    def page(self, verb):
+        """The page's next command."""
+        line = self.commands.pop(0)
+        self.assertRegex(line, "^" + verb)
+        return shlex.split(re.sub(r"( /mnt/old/\S+)+", " " + self.first.data, line.replace(PAGE_URL, self.url).replace("--nodes 3", "--nodes 1")))
+
+    def device(self, site):
+        return subjects_of(mbsync.sync(str(self.scratch / "device"), site.ports["imap"], address("alice"), "pw-alice"))
+
+    def it_follows(self):
+        self.first.says(*self.page("backup rotate"))
+        self.second = self.site()
+        self.follower = self.background(self.second, *self.page("restore"))
+        self.assertIn("has the mail up to", self.follower.stdout.readline())
+        health.finds(self.second, "standby_site", "behind")
+        self.assertRegex(self.second.says(*self.page("health")), r"standby site, and it is \d+ s\w* behind")
+        eventually(lambda: 0 <= self.second.gauge("standby_site_lag_seconds") < self.second.gauge("standby_site_lag_max_seconds"), "the lag")
+        self.assertEqual(self.second.rcpt_code(), 451)
+        self.assertIn("is a standby site", self.second.says("backup", "rotate", self.url, status=1))
+
+    def it_follows_new_shards_and_chains(self):
+        self.first.ctl("shard", "add", "1")
+        self.first.ctl("account", "move", address("alice"), "--to-shard", "3")
+        self.first.add_user("carol")
+        self.first.deliver("large", "alice", size=400000)
+        self.rotate("--full-every", "0")
+        self.since_new_chain = len(self.s3.log)
+        self.first.submit("inherited", "inherited@remote.test")
+        self.first.submit("due-at-both", address("carol"), options=["HOLDFOR=4"])
+        self.rotate()
+
+    def the_first_site_is_lost(self):
+        first = self.first
+        first.add_user("dave")
+        first.deliver("late", "alice", "dave", size=300000)
+        first.submit("late", "late@remote.test")
+        first.submit("scheduled", address("carol"), options=["HOLDFOR=3600"])
+        first.ctl("user", "quota", address("bob"), "1")
+        first.submit("waiting", address("bob"), address("carol"))
+        eventually(lambda: first.subjects("carol") == ["due-at-both", "waiting"], "the scheduled message")
+        self.assertEqual((first.subjects("bob"), self.device(first)), (["saved"], ["large", "late", "saved"]))
+        with first.imap("alice") as c:
+            c.must("CREATE New")
+            c.append("New", b"Subject: filed\r\n\r\nHello.\r\n", "(\\Seen $Work) ")
+        self.given = {item: first.status(item) for item in ("UIDNEXT", "HIGHESTMODSEQ")}
+        first.kill9()
+
+    def it_is_promoted(self):
+        second = self.second
+        self.assertRegex(second.says(*self.page("cluster promote"), "--force"), r"has the mail up to 20.*UTC\n.*inherited queue: 1\.")
+        self.assertRegex(self.follower.communicate(timeout=60)[0], r"^(.*has the mail.*\n)*.*follows no more\n$")
+        newest = max(key.split("/")[1] for key in self.s3.objects if "/data/" in key)
+        self.assertEqual([r.key for r in self.s3.log[self.since_new_chain:] if re.search(newest + r".*/0000[012]-.*base", r.key)], [])
+        for item, given in self.given.items():
+            self.assertGreater(second.status(item), given + 1000000)
+        second.deliver("new", "alice")
+        self.assertEqual(self.device(second), ["large", "new", "saved"])
+        second.submit("new", "new@remote.test")
+        eventually(lambda: second.queue() == {"inherited@remote.test": "held"}, "new mail leaves")
+        self.assertIn("full backup", second.says(*self.page("backup rotate")))
+        self.assertIn("old site", second.says(*self.page("queue list")))
+        second.says(*self.page("queue release"))
+        eventually(lambda: second.queue() == {}, "the inherited mail leaves")
+
+    def the_old_site_closes(self):
+        objects = dict(self.s3.objects)
+        self.first.restart()
+        self.assertIn("replaced", self.first.says("backup", "rotate", self.url, status=1))
+        self.assertEqual((self.first.rcpt_code(), self.s3.objects == objects), (451, True))
+        health.finds(self.first, "site_replaced")
+        self.first.kill9()
+
+    def late_mail_comes_once(self):
+        second, command = self.second, self.page("cluster late-mail")
+        second.add_user("erin")
+        second.add_user("dave")
+        with ManageSieve(second.ports["managesieve"]) as c:
+            c.login(address("alice"), "pw-alice")
+            c.install("discard;")
+        said = second.says(*command, status=1)
+        self.assertRegex(said, r"account 4\tdave@\S+\t1 left\t.*\n3 of 3 shards read: 4 stored, 1 held in the queue, 1 scheduled, 0 already there, 1 left")
+        self.assertEqual([second.subjects(user) for user in ("bob", "carol", "dave", "erin")], [["saved", "waiting"], ["due-at-both", "waiting"], [], []])
+        self.assertEqual((second.queue()["late@remote.test"], len(second.queue())), ("held", 2))
+        with second.imap("alice") as c:
+            c.must("SELECT New")
+            self.assertRegex(c.must("FETCH 1 FLAGS")[0], rb"\\Seen.*\$Work")
+            c.must("STORE 1 +FLAGS (\\Deleted)")
+            c.must("EXPUNGE")
+        second.ctl("account", "move", address("alice"), "--to-shard", "1")
+        self.assertIn("0 stored, 0 held in the queue, 0 scheduled, 6 already there", second.says(*command, status=1))
+        second.says(*self.page("cluster late-mail"))
+        self.assertEqual((second.subjects("dave"), second.subjects("alice")), (["late"], ["large", "late", "new", "saved"]))
+
+    def the_way_back_has_a_drill(self):
+        self.second.says("backup", "rotate", self.url)
+        third = self.site(3)
+        self.follow(third, "--lag-max", "1s")
+        health.finds(third, "standby_site_lags")
+        requests = len(self.s3.log)
+        third.says(*self.page("cluster promote --drill"))
+        self.assertEqual((third.subjects("dave"), len(self.s3.log)), (["late"], requests))
+        third.submit("drill", "drill@remote.test")
+        health.finds(third, "drill")
+        for words in (["queue", "start"], ["backup", "rotate", self.url], ["cluster", "promote", "--from", self.url]):
+            self.assertIn("drill", third.says(*words, status=1))
+        self.assertIn("drill@remote.test", third.queue())
+
+    def test_the_page_leads_through_a_failover(self):
+        self.commands = re.findall(r"(?m)^ +pillarbox ctl (.*)", PAGE.read_text())
+        for step in (self.it_follows, self.it_follows_new_shards_and_chains, self.the_first_site_is_lost, self.it_is_promoted,
+                     self.the_old_site_closes, self.late_mail_comes_once, self.the_way_back_has_a_drill):
+            step()
+        self.assertEqual(self.commands, [])
+        self.assert_sound(self.second)
+
+
+class Mishaps(SitesCase):
+    def test_a_promotion_waits_for_the_backups_to_stop(self):
+        self.rotate()
+        second = self.standby_site()
+        self.assertIn("backups still arrive", self.promote(second, status=1))
+        for _ in range(4):
+            self.rotate()
+        promotion = self.background(second, "cluster", "promote", "--from", self.url)
+        eventually(lambda: self.rotate() and promotion.poll(), "the refusal")
+        self.assertIn("backups still arrive", promotion.stdout.read())
+        self.assertIn("is promoted", self.promote(second))
+        self.assertIn("is promoted", self.promote(second))
+
+    def test_a_second_promotion_takes_higher_numbers_and_replaces_the_first(self):
+        self.rotate()
+        second = self.standby_site()
+        third = self.standby_site()
+        self.promote(second, "--force")
+        second.add_user("carol")
+        second.deliver("second", "alice", "carol")
+        self.assertIn("promoted already", self.promote(third, status=1))
+        self.promote(third, "--force")
+        third.add_user("dave")
+        for site in (third, second):
+            with site.imap("alice") as c:
+                c.must("CREATE New")
+        for item, box in (("UIDNEXT", "INBOX"), ("HIGHESTMODSEQ", "INBOX"), ("UIDVALIDITY", "New")):
+            self.assertGreater(third.status(item, box), second.status(item, box) + 100000)
+        self.assertIn("replaced", second.says("backup", "rotate", self.url, status=1))
+        self.assertIn("replaced", second.says("restore", "--from", self.url, "--afresh", status=1))
+        second.kill9()
+        self.assertIn("carol", third.says("cluster", "late-mail", second.data, status=1))
+        self.assertEqual((third.subjects("alice"), third.subjects("dave")), (["saved", "second"], []))
+        self.assertIn("was not promoted in the place", self.first.says("cluster", "late-mail", second.data, status=1))
+
+    def test_a_record_without_the_key_closes_nobody(self):
+        self.rotate()
+        cluster = json.loads(self.first.ctl("cluster", "status", "--json").stdout)["cluster"]
+        self.s3.objects[f"prod/promotions/0001-{'1' * 32}-{cluster}"] = b"x" * 100
+        self.assertIn("promotions/0001", self.first.says("backup", "rotate", self.url, status=1))
+        self.first.deliver("still", "alice")
+
+    def test_a_site_is_promoted_as_it_is_when_the_bucket_is_damaged(self):
+        self.rotate()
+        second, known = self.standby_site(), set(self.s3.objects)
+        self.first.deliver("damaged", "alice")
+        self.rotate()
+        for key in set(self.s3.objects) - known:
+            if "/data/" in key:
+                self.s3.objects[key] = self.s3.objects[key][::-1]
+        self.assertIn("--as-is", self.promote(second, "--force", status=1))
+        self.assertFalse([key for key in self.s3.objects if "promotions" in key])
+        self.assertIn("part of a run", self.promote(second, "--force", "--as-is"))
+        self.first.kill9()
+        second.says("cluster", "late-mail", self.first.data)
+        self.assertEqual(second.subjects("alice"), ["damaged", "saved"])
+        self.assert_sound(second)
+
+    def test_increments_go_on_during_a_full_backup_and_keys_may_change(self):
+        self.rotate()
+        second, go_on = self.site(), threading.Event()
+        self.addCleanup(go_on.set)
+        follower = self.background(second, "restore", "--from", self.url, "--follow")
+        follower.stdout.readline()
+        self.key.write_text(secrets.token_hex(32) + "\n" + self.key.read_text())
+        self.s3.before = lambda method, key: method == "PUT" and ".base" in key and go_on.wait(60)
+        self.first.deliver("meanwhile", "alice")
+        full = self.background(self.first, "backup", "rotate", self.url, "--full-every", "0")
+        self.assertIn("has the mail up to", follower.stdout.readline())
+        self.assertIsNone(full.poll())
+        self.promote(second, "--force")
+        self.assertEqual(second.subjects("alice"), ["meanwhile", "saved"])
+        go_on.set()
+        self.assertIn("replaced", full.communicate(timeout=60)[0])
+        self.assertEqual(self.first.rcpt_code(), 451)
+
+    def test_a_first_site_that_went_back_to_older_disks_is_loaded_again(self):
+        self.rotate()
+        self.first.kill9()
+        shutil.copytree(self.first.data, self.scratch / "older", ignore=shutil.ignore_patterns("*.sock"))
+        self.first.restart().deliver("undone", "alice")
+        self.rotate()
+        second = self.standby_site()
+        self.first.kill9()
+        shutil.rmtree(self.first.data)
+        shutil.copytree(self.scratch / "older", self.first.data)
+        self.first.restart().deliver("instead", "alice", "alice")
+        self.rotate("--full-every", "0")
+        self.rotate()
+        self.assertIn("is loaded again", self.promote(second, "--force"))
+        self.assertEqual(second.subjects("alice"), ["instead", "instead", "saved"])
+
+    def test_another_cluster_is_followed_only_afresh(self):
+        self.rotate()
+        self.assertIn("begins as a new cluster", self.follow(self.first, status=1))
+        second = self.standby_site()
+        time.sleep(1)
+        self.first = self.site()
+        self.first.add_domain()
+        self.first.add_user("carol")
+        self.rotate()
+        self.assertIn("--afresh", self.follow(second, status=1))
+        self.follow(second, "--afresh")
+        self.promote(second, "--force")
+        self.assertEqual((second.subjects("carol"), "alice" in second.says("user", "list")), ([], False))
+        self.assert_sound(second)
+
+
+if __name__ == "__main__":
+    case.main()
