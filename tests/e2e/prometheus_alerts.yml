@@ -105,6 +105,66 @@ tests:
       - {eval_time: 119m, exp_samples: [], expr: *firing}
       - {eval_time: 120m, exp_samples: [{labels: '{alertname="PillarboxBackupMissing"}', value: 1}], expr: *firing}
 
+  - name: a standby site loads and later lags, and not for one node that is behind or in an ordinary cluster
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_standby_site_lag_seconds{job="pillarbox", instance="a"}', values: -1x3 60x7 400x3}
+      - {series: 'pillarbox_standby_site_lag_seconds{job="pillarbox", instance="b"}', values: -1x7 900x7}
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox", instance="a"}', values: 300x15}
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox", instance="b"}', values: 300x15}
+      - {series: 'pillarbox_standby_site_lag_seconds{job="pillarbox-2", instance="c"}', values: 0x15}
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox-2", instance="c"}', values: 0x15}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxStandbySiteLags"}', value: 1}], expr: *firing}
+      - {eval_time: 7m, exp_samples: [], expr: *firing}
+      - {eval_time: 13m, exp_samples: [], expr: *firing}
+      - {eval_time: 14m, exp_samples: [{labels: '{alertname="PillarboxStandbySiteLags"}', value: 1}], expr: *firing}
+
+  - name: a standby site needs no backup until it is promoted
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox", instance="a"}', values: 300x129 0x10}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 1x140}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 60x140}
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox-2", instance="c"}', values: 300x140}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox-2", instance="c"}', values: 0x140}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox-2", instance="c"}', values: 60x140}
+    promql_expr_test:
+      - {eval_time: 129m, exp_samples: [], expr: *firing}
+      - {eval_time: 135m, exp_samples: [{labels: '{alertname="PillarboxBackupOld"}', value: 1}], expr: *firing}
+
+  - name: a drill has no backups and a stopped queue
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_cluster_drill{job="pillarbox", instance="a"}', values: 1x40}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 1x40}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 60x40}
+      - {series: 'pillarbox_queue_stopped_shards{job="pillarbox", instance="a"}', values: 4x40}
+      - {series: 'pillarbox_queue_messages{job="pillarbox", instance="a"}', values: 2000x40}
+    promql_expr_test:
+      - {eval_time: 40m, exp_samples: [], expr: *firing}
+
+  - name: a site is replaced, once for the cluster
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_cluster_replaced{job="pillarbox", instance="a"}', values: 0 1x10}
+      - {series: 'pillarbox_cluster_replaced{job="pillarbox", instance="b"}', values: 0 1x10}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 1x11}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 60x11}
+    promql_expr_test:
+      - {eval_time: 0m, exp_samples: [], expr: *firing}
+      - {eval_time: 10m, exp_samples: [{labels: '{alertname="PillarboxSiteReplaced"}', value: 1}], expr: *firing}
+
+  - name: a standby site may lack the certificates of ACME, but no others
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_standby_site_lag_max_seconds{job="pillarbox", instance="a"}', values: 300x10}
+      - {series: 'pillarbox_tls_certificate_missing{job="pillarbox", instance="b", reason="acme"}', values: 1x10}
+      - {series: 'pillarbox_tls_certificate_missing{job="pillarbox", instance="c", reason="unconfigured"}', values: 1x10}
+    promql_expr_test:
+      - {eval_time: 10m, exp_samples: [{labels: '{alertname="PillarboxCertificateMissing", instance="c"}', value: 1}], expr: *firing}
+
   - name: a node ails
     interval: 1m
     input_series:

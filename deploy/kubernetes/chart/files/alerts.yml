@@ -200,12 +200,14 @@ groups:
           summary: "{{ $labels.instance }} cannot ask for its StatefulSet's scale"
           description: It would not drain if it were scaled away. Look for kubernetes.silent in its log.
 
+  # A standby site, a site in a drill and a replaced site take no backups.
   - name: pillarbox-backup
     rules:
       - alert: PillarboxBackupOld
         expr: |
           time() - (max without (instance) (pillarbox_backup_last_success_timestamp_seconds) > 0)
             > (max without (instance) (pillarbox_backup_age_max_seconds) > 0)
+            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -216,11 +218,33 @@ groups:
         expr: |
           max without (instance) (pillarbox_backup_last_success_timestamp_seconds) == 0
             and max without (instance) (pillarbox_backup_age_max_seconds) > 0
+            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1)
         for: 2h
         labels: {severity: warning}
         annotations:
           summary: Backups are expected, and none has ever succeeded
           description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+
+  - name: pillarbox-standby-site
+    rules:
+      # The node with the least lag counts, since another may be behind its own cluster. -1: the first load is not complete.
+      - alert: PillarboxStandbySiteLags
+        expr: |
+          min without (instance) (pillarbox_standby_site_lag_seconds >= 0 and pillarbox_standby_site_lag_max_seconds > 0)
+            > max without (instance) (pillarbox_standby_site_lag_max_seconds)
+            or max without (instance) (pillarbox_standby_site_lag_seconds and pillarbox_standby_site_lag_max_seconds > 0) == -1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby site {{ if lt $value 0.0 }}has not completed its first load{{ else }}is {{ $value | humanizeDuration }} behind{{ end }}"
+          description: Look at the output of `pillarbox ctl restore --follow` here, and of `pillarbox ctl backup rotate` on the first site.
+
+      - alert: PillarboxSiteReplaced
+        expr: max without (instance) (pillarbox_cluster_replaced) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: A standby site was promoted in place of this site, which serves nobody
+          description: Point DNS at the new site. Stop these nodes, and pass their late mail on with `pillarbox ctl cluster late-mail`.
 
   - name: pillarbox-disk
     rules:
@@ -319,8 +343,11 @@ groups:
           summary: "The certificate {{ $labels.name }}{{ $labels.key }} of {{ $labels.instance }} is not valid yet"
           description: Check the machine's clock. If that is right, use a certificate and a chain that are valid today.
 
+      # A standby site cannot read the certificates of ACME until it is promoted.
       - alert: PillarboxCertificateMissing
-        expr: max without (reason) (pillarbox_tls_certificate_missing) == 1
+        expr: |
+          max without (reason) (pillarbox_tls_certificate_missing
+            unless (pillarbox_tls_certificate_missing{reason!="unconfigured"} and on (job) pillarbox_standby_site_lag_max_seconds > 0)) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -346,7 +373,7 @@ groups:
   - name: pillarbox-mail
     rules:
       - alert: PillarboxQueueLong
-        expr: sum without (instance) (pillarbox_queue_messages) > 1000
+        expr: sum without (instance) (pillarbox_queue_messages) > 1000 unless on (job) pillarbox_cluster_drill == 1
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -362,7 +389,7 @@ groups:
           description: Start a relay, or look at relay.enabled.
 
       - alert: PillarboxQueueStopped
-        expr: sum without (instance) (pillarbox_queue_stopped_shards) > 0
+        expr: sum without (instance) (pillarbox_queue_stopped_shards) > 0 unless on (job) pillarbox_cluster_drill == 1
         for: 30m
         labels: {severity: critical}
         annotations:
