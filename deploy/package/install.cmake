@@ -64,6 +64,8 @@ filled(text pillarbox-backup.service.in)
 put("${prefix}/lib/systemd/system/pillarbox-backup.service" "${text}")
 filled(text pillarbox-backup.timer)
 put("${prefix}/lib/systemd/system/pillarbox-backup.timer" "${text}")
+filled(text pillarbox-standby-site.service.in)
+put("${prefix}/lib/systemd/system/pillarbox-standby-site.service" "${text}")
 # A storage node for each disk: each has a configuration and a state directory of its own.
 string(REGEX REPLACE "pillarbox\\.yaml$" "disk-%i.yaml" config "${config}")
 set(state pillarbox-%i)

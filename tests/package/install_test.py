@@ -38,6 +38,8 @@ class Install(Case):
         backup = text(self.folder + "/lib/systemd/system/pillarbox-backup.service")
         self.assertIn(f'ExecStart="{program}" ctl --config "{config}" backup rotate ${{BACKUP_TO}} ', backup)
         self.assertIn(f"EnvironmentFile=-{self.folder}/etc/pillarbox/backup.env\n", backup)
+        follower = text(self.folder + "/lib/systemd/system/pillarbox-standby-site.service")
+        self.assertIn(f'ExecStart="{program}" ctl --config "{config}" restore --from ${{STANDBY_SITE_FROM}} --follow ', follower)
         page = self.folder + "/share/man/man8/pillarbox.8.gz"
         self.assertEqual(text(page), output(program, "manual", "pillarbox.8"))
         self.assertEqual(os.stat(page).st_mode & 0o777, 0o644)

@@ -216,6 +216,26 @@ class Backup(Case):
         self.sh("apt-get purge pillarbox")
         self.assertEqual(self.sh(f"test ! -e {BACKUP_ENV}; test -d /backup/2*; find /etc/systemd -name 'pillarbox*'"), "")
 
+    def test_the_timer_can_run_every_minute(self):
+        self.sh(block(INSTALL, "minutely"))
+        self.assertEqual(re.findall(r"OnCalendar=(.*?) ;", self.unit("TimersCalendar", TIMER)), ["*-*-* *:*:00"])
+        self.assertEqual((self.unit("AccuracyUSec", TIMER), self.unit("RandomizedDelayUSec", TIMER)), ("1s", "0"))
+
+    def test_a_standby_site_follows_only_once_enabled_and_restarts_after_a_failure(self):
+        unit = "pillarbox-standby-site"
+        self.sh("dpkg --install build/package/*.deb")
+        self.assertEqual((self.unit("UnitFileState", unit), self.unit("ActiveState", unit)), ("disabled", "inactive"))
+        self.assertEqual(self.sh(f"systemd-analyze verify {unit}.service"), "")
+        self.sh(f"systemd-analyze security --threshold 25 {unit}")
+        self.assertIn("Set STANDBY_SITE_FROM", self.sh(f"systemctl start {unit}; journalctl --sync; journalctl --identifier {unit}"))
+        self.assertEqual(self.unit("ActiveState", unit), "inactive")
+        self.sh(block(INSTALL, "STANDBY_SITE_FROM").replace("s3.example.test", "127.0.0.1:9000"))
+        wait_for("it fails without a key, and is to restart", lambda: self.unit("SubState", unit) == "auto-restart")
+        self.assertEqual(self.unit("ExecMainStatus", unit), "1")
+        self.sh("apt-get purge pillarbox")
+        self.assertNotIn(self.unit("ActiveState", unit), ("active", "activating"))
+        self.assertEqual(self.sh("find /etc/systemd -name 'pillarbox*'"), "")
+
     def test_a_storage_node_is_backed_up_with_a_key_that_it_cannot_read(self):
         self.sh(block("deploy/docs/operating/backup.md", "openssl rand"))
         self.sh(f"echo 'backup.key_file: /etc/pillarbox/backup.key' >>{CONFIG}")
