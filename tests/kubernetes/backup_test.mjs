@@ -1,4 +1,4 @@
-// Where the chart's CronJob and restore Job find backups and their key. An argument chooses the tests that have it in their name.
+// Where the chart's CronJob, restore Job and standby site find backups and their key. An argument chooses the tests that have it in their name.
 // Covers: deploy/kubernetes/chart/**
 
 import assert from 'node:assert/strict';
@@ -6,6 +6,7 @@ import path from 'node:path';
 import { component, environmentOf, kind, pod, selects } from './documents.mjs';
 import { chart, checked, cluster, ONLINE, refused, rendered, runTests, volume } from './helm.mjs';
 import { from, released, reusing } from './released.mjs';
+import { rules } from './rules.mjs';
 import { modules } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
 
@@ -14,6 +15,8 @@ const bucket = { url: 'https://s3.example.test:9000/backups/mail', secretName: '
 const BUCKET = { ...KEY, bucket };
 const both = (backup, restore) => ({ backup: { enabled: true, ...backup }, restore: { enabled: true, ...restore } });
 const jobs = (set) => [component(set, 'backup'), component(set, 'restore')];
+const standbySite = (own, more) => ({ backup: { enabled: true, ...BUCKET }, standbySite: { enabled: true, ...own }, image: { tag: '1.0' }, ...more });
+const sitePods = (set) => [component(set, 'standby-site'), component(set, 'promote')];
 const main = (doc) => pod(doc).containers[0];
 const claims = (set) => kind(set, 'PersistentVolumeClaim');
 const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
@@ -33,6 +36,10 @@ const IN_CLAIM = ['pillarbox-backup', 'my-key/key'];
 const IN_BUCKET = [bucket.url, 'my-key/key', 'my-bucket/credentials'];
 
 const CANNOT_WORK = [
+  [standbySite({}, { backup: KEY }), /standbySite.enabled needs backup.bucket.url/],
+  [standbySite({}, { backup: { bucket } }), /needs backup.keySecretName/],
+  [standbySite({}, { restore: { enabled: true } }), /exclude each other/],
+  ...['soon', '0s'].map((lagMax) => [standbySite({ lagMax }), /lagMax/]),
   [both({ bucket }), /backup.bucket.url needs backup.keySecretName/],
   [both({}, { bucket }), /restore.bucket.url needs backup.keySecretName/],
   [both({ ...KEY, bucket: { url: bucket.url } }), /needs backup.bucket.secretName/],
@@ -88,6 +95,44 @@ await runTests({
     assert.deepEqual(main(job).args.slice(3), ['restore', '--account', 'alice@example.test', '--from', bucket.url, '--prefix', '']);
     assert.ok(volume(job, main(job).volumeMounts.find((m) => m.mountPath === '/var/tmp').name).emptyDir);
     assert.deepEqual(typedErrors(modules, set.entries.filter((e) => jobs(set).includes(e.doc))), []);
+  },
+
+  async 'a standby site follows the bucket and takes no backup, also by --reuse-values'() {
+    const set = await rendered(standbySite());
+    checked(set, [rules.policies, rules.draining]); // the pod for the promotion serves nothing
+    const [job] = sitePods(set);
+    assert.deepEqual(main(job).args.slice(3), ['restore', '--from', bucket.url, '--follow', '--nodes', '3', '--lag-max', '5min']);
+    assert.deepEqual([place(job), kind(set, 'CronJob'), claims(set)], [IN_BUCKET, [], []]);
+    assert.deepEqual([pod(job).restartPolicy, job.spec.backoffLimit, job.spec.activeDeadlineSeconds], ['OnFailure', 2 ** 31 - 1, undefined]);
+    const policies = (doc) => kind(set, 'NetworkPolicy').filter((p) => selects(p.spec.podSelector.matchLabels, doc));
+    const admitted = policies(component(set, 'storage'))[0].spec.ingress[0].from[0].podSelector.matchLabels;
+    assert.ok(sitePods(set).every((d) => selects(admitted, d) && policies(d).length === 0));
+    assert.deepEqual(typedErrors(modules, set.entries.filter((e) => sitePods(set).includes(e.doc))), []);
+    assert.deepEqual(sitePods(await from(reusing, standbySite())), sitePods(set));
+  },
+
+  async 'a standby site is promoted from a pod that stays, and may write'() {
+    const [job, promote] = sitePods(await rendered(standbySite({ readSecretName: 'reader' })));
+    assert.deepEqual([job, promote].map((d) => volume(d, 'bucket').secret.secretName), ['reader', 'my-bucket']);
+    assert.deepEqual([promote.kind, main(promote).env, main(promote).volumeMounts], ['Deployment', main(job).env, main(job).volumeMounts]);
+  },
+
+  async 'a standby site gets another Job for another pod, and no extra container keeps it from ending'() {
+    const all = [];
+    for (const values of [standbySite({}, { extraContainers: [{ name: 'agent', image: 'agent:1' }] }), standbySite(),
+      standbySite({ lagMax: '1h' }), standbySite({}, { image: { tag: '1.1' } })]) all.push(component(await rendered(values), 'standby-site'));
+    assert.equal(new Set(all.map((j) => j.metadata.name)).size, all.length);
+    assert.deepEqual([pod(all[0]).containers.length, pod(all[0]).initContainers[0].restartPolicy], [1, 'Always']);
+  },
+
+  async 'a standby site becomes a site with backups, and not the reverse'() {
+    cluster.docs = (await rendered(standbySite())).entries.map((e) => e.doc);
+    const before = await upgraded(standbySite());
+    const after = await upgraded(standbySite({ enabled: false }));
+    assert.deepEqual([sitePods(after), place(component(after, 'backup'))], [[undefined, undefined], IN_BUCKET]);
+    assert.deepEqual(component(after, 'storage').spec, component(before, 'storage').spec);
+    cluster.docs = after.entries.map((e) => e.doc);
+    await refused(upgraded(standbySite()), /would end this release's backups/);
   },
 
   async 'values that cannot work are refused'() {

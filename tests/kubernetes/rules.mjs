@@ -172,7 +172,7 @@ function nodes(set) {
   is(doc, 'cluster.host', 'host-1');
   for (const port of ['rpc', 'events', 'peer']) is(doc, `cluster.${port}_address`, `${host(0)}:${NUMBERS[port]}`);
   for (const d of ['frontend', 'relay']) is(component(set, d), 'frontend.storage', seeds);
-  want(lines, kind(set, 'Job').every((j) => j === component(set, 'restore')), 'a Job, which the next apply cannot change');
+  want(lines, kind(set, 'Job').every((j) => ['restore', 'standby-site'].some((c) => j === component(set, c))), 'a Job, which the next apply cannot change');
   const service = kind(set, 'Service').find((s) => s.metadata.name === doc.spec.serviceName);
   want(lines, service?.spec.clusterIP === 'None' && service.spec.publishNotReadyAddresses === true,
     `Service/${doc.spec.serviceName}: headless, with pods that are not ready`);

@@ -349,6 +349,15 @@ restore:
     limits:
       memory: 4Gi
 
+# This cluster, which must be empty, follows another site's backups in backup.bucket, and serves nobody until it is promoted.
+# There is no backup CronJob meanwhile. The two pods take the resources and the pod settings of `restore`.
+standbySite:
+  enabled: false
+  # An alert fires when this site is further behind.
+  lagMax: 5min
+  # A Secret with read-only credentials for the follower. Empty: backup.bucket.secretName, which a promotion uses in any case.
+  readSecretName: ""
+
 # A pod that only waits for `kubectl exec`, to run `ctl` with volumes of your own.
 tools:
   enabled: false

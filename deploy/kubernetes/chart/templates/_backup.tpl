@@ -1,4 +1,4 @@
-{{/* What the CronJob that backs up and the Job that restores share. */}}
+{{/* What the CronJob that backs up, the Job that restores and the pods of a standby site share. */}}
 
 {{- define "pillarbox.backupClaim" -}}
 {{- .Values.backup.existingClaim | default (printf "%s-backup" (include "pillarbox.name" .)) -}}

@@ -199,6 +199,17 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{- define "pillarbox.checkStandbySite" -}}
+{{- if not (.Values.backup.bucket).url -}}
+  {{- fail "standbySite.enabled needs backup.bucket.url, the bucket into which the first site backs up." -}}
+{{- else if .Values.restore.enabled -}}
+  {{- fail "standbySite.enabled and restore.enabled exclude each other. A standby site loads the backup by itself. After a promotion, set standbySite.enabled=false." -}}
+{{- else if lookup "batch/v1" "CronJob" .Release.Namespace (print (include "pillarbox.name" .) "-backup") -}}
+  {{- fail "standbySite.enabled would end this release's backups. A standby site begins empty: install it as a new release, with new volumes." -}}
+{{- end -}}
+{{- include "pillarbox.checkSecret" (list . "standbySite.readSecretName" .Values.standbySite.readSecretName "credentials") -}}
+{{- end }}
+
 {{/* A forbidden `lookup` fails. So the class is read only if other values need rights beyond the namespace too. */}}
 {{- define "pillarbox.checkBackupClaim" -}}
 {{- $readsClass := or (.Values.rbac).readNodes (eq .Values.storage.spreadByZone "auto") -}}

@@ -83,7 +83,7 @@ passes the text through pillarbox.withSettings. Helpers whose comment says "Chan
   {{- $own = set (omit $own "") "podSecurityContext" $ids -}}
 {{- end -}}
 {{- /* A Job ends when its containers have, so one that runs beside every pod has to be a sidecar there. */ -}}
-{{- if and $top.extraContainers (eq ($pod.spec.restartPolicy | default "") "Never") -}}
+{{- if and $top.extraContainers (has ($pod.spec.restartPolicy | default "") (list "Never" "OnFailure")) -}}
   {{- $sidecars := $top.extraInitContainers | default list -}}
   {{- range $top.extraContainers }}{{ $sidecars = append $sidecars (set (deepCopy .) "restartPolicy" "Always") }}{{ end -}}
   {{- $top = set (omit $top "extraContainers") "extraInitContainers" $sidecars -}}

@@ -1,5 +1,5 @@
 {{- define "pillarbox.backup" -}}
-{{- if .Values.backup.enabled -}}
+{{- if and .Values.backup.enabled (not (.Values.standbySite).enabled) -}}
 {{- $backup := .Values.backup -}}
 {{- $place := include "pillarbox.backupPlace" (list . "backup") | fromYaml -}}
 {{- if and $place.claim (not $backup.existingClaim) -}}
