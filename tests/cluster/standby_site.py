@@ -63,6 +63,7 @@ class Sites:
     def begin(self):
         self.ctl(self.first.data, "backup", "rotate", self.url)
         self.second.run(*self.second.first, "--replicas", "3")
+        self.second.ctl("domain", "remove", pillarbox.DOMAIN)
         began = time.monotonic()
         self.ctl(self.second.data(1), "restore", "--from", self.url, "--follow", "--once", "--nodes", "3")
         print(f"first load: {time.monotonic() - began:.0f} s", flush=True)

@@ -54,10 +54,13 @@ class Site(pillarbox.Server):
             for user in users:
                 c.sendmail("sender@example.test", [address(user)], f"Subject: {subject}\r\n\r\n".encode() + mail.dense(1, size))
 
-    def submit(self, subject, *recipients, options=()):
+    def submit(self, subject, *recipients, options=(), before_data=lambda: None):
         with smtplib.SMTP("127.0.0.1", self.ports["submission"], local_hostname="client.example.test") as c:
             c.login(address("alice"), "pw-alice")
-            c.sendmail(address("alice"), recipients, f"From: {address('alice')}\r\nSubject: {subject}\r\n\r\nHello.\r\n", options)
+            replies = [c.mail(address("alice"), options)] + [c.rcpt(to) for to in recipients]
+            before_data()
+            replies.append(c.data(f"From: {address('alice')}\r\nSubject: {subject}\r\n\r\nHello.\r\n"))
+            assert all(code == 250 for code, _ in replies), replies
 
     def subjects(self, user, box="INBOX"):
         return subjects_of(inbox(self, user, box))
@@ -167,8 +170,7 @@ class Page(SitesCase):
         first.deliver("late", "alice", "dave", size=300000)
         first.submit("late", "late@remote.test")
         first.submit("scheduled", address("carol"), options=["HOLDFOR=3600"])
-        first.ctl("user", "quota", address("bob"), "1")
-        first.submit("waiting", address("bob"), address("carol"))
+        first.submit("waiting", address("bob"), address("carol"), before_data=lambda: first.ctl("user", "quota", address("bob"), "1"))
         eventually(lambda: first.subjects("carol") == ["due-at-both", "waiting"], "the scheduled message")
         self.assertEqual((first.subjects("bob"), self.device(first)), (["saved"], ["large", "late", "saved"]))
         with first.imap("alice") as c:
