@@ -214,6 +214,7 @@ enum err restore_own_log(struct restore *r, uint64_t *io_entries)
         TRY(commit_some(r, bytes, 1));
         (*io_entries)++;
     }
+    TRY(restore_commit(r)); /* only what is recorded as applied may be trimmed */
     return own_log_drop(r);
 }
 
