@@ -1,5 +1,6 @@
 /* The late messages that are in no folder yet: those in a queue, and those in handoffs. */
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/apply/delivery/handoff_due.h"
 #include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
@@ -59,9 +60,8 @@ static enum err copies_give(const struct late_shard *s, const struct late_messag
 static bool parcel_is_unsent(Pb__QueueParcel *p)
 {
     if (p->action == PB__QUEUE_ACTION__ACTION_FAILED && p->n_rcpts > 0) {
-        char *at = strrchr(p->rcpts[0]->address, '@');
-        if (p->domain[0] == '\0' && at != NULL) {
-            p->domain = at + 1;
+        if (p->domain[0] == '\0') {
+            p->domain = (char *)(uintptr_t)mail_address_domain(p->rcpts[0]->address);
         }
         p->site = queue_site_of(slice_str(p->domain));
         return true;

@@ -5,7 +5,15 @@
 #include "storage/backup/failover/late.h"
 #include "storage/mailbox/cut.h"
 
-struct late_search;
+struct late_search {
+    const struct backup_connection *connection;
+    const struct late_config *cfg;
+    struct u128 ancestor; /* whose cuts count: the old site, or a cluster from which both sites were promoted */
+    struct buf matches;   /* struct match, in order */
+    struct buf inherited; /* digests, in order */
+    struct shard_id asked;
+    struct buf *why;
+};
 
 struct late_shard {
     struct late_search *search;
@@ -13,6 +21,20 @@ struct late_shard {
     struct store store;
     struct arena *arena; /* each walk resets it */
 };
+
+static inline bool late_is_wanted(const struct late_config *cfg, struct account_id a)
+{
+    return cfg->only.v == 0 || cfg->only.v == a.v;
+}
+
+/* --- late_match.c --- */
+
+/* Asks the new site for its cuts and what it has inherited. followed: the cluster that the old site has replaced, or
+ * zeros. ERR_INVAL: the sites have nothing to do with each other. */
+MUST_CHECK enum err late_matches_read(struct late_search *x, struct u128 followed);
+/* Without a cut all that the account has is late. */
+MUST_CHECK enum err late_cut_find(const struct late_shard *s, struct shard_id shard, struct account_id a,
+                                  struct cut *out);
 
 /* A message, once for all its items. */
 struct late_message {
@@ -26,6 +48,8 @@ MUST_CHECK enum err late_message_read(const struct late_shard *s, struct body_re
  * copies of this message. Nothing happens if the new site has inherited the message. */
 MUST_CHECK enum err late_item_give(const struct late_shard *s, const struct late_message *m, uint32_t number,
                                    struct late_item *item);
+
+/* --- the walks --- */
 
 /* The account's emails from cut->next_email on: those in its folders (late_folders.c), and those in its queue. */
 MUST_CHECK enum err late_folders_read(const struct late_shard *s, const struct cut *cut, const char *name);
