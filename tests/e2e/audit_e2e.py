@@ -221,6 +221,7 @@ WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they w
 NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines
 NEEDS_A_DEAD_RELAY = {"queue reclaim"}  # requeue_e2e.py looks for its line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
+NEEDS_A_STANDBY_SITE = {"cluster promote", "cluster late-mail"}  # standby_site_e2e.py looks for their lines
 
 DISABLE = 21  # proto/rpc/method.h
 
@@ -301,7 +302,8 @@ class Walk(Audited, QueueCase):
     def test_every_verb_is_accounted_for(self):
         known = verbs()
         walked = {verb_of(step.command.split(), known) for step in STEPS if step.lines}
-        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_THE_CONSOLE | NEEDS_A_DEAD_RELAY | NEEDS_AN_AUTHORITY, set(known))
+        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_THE_CONSOLE | NEEDS_A_DEAD_RELAY | NEEDS_AN_AUTHORITY | NEEDS_A_STANDBY_SITE,
+                         set(known))
         self.assertEqual(walked & CHANGES_NOTHING, set())
 
     def test_each_step_writes_its_lines_and_no_secret(self):

@@ -245,6 +245,7 @@ class Page(SitesCase):
                      self.the_old_site_closes, self.late_mail_comes_once, self.the_way_back_has_a_drill):
             step()
         self.assertEqual(self.commands, [])
+        self.second.await_log(r"audit\.done.*promote=yes[\s\S]*audit\.done.*late_mail_from=")
         self.assert_sound(self.second)
 
 

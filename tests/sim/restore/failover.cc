@@ -115,7 +115,8 @@ class FirstSite : public Source
             step_ms(1);
             for (uint32_t shard = 1; shard < options.shards; shard++) {
                 struct handoff_due due;
-                look(nodes[0].get(), shard, [&](const store *s) { found += handoff_due_find(s, 0, 0, &due) == OK; });
+                look(nodes[0].get(), shard,
+                     [&](const struct store *s) { found += handoff_due_find(s, 0, 0, &due) == OK; });
             }
         }
     }
@@ -397,7 +398,8 @@ void failover_run(uint64_t seed, Happened *happened)
     first.saved.bucket->faults = sim::Bucket::NOISY;
     ASSERT_EQ(first.saved.bucket->load(BACKUP_NOW, &first.saved.set, &why.b), OK) << why.str();
     const Offline offline(first.saved, BACKUP_NOW, true);
-    StandbySite site(seed, target_options(seed, o.shards + (seed % 3 == 0)), &first);
+    /* With the first site's seed it would draw request ids that the accounts remember. */
+    StandbySite site(~seed, target_options(seed, o.shards + (seed % 3 == 0)), &first);
     site.follow();
     ASSERT_FALSE(testing::Test::HasFailure());
     const uint32_t used = site.promote(seed % 2 == 1);
