@@ -69,7 +69,8 @@ class Sites:
         print(f"first load: {time.monotonic() - began:.0f} s", flush=True)
         self.ctl(self.first.data, "backup", "rotate", self.url)
         self.follow()
-        assert "has the mail" in self.follower.stdout.readline()
+        said = self.follower.stdout.readline()
+        assert "has the mail" in said, said
 
     def deliver(self, sender):
         began = time.monotonic()
