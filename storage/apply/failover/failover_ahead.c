@@ -44,7 +44,8 @@ static enum err handoffs_hold(struct queue_work *q, struct failover_walk *at)
     return OK;
 }
 
-/* A lease ends, since its relay is at the old site. The sender is not warned of a delay that there may not be. */
+/* A lease ends, since its relay is at the old site, and an order that has waited for its end is obeyed. The sender is
+ * not warned of a delay that there may not be. */
 static enum err parcel_hold(struct queue_work *q, const struct parcel *found)
 {
     struct queue_parcel p;
@@ -54,7 +55,7 @@ static enum err parcel_hold(struct queue_work *q, const struct parcel *found)
     p.row.warn_ms = 0;
     p.row.expires_ms = u64_max(p.row.expires_ms, q->now_ms + HELD_MS);
     p.content->in_doubt = parcel_is_source_mail(&p.row);
-    if (!parcel_is_notice(&p.row) && p.row.command != PARCEL_COMMAND_DROP) { /* a notice's reply is its content */
+    if (!parcel_is_notice(&p.row) && p.row.command == PARCEL_COMMAND_NONE) { /* a notice's reply is its content */
         p.row.command = PARCEL_COMMAND_HOLD;
         TRY(queue_reply_new(q->ox, QUEUE_STATUS_HELD, HOLD_REASON, &p.content->reply));
     }
