@@ -170,22 +170,34 @@ static enum err handoff_change(const struct change *c, uint64_t index, uint32_t 
     return c->req->script_owner[0] != '\0' ? script_mails_hold(c, &r, 0) : scheduled_change(c, &r);
 }
 
-enum err handoff_hold_outgoing(struct queue_work *q, uint64_t index, uint32_t slot, char *reason)
+static enum err outgoing_hold(const struct change *c, uint64_t index, uint32_t slot)
 {
-    Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
-    const struct change c = {.q = q, .reason = reason, .answer = &answer};
     SCOPED_ARENA(arena, OP_ARENA_BYTES);
     struct row r = {.arena = &arena};
     uint32_t held = 0;
-    handoff_key(&r.key, q->store, index, slot);
-    TRY(row_read(q->store, &r));
+    handoff_key(&r.key, c->q->store, index, slot);
+    TRY(row_read(c->q->store, &r));
     for (size_t i = 1; r.send != NULL && i < r.send->n_mails; i++) {
         if (r.send->mails[i]->hold[0] == '\0') {
-            r.send->mails[i]->hold = reason;
+            r.send->mails[i]->hold = c->reason;
             held += sending_recipients(r.send->mails[i]);
         }
     }
-    return script_mails_hold(&c, &r, held);
+    return script_mails_hold(c, &r, held);
+}
+
+/* A handoff must fit into a frame. One with hundreds of mails may have room only for a short reason. */
+enum err handoff_hold_outgoing(struct queue_work *q, uint64_t index, uint32_t slot, char *reason)
+{
+    char short_reason[] = "held";
+    Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
+    struct change c = {.q = q, .reason = reason, .answer = &answer};
+    TRY(outgoing_hold(&c, index, slot));
+    if (answer.busy == 0) {
+        return OK;
+    }
+    c.reason = short_reason;
+    return outgoing_hold(&c, index, slot);
 }
 
 static enum err message_change(const struct change *c, uint64_t index)
