@@ -140,7 +140,9 @@ static enum err parcels_date(struct queue_work *q, struct account_id a, struct s
         struct parcel p;
         TRY(parcel_next(q->store, (struct parcel_id){a, queue->dated + 1, 0}, &p));
         queue->dated = p.id.email;
-        if (parcel_is_source_mail(&p.row)) {
+        /* A promotion gives the parcels that it holds their own times. */
+        const bool keeps_times = p.row.state == PARCEL_HELD && q->ox->head.level >= LEVEL_FAILOVER;
+        if (parcel_is_source_mail(&p.row) && !keeps_times) {
             TRY(parcel_date(q, queue, &p));
         }
     }
