@@ -6,7 +6,6 @@
 #include "storage/apply/account/import_op.h"
 #include "storage/apply/account/special_folder.h"
 #include "storage/apply/delivery/handoff.h"
-#include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
 #include "storage/mailbox/cut.h"
 
@@ -79,6 +78,20 @@ static enum err copy_plan(struct op_context *ox, const Pb__LateCopy *late, struc
     return op_uid_room(p->mailbox, 1);
 }
 
+/* The folder may have been private at the old site, so a new one starts without rights. */
+static enum err mailbox_open(struct op_context *ox, const char *name, struct plan *p)
+{
+    const bool is_special = p->special.use != SPECIAL_USE_NONE;
+    if (p->mailbox == NULL) {
+        TRY(folder_make_private(ox, p->account, slice_str(is_special ? p->special.name : name), &p->mailbox));
+    }
+    if (!is_special) {
+        return OK;
+    }
+    p->special.mailbox = p->mailbox;
+    return special_folder_open(ox, p->account, &p->special);
+}
+
 static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, struct plan *p)
 {
     const Pb__OutcomeCopy *copy = req->copy->copy;
@@ -90,12 +103,7 @@ static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, str
     uint8_t emailid[16];
     uint32_t left_out = 0;
     uint32_t uid;
-    if (p->special.use != SPECIAL_USE_NONE) {
-        TRY(special_folder_open(ox, p->account, &p->special));
-        p->mailbox = p->special.mailbox;
-    } else if (p->mailbox == NULL) {
-        TRY(folder_make_private(ox, p->account, slice_str(copy->mailbox), &p->mailbox));
-    }
+    TRY(mailbox_open(ox, copy->mailbox, p));
     TRY(import_op_flags(ox, p->mailbox, copy->flags, copy->keywords, copy->n_keywords, &flags, &left_out));
     TRY(op_mail_email(ox, &p->mail, p->account, &row.email, emailid));
     struct mailbox_work w = op_work(ox, p->mailbox);
@@ -166,8 +174,11 @@ static enum err mail_queue(struct op_context *ox, struct plan *p)
 static enum err scheduled_check(struct op_context *ox, const Pb__OpLateMail *req)
 {
     Pb__OpSend send = *req->scheduled;
-    const Pb__Outcome **outcomes;
+    struct delivery delivery = {.req = NULL};
     send.body = req->body;
+    send.record = req->record;
+    send.packed = req->packed;
+    send.threading = req->threading;
     if (req->release_ms == 0 || !send.handoff || send.n_mails != 1 || send.mails[0]->n_parcels != 0 ||
         send.n_handoffs + send.n_settles != 0 || send.n_recipients != 1 ||
         send.recipients[0]->account != req->account) {
@@ -175,7 +186,7 @@ static enum err scheduled_check(struct op_context *ox, const Pb__OpLateMail *req
     }
     const Pb__OpDeliver local = sending_local_delivery(&send);
     TRY(sending_check(&send));
-    return outcomes_unpack(ox, &local, &outcomes);
+    return delivery_prepare(ox, &local, &delivery);
 }
 
 static enum err late_mail_prepare(struct op_context *ox, const void *request, void *plan)
