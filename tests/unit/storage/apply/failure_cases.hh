@@ -6,6 +6,7 @@ extern "C" {
 }
 
 #include "tests/unit/storage/apply/failure_states.hh"
+#include "tests/unit/storage/apply/late_mail_requests.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
 
 namespace failure_cases
@@ -636,6 +637,30 @@ inline Entry loading_entry(const restoring_requests::Step &step)
     return e;
 }
 
+/* The steps of a failover in a shard with queued mail, and each kind of late mail. */
+inline std::vector<Entry> failover_entries(uint32_t shard)
+{
+    using namespace late_mail_requests;
+    const Mail m = simple_mail(9);
+    std::vector<Entry> all;
+    for (const auto &step : restoring_requests::failover_steps()) {
+        all.push_back(loading_entry(step));
+        all.back().failover = step.failover;
+        all.back().queued = shard != 0;
+    }
+    if (shard != 0) {
+        for (const Late &l : {Late{kAlice, "1", {"Late/new", true, 1, {"$late"}}},
+                              Late{kAlice, "1", {"Spam", true, 0, {}, SPECIAL_USE_JUNK, true}},
+                              Late{kAlice, "1", {}, {"a@x"}}, Late{kAlice, "1", {}, {}, 5}}) {
+            all.push_back({METHOD_LATE_MAIL, late_op(l, m), kAlice, m.raw});
+        }
+    }
+    for (Entry &e : all) {
+        e.level = LEVEL_FAILOVER;
+    }
+    return all;
+}
+
 /* This request is never an entry. The leader checks it and stores the chunk beside the log. */
 inline Entry chunk_request()
 {
@@ -721,6 +746,11 @@ inline void each_entry(const Loop &loop)
         loop(1, loading_entry(step));
     }
     loop(0, loading_entry(restoring_requests::step_of(PB__OP_RESTORE__STEP__OPEN, RESTORING_READY, 0)));
+    for (uint32_t shard : {0, 1}) {
+        for (const Entry &e : failover_entries(shard)) {
+            loop(shard, e);
+        }
+    }
     for (Entry e : directory_entries()) {
         loop(0, e);
         e.indexed =

@@ -57,6 +57,7 @@ struct Entry {
     struct restoring_row restoring = {}; /* with a phase: a backup is being restored into the shard */
     bool shared = false;                 /* Alice shares all with account 12, and anyone has a pointer to her */
     bool indexed = false;                /* the directory has its index of referrers */
+    uint32_t failover = FAILOVER_NONE;   /* with `restoring`: the shard's part in a failover */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -368,7 +369,7 @@ inline void prepare(Shard &s, const Entry &entry)
         set_up_marks(s);
     }
     if (entry.restoring.phase != RESTORING_NONE) {
-        restoring_requests::row_put(s, entry.restoring);
+        restoring_requests::row_put(s, entry.restoring, entry.failover);
     }
     if (entry.shared) {
         rights_requests::set_up_shares(s, kAlice);

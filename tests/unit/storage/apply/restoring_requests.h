@@ -4,7 +4,7 @@
 extern "C" {
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
-#include "storage/apply/restoring.h"
+#include "storage/apply/failover/failover_row.h"
 #include "storage/apply/restoring_settle.h"
 }
 
@@ -18,9 +18,12 @@ using namespace shard_test;
 struct Step {
     std::string op;
     struct restoring_row row;
+    uint32_t failover = FAILOVER_NONE;
 };
 
-inline void row_put(Shard &s, struct restoring_row row)
+constexpr uint32_t kRanges = 2;
+
+inline void row_put(Shard &s, struct restoring_row row, uint32_t failover = FAILOVER_NONE)
 {
     struct store st = {};
     row.version = ROW_VERSION;
@@ -29,6 +32,12 @@ inline void row_put(Shard &s, struct restoring_row row)
     memcpy(st.prefix, s.prefix, 5);
     ASSERT_EQ(OK, kv_begin(s.kv, true, &st.t));
     ASSERT_EQ(OK, restoring_put(&st, &row));
+    if (failover != FAILOVER_NONE) {
+        struct failover_row part = {ROW_VERSION, failover};
+        part.ranges = failover == FAILOVER_STANDBY_SITE ? 0 : kRanges;
+        part.complete = row.attempt;
+        ASSERT_EQ(OK, failover_put(&st, &part));
+    }
     ASSERT_EQ(OK, kv_commit(st.t));
 }
 
@@ -79,6 +88,54 @@ inline std::vector<Step> shard_steps(uint64_t account)
         step_of(PB__OP_RESTORE__STEP__DELIVERED, RESTORING_LOADED, 0, handoffs),
         step_of(PB__OP_RESTORE__STEP__HANDOFFS_DONE, RESTORING_LOADED, 0, handoffs),
         step_of(PB__OP_RESTORE__STEP__AHEAD, RESTORING_LOADED, 0),
+    };
+}
+
+struct Pass {
+    uint64_t attempt = 1;
+    uint64_t owner = 7;
+    bool urgent = false;
+};
+
+/* The id of the followed cluster is all zeros, and so is the inherited digest. */
+inline std::string failover_op(Pb__OpRestore__Step step, const Pass &pass = {})
+{
+    const std::string zeros(16, '\0');
+    Pb__OpRestore op = PB__OP_RESTORE__INIT;
+    Pb__FailoverStep failover = PB__FAILOVER_STEP__INIT;
+    failover.cluster = bin(zeros);
+    failover.owner = pass.owner;
+    failover.urgent = pass.urgent;
+    failover.ranges = kRanges;
+    op.step = step;
+    op.attempt = pass.attempt;
+    op.failover = &failover;
+    if (step == PB__OP_RESTORE__STEP__INHERIT) {
+        op.data = bin(zeros);
+    }
+    return packed(&op.base);
+}
+
+inline Step failover_step_of(Pb__OpRestore__Step step, enum restoring_phase phase, uint32_t failover)
+{
+    Step s = {failover_op(step, {step == PB__OP_RESTORE__STEP__FOLLOW ? 2u : 1u}), {}, failover};
+    s.row.phase = phase;
+    s.row.index = 1;
+    return s;
+}
+
+/* The steps of a standby site and of a replaced site, for the directory or another shard. */
+inline std::vector<Step> failover_steps()
+{
+    return {
+        failover_step_of(PB__OP_RESTORE__STEP__FOLLOW, RESTORING_LOADING, FAILOVER_STANDBY_SITE),
+        failover_step_of(PB__OP_RESTORE__STEP__RELOAD, RESTORING_LOADING, FAILOVER_STANDBY_SITE),
+        failover_step_of(PB__OP_RESTORE__STEP__REBASE, RESTORING_LOADING, FAILOVER_STANDBY_SITE),
+        failover_step_of(PB__OP_RESTORE__STEP__FOLLOWED, RESTORING_LOADING, FAILOVER_STANDBY_SITE),
+        failover_step_of(PB__OP_RESTORE__STEP__PROMOTE, RESTORING_LOADING, FAILOVER_STANDBY_SITE),
+        failover_step_of(PB__OP_RESTORE__STEP__INHERIT, RESTORING_LOADED, FAILOVER_PROMOTED),
+        failover_step_of(PB__OP_RESTORE__STEP__AHEAD, RESTORING_LOADED, FAILOVER_DRILL),
+        failover_step_of(PB__OP_RESTORE__STEP__REPLACE, RESTORING_NONE, FAILOVER_NONE),
     };
 }
 

@@ -16,6 +16,7 @@ extern "C" {
 #include "storage/method/activity.h"
 #include "storage/method/read.h"
 #include "proto/schema/folder_changes.pb-c.h"
+#include "proto/schema/failover.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
@@ -424,6 +425,14 @@ class MethodFailure : public ::testing::Test
         names.position = bin(walk);
         add(METHOD_DAMAGE_NAMES, ask(&s, METHOD_DAMAGE_NAMES, names));
         add(METHOD_GROWTH, ask(&directory, METHOD_GROWTH, Pb__ReadGrowth(PB__READ_GROWTH__INIT)));
+        static const std::string cluster(16, 'c');
+        Pb__ReadFailover failover = PB__READ_FAILOVER__INIT;
+        failover.cluster = bin(cluster);
+        for (auto what :
+             {PB__READ_FAILOVER__WHAT__HANDOFFS, PB__READ_FAILOVER__WHAT__INHERITED, PB__READ_FAILOVER__WHAT__CUTS}) {
+            failover.what = what;
+            add(METHOD_FAILOVER, ask(&s, METHOD_FAILOVER, failover));
+        }
         Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
         removed.name = const_cast<char *>("user77@example.test");
         add(METHOD_REMOVED, ask(&s, METHOD_REMOVED, removed));

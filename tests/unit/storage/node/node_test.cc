@@ -118,6 +118,9 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
         if (m == METHOD_IMPORT_MESSAGE) {
             request = std::string("\x2a\0", 2); /* it must have a body */
         }
+        if (m == METHOD_LATE_MAIL) {
+            request = std::string("\x1a\0", 2); /* likewise */
+        }
         struct rpc_call c = call_of(1, alice.id, m, request, "");
         enum err e = run(&c).e();
         EXPECT_EQ(storage_op_grows(m) ? ERR_FULL : ERR_INVAL, e) << method_info(m)->name << " " << err_name(e);
