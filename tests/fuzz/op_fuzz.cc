@@ -10,6 +10,7 @@ extern "C" {
 #include "proto/mail/flags.h"
 #include "proto/rpc/transport/frame.h"
 #include "proto/cluster/level.h"
+#include "proto/schema/failover.pb-c.h"
 #include "replication/log/body.h"
 #include "replication/volume.h"
 #include "storage/apply/packed_check.h"
@@ -136,6 +137,7 @@ bool compress(method m, uint32_t bits, std::string *op, std::string *body)
     return (m == METHOD_DELIVER && compress_mail<Pb__OpDeliver>(PB__OP_DELIVER__INIT, bits, op, body)) ||
            (m == METHOD_APPEND && compress_mail<Pb__OpAppend>(PB__OP_APPEND__INIT, bits, op, body)) ||
            (m == METHOD_SEND && compress_mail<Pb__OpSend>(PB__OP_SEND__INIT, bits, op, body)) ||
+           (m == METHOD_LATE_MAIL && compress_mail<Pb__OpLateMail>(PB__OP_LATE_MAIL__INIT, bits, op, body)) ||
            (m == METHOD_IMPORT_MESSAGE &&
             compress_mail<Pb__OpImportMessage>(PB__OP_IMPORT_MESSAGE__INIT, bits, op, body));
 }
@@ -144,7 +146,7 @@ bool compress(method m, uint32_t bits, std::string *op, std::string *body)
 bool claims_packed(method m, const std::string &op)
 {
     bool brings_mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND || m == METHOD_STAGE_CHUNK ||
-                       m == METHOD_ARRIVE_EMAIL || m == METHOD_IMPORT_MESSAGE;
+                       m == METHOD_ARRIVE_EMAIL || m == METHOD_IMPORT_MESSAGE || m == METHOD_LATE_MAIL;
     return brings_mail && storage_op_level(m, packed_mail::view(op)) >= LEVEL_PACKED;
 }
 

@@ -1,10 +1,11 @@
-/* The steps of a restore into a running shard, in any phase, with any rows, saved entries and lists. No assertion
- * fails, and no step stops the shard, unless rows or bodies of the input have come into it: those are taken as the
- * backup has them. */
+/* The steps of a restore into a running shard and of a failover, in any phase, with any rows, saved entries and lists.
+ * No assertion fails, and no step stops the shard, unless rows or bodies of the input have come into it: those are
+ * taken as the backup has them. */
 extern "C" {
 #include "proto/cluster/level.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/saved.h"
+#include "storage/apply/failover/failover_row.h"
 #include "storage/apply/precheck.h"
 #include "storage/apply/restoring.h"
 #include "storage/apply/restoring_settle.h"
@@ -19,7 +20,7 @@ using namespace proto_build;
 using namespace shard_build;
 
 constexpr unsigned kStepsMax = 16;
-constexpr unsigned kSteps = PB__OP_RESTORE__STEP__OPEN + 2; /* one of them is unknown */
+constexpr unsigned kSteps = PB__OP_RESTORE__STEP__REPLACE + 2; /* one of them is unknown */
 constexpr uint64_t kFloor = 5000;
 constexpr uint64_t kFullIndex = 1000; /* above the bodies that the shard has */
 
@@ -91,6 +92,21 @@ std::string some_data(Shard *s, Input *in, const Pb__OpRestore &op, const restor
     return op.step == PB__OP_RESTORE__STEP__ROWS ? some_rows(in) : some_entries(s, in, row.index);
 }
 
+Pb__FailoverStep some_failover(Input *in)
+{
+    static const std::string clusters[] = {std::string(16, '\0'), std::string(16, 'c'), "short", ""};
+    const uint8_t how = in->u8();
+    Pb__FailoverStep step = PB__FAILOVER_STEP__INIT;
+    step.cluster = bin(clusters[how % 4]);
+    step.owner = how & 4;
+    step.urgent = (how & 8) != 0;
+    step.drill = (how & 16) != 0;
+    step.as_is = (how & 32) != 0;
+    step.ranges = (how & 64) != 0 ? in->u16() : 2;
+    step.reach_ms = step.lag_max_ms = (how & 128) != 0 ? in->u64() : 0;
+    return step;
+}
+
 void step(Shard *s, Input *in)
 {
     const store st = store_of(s);
@@ -110,6 +126,11 @@ void step(Shard *s, Input *in)
     op.dedupe_ms = (how & 16) != 0 ? in->u64() : 0;
     const std::string data = some_data(s, in, op, row, (how & 32) != 0);
     op.data = bin(data);
+    Pb__FailoverStep failover;
+    if (number >= PB__OP_RESTORE__STEP__FOLLOW && (how & 64) == 0) {
+        failover = some_failover(in);
+        op.failover = &failover;
+    }
     entry_head h = s->head(METHOD_RESTORE, 0);
     h.level = LEVEL_NOW;
     s->apply(h, packed(&op.base), "");
@@ -122,7 +143,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static Shard *shards[] = {new Shard(0), new Shard(1)};
     Input in = {data, size};
     const uint8_t which = in.u8();
-    Shard *s = shards[which % 8 != 0];
+    Shard *s = shards[which % 4 != 0];
     restoring_row row = {};
     s->begin();
     s->index = kFloor;
@@ -133,6 +154,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     row.index = which >= 128 ? kFullIndex : 0;
     const store st = store_of(s);
     must(restoring_put(&st, &row) == OK);
+    if (which % 8 >= 4) {
+        failover_row standby = {};
+        standby.version = ROW_VERSION;
+        standby.state = FAILOVER_STANDBY_SITE;
+        must(failover_put(&st, &standby) == OK);
+    }
     for (unsigned i = 0; i < kStepsMax && !in.done() && !s->stopped; i++) {
         step(s, &in);
     }
