@@ -1,4 +1,5 @@
 extern "C" {
+#include "deploy/admin/readers/protocols/imap_client_folders.h"
 #include "deploy/admin/readers/protocols/server_link.h"
 }
 
@@ -70,6 +71,45 @@ TEST_F(ServerLink, ALineWithoutItsEndIsNoLine)
     ASSERT_EQ(server_link_line(&link, &got, &why), OK);
     EXPECT_TRUE(slice_eq_str(got, "one"));
     EXPECT_EQ(server_link_line(&link, &got, &why), ERR_CLOSED);
+}
+
+/* An IMAP client that has logged in over that link. */
+class SourceFolders : public ServerLink
+{
+  protected:
+    /* The problems that it reports if the server lists these two names. */
+    std::string problems_of(const std::string &first, const std::string &second)
+    {
+        std::string problems;
+        struct source_account account = {};
+        struct imap_client client;
+        struct reader_account found = {};
+        SCOPED_ARENA(arena, 1 << 20);
+        account.options.user = &problems;
+        account.options.report = [](void *user, enum reader_finding finding, const char *text) {
+            *static_cast<std::string *>(user) += finding == READER_PROBLEM ? text : "";
+        };
+        say("* LIST () \"/\" \"\"\r\nc0 OK done\r\n* LIST () \"/\" INBOX\r\n");
+        say("* LIST () \"/\" " + first + "\r\n* LIST () \"/\" " + second + "\r\nc1 OK done\r\n");
+        say("c2 OK done\r\n* STATUS INBOX (MESSAGES 1)\r\nc3 OK done\r\n");
+        say("* STATUS Old (MESSAGES 1)\r\nc4 OK done\r\n");
+        say("* 1 EXISTS\r\n* OK [UIDVALIDITY 1] fine\r\nc5 OK done\r\n");
+        imap_client_init(&client, &account);
+        link.silence_ms_max = 5000;
+        std::swap(client.link, link);
+        EXPECT_EQ(imap_client_folders(&client, &arena, &found, &why), OK) << reason();
+        std::swap(client.link, link);
+        EXPECT_EQ(found.n_folders, 2u);
+        return problems;
+    }
+};
+
+TEST_F(SourceFolders, TwoUnquotedNamesThatReadAsOneAreAProblem)
+{
+    EXPECT_EQ(problems_of("Old", "Old "),
+              "a folder is left out: the source lists two unquoted names that both read as \"Old\"");
+    EXPECT_EQ(problems_of("Old", "Old"), "");
+    EXPECT_EQ(problems_of("Old", "\"Old\""), "");
 }
 
 TEST(ServerLinkQuoted, ANameCannotLeaveItsQuotes)
