@@ -33,8 +33,8 @@ bool volume_refuses_growth(const struct volume *v, const struct group *g, uint64
     if (g->state != GROUP_RUNNING || group_is_alone(g) || is_directory(v, g)) {
         return false;
     }
-    /* A restore ends only when all replicas are whole, so it needs every follower. */
-    return raft_driver_needs_full(g->raft, u64_minus(now_ms, g->limits.election_ms), g->limits.restoring);
+    /* A restore ends only when all replicas are whole, so it needs every follower. A standby site does not. */
+    return raft_driver_needs_full(g->raft, u64_minus(now_ms, g->limits.election_ms), g->limits.short_logs);
 }
 
 static bool brings_mail(const struct repl_message *m)
