@@ -2,7 +2,7 @@
  * move with the account:
  *
  *   'c' cluster(16)   its cut: where it stood when that cluster was replaced
- *   'i' digest(16)    only in account 0: a handoff with this message was inherited
+ *   'i' digest(16)    only in account 0: a handoff was inherited; the digest is of its message and of an account(8)
  *   'l' key(16)       it has taken this late mail */
 #pragma once
 

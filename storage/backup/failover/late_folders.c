@@ -11,6 +11,7 @@ struct copy {
     struct message_row row;
     uint32_t mailbox;
     uint32_t uid;
+    bool is_sent;
     struct late_message message;
     uint32_t number; /* among the copies with the same octets */
 };
@@ -24,6 +25,7 @@ static enum err mailbox_list(const struct late_shard *s, const struct cut *cut, 
     enum err e;
     SCOPED(message_walk_close) struct message_walk walk = {.uids = NULL};
     TRY(store_required(mailbox_get(&s->store, a, mailbox, &folder)));
+    c.is_sent = folder.special_use == SPECIAL_USE_SENT;
     TRY(message_walk_open(&walk, &s->store, a, mailbox, NULL, 1));
     while ((e = message_walk_next(&walk, &c.uid, &c.row)) == OK) {
         struct email_row email;
@@ -125,9 +127,10 @@ enum err late_folders_read(const struct late_shard *s, const struct cut *cut, co
         return OK;
     }
     qsort(all, n, sizeof(*all), by_digest);
-    for (size_t i = 1; i < n; i++) {
-        if (u128_eq(&all[i].message.digest, &all[i - 1].message.digest)) {
-            all[i].number = all[i - 1].number + 1;
+    for (size_t first = 0, i = 0; first < n; first = i) {
+        uint32_t numbers[] = LATE_FIRST_NUMBERS;
+        for (; i < n && u128_eq(&all[i].message.digest, &all[first].message.digest); i++) {
+            all[i].number = numbers[all[i].is_sent]++;
         }
     }
     qsort(all, n, sizeof(*all), by_arrival);

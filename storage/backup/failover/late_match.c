@@ -112,10 +112,11 @@ enum err late_message_read(const struct late_shard *s, struct body_ref body, str
     return e;
 }
 
-static bool is_inherited(const struct late_search *x, const struct u128 *digest)
+static bool is_inherited(const struct late_search *x, const struct late_message *m, struct account_id a)
 {
-    const size_t n = x->inherited.len / sizeof(*digest);
-    return n > 0 && bsearch(digest, x->inherited.base, n, sizeof(*digest), digest_compare) != NULL;
+    const struct u128 digest = cut_digest_extend(m->digest, slice_make(&a.v, sizeof(a.v)));
+    const size_t n = x->inherited.len / sizeof(digest);
+    return n > 0 && bsearch(&digest, x->inherited.base, n, sizeof(digest), digest_compare) != NULL;
 }
 
 /* Mail of no user always goes to shard 1, which thus knows whether it has had it. */
@@ -124,7 +125,7 @@ enum err late_item_give(const struct late_shard *s, const struct late_message *m
 {
     const struct match *match = match_find(s->search, item->account, 1);
     const struct u128 key = cut_digest_extend(m->digest, slice_make(&number, sizeof(number)));
-    if (!late_is_wanted(s->cfg, item->account) || is_inherited(s->search, &m->digest)) {
+    if (!late_is_wanted(s->cfg, item->account) || is_inherited(s->search, m, item->account)) {
         return OK;
     }
     struct late_item whole = *item;

@@ -38,7 +38,7 @@ static enum err copies_give(const struct late_shard *s, const struct late_messag
                             Pb__OutcomeCopy *const *copies, size_t n, uint64_t accepted_ms)
 {
     Pb__LateCopy late = PB__LATE_COPY__INIT;
-    uint32_t number = 0;
+    uint32_t numbers[] = LATE_FIRST_NUMBERS;
     late.internal_s = (int64_t)(accepted_ms / 1000);
     item.op.copy = &late;
     for (size_t i = 0; i < n; i++) {
@@ -48,7 +48,7 @@ static enum err copies_give(const struct late_shard *s, const struct late_messag
         }
         if (first == i) {
             late.copy = copies[i];
-            TRY(late_item_give(s, m, number++, &item));
+            TRY(late_item_give(s, m, numbers[copies[i]->special_use == SPECIAL_USE_SENT]++, &item));
         }
     }
     return OK;
@@ -56,10 +56,11 @@ static enum err copies_give(const struct late_shard *s, const struct late_messag
 
 /* --- the queue --- */
 
-/* A failure that the sender has not heard of becomes a recipient again, whose next attempt reports it. */
+/* A failure that nobody has heard of becomes a recipient again, whose next attempt reports it. */
 static bool parcel_is_unsent(Pb__QueueParcel *p)
 {
-    if (p->action == PB__QUEUE_ACTION__ACTION_FAILED && p->n_rcpts > 0) {
+    const bool is_undeliverable = p->site == queue_site_of(slice_str(QUEUE_SITE_UNDELIVERABLE_NAME));
+    if ((p->action == PB__QUEUE_ACTION__ACTION_FAILED || is_undeliverable) && p->n_rcpts > 0) {
         if (p->domain[0] == '\0') {
             p->domain = (char *)(uintptr_t)mail_address_domain(p->rcpts[0]->address);
         }

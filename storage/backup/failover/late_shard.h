@@ -44,6 +44,12 @@ struct late_message {
 };
 MUST_CHECK enum err late_message_read(const struct late_shard *s, struct body_ref body, struct late_message *out);
 
+/* Copies in Sent are numbered apart from the others: mail to oneself may be there while its delivery waits. */
+#define LATE_FIRST_NUMBERS                                                                                             \
+    {                                                                                                                  \
+        0, UINT32_C(1) << 31                                                                                           \
+    }
+
 /* The caller has set the item's account and name, and what its `op` is to do. number: of the copy among the account's
  * copies of this message. Nothing happens if the new site has inherited the message. */
 MUST_CHECK enum err late_item_give(const struct late_shard *s, const struct late_message *m, uint32_t number,

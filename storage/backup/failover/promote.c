@@ -3,6 +3,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/apply/restoring_settle.h"
 #include "storage/backup/failover/follow.h"
 #include "storage/directory/counts.h"
 #include "storage/mailbox/pb.h"
@@ -81,8 +82,11 @@ static enum err digests_store(void *ctx, struct slice digests)
     const struct inheriting *x = ctx;
     struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__INHERIT);
     struct failover_status at;
-    step.op.data = pb_bytes(digests);
-    return failover_step_send(x->connection, x->phases, x->shard, &step, &at, x->why);
+    for (size_t from = 0; from < digests.n; from += step.op.data.len) {
+        step.op.data = pb_bytes(slice_sub(digests, from, from + RESTORING_PAGE_ITEMS * sizeof(struct u128)));
+        TRY(failover_step_send(x->connection, x->phases, x->shard, &step, &at, x->why));
+    }
+    return OK;
 }
 
 /* Both sites deliver the handoffs that wait now, so their messages are never late mail. */

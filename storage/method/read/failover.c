@@ -5,6 +5,8 @@
 #include "proto/schema/failover.pb-c.h"
 #include "replication/copy/copy_row.h"
 #include "storage/apply/delivery/handoff_due.h"
+#include "storage/apply/delivery/outcome.h"
+#include "storage/apply/delivery/sending.h"
 #include "storage/apply/failover/failover_row.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/mailbox/account_next.h"
@@ -44,18 +46,46 @@ static enum err directory_list(struct page *p)
     return OK;
 }
 
+static enum err digest_add(const struct page *p, struct u128 message, uint64_t account)
+{
+    const struct u128 digest = cut_digest_extend(message, slice_make(&account, sizeof(account)));
+    return buf_append(p->items, &digest, sizeof(digest));
+}
+
+/* One for each account in whose folders or queue the message may end up. */
+static enum err digests_add(const struct page *p, struct u128 message, enum method method, struct slice packed)
+{
+    ProtobufCMessage *op;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(pb_unpack_stored(method_info(method)->request, packed, &arena, &op));
+    const Pb__OpSend *send = (const void *)op;
+    const Pb__OpDeliver copies = method == METHOD_SEND ? sending_local_delivery(send) : *(Pb__OpDeliver *)(void *)op;
+    for (size_t i = 1; method == METHOD_SEND && i < send->n_mails; i++) {
+        TRY(digest_add(p, message, send->mails[i]->account));
+    }
+    for (size_t i = 0; i < copies.n_recipients; i++) {
+        Pb__Recipient *r = copies.recipients[i];
+        TRY(digest_add(p, message, r->account));
+        if (r->post != NULL) {
+            TRY(outcome_fallback(&arena, r, r));
+            TRY(digest_add(p, message, r->account));
+        }
+    }
+    return digest_add(p, message, 0);
+}
+
 /* A message that is damaged for good cannot be delivered here, so the old site's copy counts as late. */
 static enum err handoffs_list(struct page *p)
 {
     struct handoff_due due = {.index = get_be64(p->at.b), .slot = get_be32(p->at.b + 8)};
     SCOPED_BUF(op, SIZE_MAX / 2);
-    for (uint64_t i = 0, bytes = 0; i < RESTORING_PAGE_ITEMS && bytes < HASHED_BYTES; i++, bytes += due.body.bytes) {
+    for (uint64_t bytes = 0; p->items->len < ROWS_BYTES / 2 && bytes < HASHED_BYTES; bytes += due.body.bytes) {
         struct u128 digest;
         buf_reset(&op);
         TRY(handoff_due_next(p->store.t, p->store.prefix, due.index, due.slot, &due, &op));
         const enum err e = cut_digest_of(&p->store, due.body, &digest);
         if (e == OK) {
-            TRY(buf_append(p->items, &digest, sizeof(digest)));
+            TRY(digests_add(p, digest, due.method, buf_slice(&op)));
         } else if (e != ERR_CORRUPT || !method_damage_lasts(p->rc)) {
             return e;
         }
