@@ -245,7 +245,8 @@ class Page(SitesCase):
                      self.the_old_site_closes, self.late_mail_comes_once, self.the_way_back_has_a_drill):
             step()
         self.assertEqual(self.commands, [])
-        self.second.await_log(r"audit\.done.*promote=yes[\s\S]*audit\.done.*late_mail_from=")
+        for words in ("promoted=yes", "late_mail_from="):
+            self.assertIn(words, self.second.says("audit", "list"))
         self.assert_sound(self.second)
 
 

@@ -2,6 +2,7 @@
 
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/restore_running.h"
+#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -334,5 +335,8 @@ enum err standby_site_promote(struct verb *v, const struct restore_asked *a, con
     }
     TRY(verb_fail_why(v, e, &s.why));
     promotion_say(&s, promote, &loaded);
-    return OK;
+    if (loaded.before) {
+        return OK;
+    }
+    return verb_audit_access(v, "cluster", promote->drill ? "drill=yes" : "promoted=yes"); /* now it can be stored */
 }

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/calls/call.h"
 
 #include "deploy/admin/verbs/calls/audit_words.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/calls/outage.h"
 #include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/role.h"
@@ -81,6 +82,13 @@ static bool call_gives_up(void *caller, const struct backend_request *req, struc
             (e == ERR_UNAVAILABLE && verb_outage_of_restore(v, map, req->method, waited_ms)));
 }
 
+/* Such a directory never stores a line. */
+static bool is_closed_by_failover(struct verb *v)
+{
+    const Pb__ReadMapResult *map;
+    return verb_map(v, &map) == OK && verb_is_restoring(map) && verb_failover(map) != PB__FAILOVER_STATE__FAILOVER_NONE;
+}
+
 /* An empty write stores the lines of a read. A repair or a backup must work while the directory is down, so only a kick
  * waits for that. A repair may be the cause of it. */
 static void read_lines_store(struct verb *v, enum method method)
@@ -92,11 +100,11 @@ static void read_lines_store(struct verb *v, enum method method)
         req.once = true;
         req.timeout_ms = READ_LINES_MS;
     }
-    if (verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK &&
-        method != METHOD_SCRUB) {
+    const bool failed = verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK;
+    verb_audit_forget(v->audit);
+    if (failed && method != METHOD_SCRUB && !is_closed_by_failover(v)) {
         verb_warn(v, "the directory has not confirmed the audit line; the node's log has it");
     }
-    verb_audit_forget(v->audit);
 }
 
 static void call_after(void *caller, const struct backend_request *req, const struct backend_reply *reply,
