@@ -39,7 +39,7 @@ static enum err increment_take(struct overlap *o, struct buf *why)
 static void failure_tell(struct overlap *o, enum err e, struct buf *why)
 {
     if (e != OK) {
-        verb_warn(&o->verb, "the chain before the new one gets no increment (%s): %.*s", err_text(e), (int)why->len,
+        verb_warn(&o->verb, "an increment beside the full backup has failed (%s): %.*s", err_text(e), (int)why->len,
                   (const char *)buf_slice(why).p);
     }
     buf_reset(why);
@@ -83,6 +83,13 @@ enum err overlap_open(struct backup *full, uint64_t chain, struct overlap **out)
     full->ctx = o;
     TRY(verb_audit_new(&o->verb, &o->verb.audit));
     return job_start(&o->job, "pb-overlap", increments_run, o);
+}
+
+void overlap_end(struct overlap *o, uint64_t new_chain)
+{
+    SCOPED_BUF(why, BACKUP_WHY_BYTES_MAX);
+    o->chain = new_chain;
+    failure_tell(o, increment_take(o, &why), &why);
 }
 
 void overlap_close(struct overlap **o)

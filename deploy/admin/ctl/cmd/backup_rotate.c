@@ -250,6 +250,9 @@ static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bo
     }
     TRY(backup_make(&run, &r->why));
     backup_report(&run);
+    if (overlap != NULL) {
+        overlap_end(overlap, chain);
+    }
     return OK;
 }
 
