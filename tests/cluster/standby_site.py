@@ -32,6 +32,7 @@ RATE, SENDERS, RUN_S, STEP_S = 100, 4, 60, 3000
 class Sites:
     def __init__(self, stack, mail_mib, accounts):
         self.stack = stack
+        self.parent = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))  # a follower dies with the thread that starts it
         self.program = os.environ.get("PB_RELEASE_BIN") or pillarbox.binary()
         room = f"{3 * mail_mib + 2048} MiB"
         self.first = pillarbox.Server({"storage.map_size": room, "storage.sole_log": "2 GiB", "storage.shards": 16}, program=self.program, split=False)
@@ -102,7 +103,7 @@ class Sites:
             if turn == 4:
                 self.follower.kill()
                 self.second.kill([3])
-                self.follow()
+                self.parent.submit(self.follow).result()
             if turn == 7:
                 self.second.run("start-node", "3")
 
@@ -139,7 +140,8 @@ class Sites:
         found = self.delivered(ports)
         assert took_s < 60 and {n for n, when in self.accepted.items() if when < reach_s} <= set(found)
         assert self.device(ports) == sum(n % len(USERS) == 0 for n in found)
-        assert "loaded again" not in self.follower.communicate(timeout=60)[0] and self.follower.returncode == 0
+        said = self.follower.communicate(timeout=60)[0]
+        assert "loaded again" not in said and self.follower.returncode == 0, (self.follower.returncode, said)
         began = time.monotonic()
         print(self.ctl(self.second.data(1), "cluster", "late-mail", self.first.data).strip(), f"in {time.monotonic() - began:.0f} s")
         assert self.delivered(ports) == sorted(self.accepted) and self.device(ports) == cached

@@ -255,7 +255,12 @@ class Mishaps(SitesCase):
         self.rotate()
         second = self.standby_site()
         self.assertIn("backups still arrive", self.promote(second, status=1))
-        for _ in range(4):
+        self.assertIn("Check the URL", second.says("cluster", "promote", "--from", self.url + "x", "--as-is", status=1))
+        time.sleep(12)
+        self.rotate()
+        self.rotate("--full-every", "0")
+        self.assertIn("backups still arrive", self.promote(second, status=1))
+        for _ in range(16):
             self.rotate()
         promotion = self.background(second, "cluster", "promote", "--from", self.url)
         eventually(lambda: self.rotate() and promotion.poll(), "the refusal")
@@ -266,7 +271,8 @@ class Mishaps(SitesCase):
     def test_a_second_promotion_takes_higher_numbers_and_replaces_the_first(self):
         self.rotate()
         second = self.standby_site()
-        third = self.standby_site()
+        third, unused = self.standby_site(), self.standby_site()
+        unused.kill9()
         self.promote(second, "--force")
         second.add_user("carol")
         second.deliver("second", "alice", "carol")
@@ -283,7 +289,44 @@ class Mishaps(SitesCase):
         second.kill9()
         self.assertIn("carol", third.says("cluster", "late-mail", second.data, status=1))
         self.assertEqual((third.subjects("alice"), third.subjects("dave")), (["saved", "second"], []))
+        for number, words in ((1, "goes to no other"), (77, "no mail of that account"), (2 ** 25 + 3, "--force")):
+            self.assertIn(words, third.says("cluster", "late-mail", second.data, "--account", str(number), "--to", address("dave"), status=1))
+        self.assertIn("have no late mail", third.says("cluster", "late-mail", unused.data, status=1))
+        self.assertEqual(third.subjects("dave"), [])
         self.assertIn("was not promoted in the place", self.first.says("cluster", "late-mail", second.data, status=1))
+
+    def test_full_backups_in_a_row_load_nothing_again(self):
+        self.rotate()
+        second = self.standby_site()
+        for _ in range(3):
+            self.first.deliver("more", "alice")
+            self.rotate("--full-every", "0")
+            self.assertNotIn("loaded again", self.follow(second))
+
+    def test_a_scheduled_message_to_oneself_is_not_its_copy_in_sent(self):
+        self.first.kill9()
+        self.first.settings["submission.sent_copy"] = "true"
+        self.first.restart()
+        self.rotate()
+        second = self.standby_site()
+        self.promote(second, "--force")
+        self.first.submit("reminder", address("alice"), options=["HOLDFOR=8"])
+        self.first.kill9()
+        second.says("cluster", "late-mail", self.first.data)
+        eventually(lambda: second.subjects("alice") == ["reminder", "saved"], "the scheduled message")
+        self.assertEqual(second.subjects("alice", "Sent"), ["reminder"])
+
+    def test_deleted_mail_gives_its_space_back(self):
+        self.rotate()
+        second = self.site(2, {"storage.sole_log": "1 MiB"})
+        for _ in range(10):
+            self.first.deliver("large", "alice", size=6000000)
+            with self.first.imap("alice") as c:
+                for command in ("SELECT INBOX", "STORE 2 +FLAGS (\\Deleted)", "EXPUNGE"):
+                    c.must(command)
+            self.rotate()
+            self.follow(second)
+        eventually(lambda: second.gauge("store_used_bytes") < 25000000, "the purge")
 
     def test_a_record_without_the_key_closes_nobody(self):
         self.rotate()

@@ -20,6 +20,7 @@
 #define WATCH_MS_MAX 30000 /* that a promotion waits to see whether another run comes */
 #define WATCH_POLL_MS 1000
 #define TRIES_MAX 100 /* of a promotion, whose pass a follower may take over every ten minutes */
+#define NO_CHAIN_ADVICE ". Check the URL. Only if the bucket is lost too, give --as-is and --force"
 
 struct site {
     struct running running;
@@ -131,6 +132,10 @@ static enum err follower_round(struct follower *f)
     TRY(backup_client_map(&s->running.connection, &map));
     if (verb_failover(map) == FAILOVER_PROMOTED || verb_failover(map) == FAILOVER_DRILL) {
         f->is_over = !verb_is_restoring(map) || f->asked->once;
+        if (f->is_over) {
+            verb_say(s->verb, "the site %s, and follows no more",
+                     verb_failover(map) == FAILOVER_DRILL ? "is in a drill" : "has been promoted");
+        }
         return OK;
     }
     return news_load(f);
@@ -159,9 +164,6 @@ static enum err follower_run(struct follower *f)
 {
     for (uint32_t pause_ms = POLL_MS;; backend_pause(pause_ms)) {
         const enum err e = follower_round(f);
-        if (f->is_over) {
-            verb_say(f->site->verb, "the site has been promoted, and follows no more");
-        }
         if (f->is_over || is_lasting(f, e)) {
             return e;
         }
@@ -215,6 +217,10 @@ static enum err rivals_check(struct site *s, const struct u128 *own)
     struct u128 successor;
     bool is_replaced;
     char hex[33];
+    if (followed_refresh(&s->followed, s->status.row.cluster, &s->why) == ERR_NOTFOUND) {
+        return EXPLAIN(&s->why, ERR_NOTFOUND, NO_CHAIN_ADVICE);
+    }
+    buf_reset(&s->why);
     TRY(promotions_find_successor(&s->followed.root, &s->status.row.cluster, &successor, &is_replaced, &s->why));
     if (!is_replaced) {
         return silence_check(s);
@@ -246,7 +252,10 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
 {
     if (!asked->as_is && !asked->drill) {
         const enum err e = last_pass_run(s);
-        if (e == ERR_CORRUPT || e == ERR_NOTFOUND) {
+        if (e == ERR_NOTFOUND) {
+            return EXPLAIN(&s->why, e, NO_CHAIN_ADVICE);
+        }
+        if (e == ERR_CORRUPT) {
             return EXPLAIN(&s->why, e, ". --as-is promotes the site with the mail that it has");
         }
         return e;
@@ -317,6 +326,9 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
                  "messages in the inherited queue: %llu. They are held, since the old site may have sent them (see "
                  "`pillarbox ctl queue list`)",
                  (unsigned long long)loaded->totals.queued);
+    }
+    if (!asked->drill && !loaded->before) {
+        verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
     }
     if (loaded->totals.lost > 0) {
         verb_warn(s->verb, "accounts that were moving, and that no shard has: %llu, such as %s",

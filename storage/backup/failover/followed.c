@@ -5,7 +5,7 @@
 #include "storage/backup/backup_numbers.h"
 #include "storage/backup/encrypted/encrypted.h"
 
-#define SCHEDULE_RUNS 4
+#define SCHEDULE_RUNS 16 /* a full backup makes four manifests within seconds */
 #define INTERVAL_UNKNOWN_MS 60000
 #define INTERVAL_MS_MAX 3600000
 #define RUN_MS 10000 /* from the start of a run to its manifest, beside a further interval */

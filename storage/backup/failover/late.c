@@ -143,6 +143,11 @@ static enum err shard_survey(struct late_search *x, struct shard_id shard, struc
     TRY(dir_cluster_get(&r.store, &arena, &cluster));
     io->shards = u32_max(io->shards, u32_max(shard.v, cluster.shards));
     TRY(failover_get(&r.store, &row));
+    if (row.state == FAILOVER_DRILL ||
+        (row.state != FAILOVER_REPLACED && restoring_gate(&r.store, METHOD_DELIVER) == ERR_UNAVAILABLE)) {
+        return EXPLAIN(x->why, ERR_INVAL,
+                       "those disks are of a standby site, a drill or a restore, and have no late mail");
+    }
     if (!u128_is_zero(&row.cluster)) {
         *io_followed = row.cluster;
     }

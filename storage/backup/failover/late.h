@@ -38,6 +38,7 @@ struct late_found {
     uint32_t shards_read; /* of which some store has a replica */
 };
 
-/* ERR_INVAL: the connection's cluster has not replaced that one. Errors of the stores, the connection and `take`. */
+/* ERR_INVAL: the connection's cluster has not replaced that one. ERR_EXISTS: it has the account `only`. Errors of the
+ * stores, the connection and `take`. */
 MUST_CHECK enum err late_find(const struct backup_connection *l, const struct late_config *cfg, struct late_found *io,
                               struct buf *why);

@@ -79,6 +79,11 @@ enum err late_matches_read(struct late_search *x, struct u128 followed)
         return EXPLAIN(x->why, ERR_INVAL, "this cluster was not promoted in the place of the one on those disks");
     }
     qsort(x->matches.base, x->matches.len / sizeof(struct match), sizeof(struct match), match_compare);
+    if (x->cfg->only.v != 0 && match_find(x, x->cfg->only, 0) != NULL) {
+        return EXPLAIN(x->why, ERR_EXISTS,
+                       "this cluster has account %llu, or can restore it, so its mail goes to no other",
+                       (unsigned long long)x->cfg->only.v);
+    }
     if (x->inherited.len > 0) {
         qsort(x->inherited.base, x->inherited.len / sizeof(struct u128), sizeof(struct u128), digest_compare);
     }

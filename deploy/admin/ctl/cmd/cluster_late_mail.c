@@ -26,6 +26,7 @@ static const struct verb_param params[] = {
     {"account", PARAM_NUMBER, PARAM_OPTION, "only the mail of the old account with this number", .label = "N", .min = 1,
      .max = INT64_MAX, .needs = "to"},
     {"to", PARAM_USER, PARAM_OPTION, "the user who gets that mail", .label = "NAME", .needs = "account"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "although the mail was for another address", .needs = "to"},
     {NULL},
 };
 
@@ -90,6 +91,8 @@ static const char *reason_text(enum err e)
     switch ((int)e) {
     case ERR_NOTFOUND:
         return "this cluster has no such account; --account and --to name a user for them";
+    case ERR_STALE:
+        return "--to names another address; --force gives them to it all the same";
     case ERR_LOCKED:
         return "the account is remote or frozen; run this again after its switch";
     case ERR_CORRUPT:
@@ -160,6 +163,10 @@ static enum err item_take(void *ctx, struct late_item *item)
     enum err e = item->status;
     arena_reset(&t->verb->arena);
     verb_progress_add(&t->progress, 1);
+    if (e == OK && verb_given(t->verb, "to") && !verb_given(t->verb, "force") &&
+        !slice_ieq_str(slice_str(item->name), verb_text(t->verb, "to"))) {
+        e = ERR_STALE; /* a mistyped number must not give one customer's mail to another */
+    }
     if (e == OK) {
         e = item_send(t, item, &existed);
     }
@@ -224,7 +231,12 @@ static enum err cluster_late_mail_run(struct verb *v)
         verb_warn(v, "the other shards lie on other nodes: run this for their directories too");
     }
     if (t.all_left > 0) {
-        return verb_fail(v, ERR_NONEMPTY, NULL, "some mail is left on the old disks, so keep them");
+        return verb_fail(v, ERR_NONEMPTY, NULL,
+                         "keep the old disks until the accounts above have their mail. An account stays in "
+                         "this list after --to has brought its mail over");
+    }
+    if (t.cfg.only.v != 0 && t.stored + t.queued + t.scheduled + t.existed == 0) {
+        return verb_fail(v, ERR_NOTFOUND, "account", "these disks have no mail of that account");
     }
     return OK;
 }
@@ -234,6 +246,6 @@ CTL_CMD(cluster_late_mail) = {
     .group = GROUP_CLUSTER,
     .help = "after `cluster promote`: bring over the mail that only the old site's disks have, each message once",
     .params = params,
-    .usage = "DIR... [--account N --to NAME]",
+    .usage = "DIR... [--account N --to NAME [--force]]",
     .run = cluster_late_mail_run,
 };

@@ -60,9 +60,11 @@ static void failover_evaluate(const struct health_survey *s, struct findings *f)
         lag_evaluate(s, f);
     } else if (state == FAILOVER_REPLACED) {
         finding_add(f, CHECK_SITE_REPLACED, "A standby site has replaced this cluster, which serves nobody any more.");
+    } else if (verb_is_restoring(s->map) && state == FAILOVER_NONE) {
+        finding_add(f, CHECK_RESTORING, "A restore has not ended, and the cluster serves nobody until it has.");
     } else if (verb_is_restoring(s->map)) {
-        finding_add(f, CHECK_RESTORING, "A %s has not ended, and the cluster serves nobody until it has.",
-                    state == FAILOVER_NONE ? "restore" : "promotion");
+        finding_add(f, CHECK_RESTORING, "A promotion has not ended, and the cluster serves nobody until it has.")
+            ->action = "Wait for `pillarbox ctl cluster promote`, or run it again if it was interrupted.";
     } else if (state == FAILOVER_DRILL) {
         finding_add(f, CHECK_DRILL, "This standby site serves as a drill. It sends no mail.");
     }
