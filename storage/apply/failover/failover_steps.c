@@ -1,6 +1,5 @@
 #include "storage/apply/failover/failover_steps.h"
 
-#include "replication/offline/load.h"
 #include "storage/apply/restoring_load.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/directory/cluster.h"
@@ -166,7 +165,7 @@ static enum err promote_take(const struct failover_work *w)
         return OK;
     }
     w->restoring->phase = RESTORING_LOADED;
-    return load_end(w->ox->store.t, w->ox->store.prefix);
+    return OK;
 }
 
 static enum err inherit_check(const struct failover_work *w, bool *out_due)

@@ -306,7 +306,7 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
     case PB__OP_RESTORE__STEP__FULL_END:
         row->offset += input_bytes(req);
         row->index = req->index;
-        if (p->failover.state == FAILOVER_STANDBY_SITE) { /* the planner needs its size long before LOADED */
+        if (p->failover.state == FAILOVER_STANDBY_SITE) { /* it never gets the step LOADED */
             TRY(load_end(ox->store.t, ox->store.prefix));
         }
         return load_drop_bodies(ox->store.t, ox->store.prefix, row->index + 1, row->floor); /* they come again */
