@@ -102,7 +102,11 @@ class Rig:
         """Checks that there was load of every kind. rare: also of kinds that may be missing in a few rounds."""
         counts = self.ledger.counts
         kinds = ["lmtp", "smtp", "appe", "flag", "quit", "append", "store"]
-        for what in kinds + (["copy", "move", "expunge", "create", "rename", "delete"] if rare else []):
+        kinds += ["copy", "move", "expunge", "create", "rename", "delete"] if rare else []
+        for _ in range(4):  # on a busy machine the rounds end before the slow clients get far
+            if rare and not all(map(counts.get, kinds)):
+                self.round("a longer one", lambda _load: (time.sleep(5), self.server.kill9()))
+        for what in kinds:
             assert counts.get(what), f"no {what} was acknowledged: {counts} {self.ledger.ended}"
         assert sum(counts.values()) > per_round * self.rounds, f"this was no load: {counts} {self.ledger.ended}"
 
