@@ -99,6 +99,9 @@ class RspamdLab:
         for name, text in {"rspamd.conf": config, "rules.lua": RULES, "tlds": "test\n", "password": PASSWORD + "\n"}.items():
             (self.folder / name).write_text(text)
         self.start()
+        if "cannot init backend" in self.process.log():  # its workers race to create the databases, and the loser goes without
+            self.kill()
+            self.start()
 
     def settings(self) -> dict[str, str]:
         return {"rspamd.url": f"http://127.0.0.1:{self.port}", "rspamd.controller_url": f"http://localhost:{self.controller_port}/",
