@@ -201,7 +201,7 @@ class Page(SitesCase):
         self.first.restart()
         self.assertIn("replaced", self.first.says("backup", "rotate", self.url, status=1))
         self.assertEqual((self.first.rcpt_code(), self.s3.objects == objects), (451, True))
-        health.finds(self.first, "site_replaced")
+        health.finds(self.first, "PillarboxSiteReplaced")
         self.first.kill9()
 
     def late_mail_comes_once(self):
@@ -229,7 +229,7 @@ class Page(SitesCase):
         self.second.says("backup", "rotate", self.url)
         third = self.site(3)
         self.follow(third, "--lag-max", "1s")
-        health.finds(third, "standby_site_lags")
+        health.finds(third, "PillarboxStandbySiteLags")
         requests = len(self.s3.log)
         third.says(*self.page("cluster promote --drill"))
         self.assertEqual((third.subjects("dave"), len(self.s3.log)), (["late"], requests))

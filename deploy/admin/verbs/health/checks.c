@@ -177,8 +177,7 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_STANDBY_SITE_LAGS] =
         {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
          "All users: a promotion would take longer, or lack the mail that has come since.",
-         "Look at the output of `pillarbox ctl restore --follow` here, and of `backup rotate` at the first site.",
-         NULL},
+         "Look at the output of `restore --follow` here, and of `backup rotate` at the first site.", NULL},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES_SOON] =
         {"cluster_certificate_expires_soon", "PillarboxClusterCertificateExpiresSoon", HEALTH_WARNING, "certificates",
          "Nobody yet. Once it has expired, mail stops for everybody.",
