@@ -64,7 +64,7 @@ static void failover_evaluate(const struct health_survey *s, struct findings *f)
         finding_add(f, CHECK_RESTORING, "A restore has not ended, and the cluster serves nobody until it has.");
     } else if (verb_is_restoring(s->map)) {
         finding_add(f, CHECK_RESTORING, "A promotion has not ended, and the cluster serves nobody until it has.")
-            ->action = "Wait for `pillarbox ctl cluster promote`, or run it again if it was interrupted.";
+            ->action = "Wait for `cluster promote`, or run it again if it was interrupted.";
     } else if (state == FAILOVER_DRILL) {
         finding_add(f, CHECK_DRILL, "This standby site serves as a drill. It sends no mail.");
     }
