@@ -186,12 +186,28 @@ static enum err outgoing_hold(const struct change *c, uint64_t index, uint32_t s
     return script_mails_hold(c, &r, held);
 }
 
+static enum err recipients_mark(struct op_context *ox, uint64_t index, uint32_t slot)
+{
+    SCOPED_ARENA(arena, OP_ARENA_BYTES);
+    struct row r = {.arena = &arena};
+    handoff_key(&r.key, &ox->store, index, slot);
+    TRY(row_read(&ox->store, &r));
+    for (size_t i = 0; i < r.copies.n_recipients; i++) {
+        r.copies.recipients[i]->inherited = true;
+    }
+    if (protobuf_c_message_get_packed_size(r.op) > HANDOFF_OP_BYTES_MAX) {
+        return OK;
+    }
+    return row_write(ox, &r);
+}
+
 /* A handoff must fit into a frame. One with hundreds of mails may have room only for a short reason. */
 enum err handoff_hold_outgoing(struct queue_work *q, uint64_t index, uint32_t slot, char *reason)
 {
     char short_reason[] = "held";
     Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
     struct change c = {.q = q, .reason = reason, .answer = &answer};
+    TRY(recipients_mark(q->ox, index, slot));
     TRY(outgoing_hold(&c, index, slot));
     if (answer.busy == 0) {
         return OK;

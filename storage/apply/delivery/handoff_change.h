@@ -7,5 +7,5 @@
 /* For commit. Handoffs that are gone, and those that the command does not apply to, are left out. */
 MUST_CHECK enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChange *req, char *reason,
                                     Pb__OpQueueChangeResult *io);
-/* For a promotion: all outgoing mail that this handoff carries will start on hold. */
+/* For a promotion: all mail that this handoff brings into a queue will start on hold. */
 MUST_CHECK enum err handoff_hold_outgoing(struct queue_work *q, uint64_t index, uint32_t slot, char *reason);

@@ -1,6 +1,7 @@
 #include "storage/apply/delivery/source_mail.h"
 
 #include "storage/apply/delivery/sending.h"
+#include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/queue/queue_notice.h"
 #include "storage/apply/queue/source_turn.h"
 
@@ -33,7 +34,7 @@ static enum err parcel_make(struct queue_mail *m, const Pb__Recipient *r)
     struct op_context *ox = m->q->ox;
     Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
     Pb__QueueParcel content = PB__QUEUE_PARCEL__INIT;
-    const struct parcel_row row = {.state = PARCEL_WAITING,
+    struct parcel_row row = {.state = PARCEL_WAITING,
                                    .priority = PARCEL_PRIORITY_ORDINARY,
                                    .site = queue_site_of(slice_str(QUEUE_SITE_REMOTE_NAME)),
                                    .due_ms = QUEUE_DUE_NEVER,
@@ -46,6 +47,12 @@ static enum err parcel_make(struct queue_mail *m, const Pb__Recipient *r)
     if (!r->notice) {
         content.owner = m->account.v;
         content.owner_shard = ox->head.shard.v;
+    }
+    if (r->inherited && ox->head.level >= LEVEL_FAILOVER) {
+        row.state = PARCEL_HELD;
+        row.due_ms = 0;
+        row.expires_ms = m->q->now_ms + QUEUE_INHERITED_MS;
+        TRY(queue_reply_new(ox, QUEUE_STATUS_HELD, QUEUE_INHERITED_REASON, &content.reply));
     }
     TRY(queue_mail_add(m, row, &content));
     return queue_mail_trace(m, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED,

@@ -13,9 +13,6 @@
 #define HANDOFFS 50
 #define ACCOUNTS_AND_PARCELS 200
 
-#define HELD_MS (UINT64_C(7) * 24 * 3600 * 1000) /* that the operator has at least */
-#define HOLD_REASON "inherited from the old site, which may have sent it"
-
 /* The walks give ERR_NOTFOUND when nothing is left. */
 
 static enum err shadow_drop(const struct store *s)
@@ -33,7 +30,7 @@ static enum err shadow_drop(const struct store *s)
 
 static enum err handoffs_hold(struct queue_work *q, struct failover_walk *at)
 {
-    char reason[] = HOLD_REASON;
+    char reason[] = QUEUE_INHERITED_REASON;
     for (size_t i = 0; i < HANDOFFS; i++) {
         struct handoff_due due;
         TRY(handoff_due_find(q->store, at->handoff_index, at->handoff_slot, &due));
@@ -53,11 +50,11 @@ static enum err parcel_hold(struct queue_work *q, const struct parcel *found)
     p.row.state = PARCEL_HELD;
     p.row.due_ms = 0;
     p.row.warn_ms = 0;
-    p.row.expires_ms = u64_max(p.row.expires_ms, q->now_ms + HELD_MS);
+    p.row.expires_ms = u64_max(p.row.expires_ms, q->now_ms + QUEUE_INHERITED_MS);
     p.content->in_doubt = parcel_is_source_mail(&p.row);
     if (!parcel_is_notice(&p.row) && p.row.command == PARCEL_COMMAND_NONE) { /* a notice's reply is its content */
         p.row.command = PARCEL_COMMAND_HOLD;
-        TRY(queue_reply_new(q->ox, QUEUE_STATUS_HELD, HOLD_REASON, &p.content->reply));
+        TRY(queue_reply_new(q->ox, QUEUE_STATUS_HELD, QUEUE_INHERITED_REASON, &p.content->reply));
     }
     TRY(queue_parcel_obey(&p));
     return queue_parcel_close(&p);

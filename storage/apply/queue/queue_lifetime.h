@@ -4,6 +4,10 @@
 
 #include "storage/apply/queue/queue_notice.h"
 
+/* A promoted site holds the mail that it has inherited, for this long at least. */
+#define QUEUE_INHERITED_MS (UINT64_C(7) * 24 * 3600 * 1000)
+#define QUEUE_INHERITED_REASON "inherited from the old site, which may have sent it"
+
 /* Makes a notice of those of the recipients for which one is wanted. A failure that the sender does not hear of is
  * left to queue_failure.h. There is no notice of a notice. */
 MUST_CHECK enum err queue_parcel_notify(struct queue_parcel *p, struct rcpt_set who, Pb__QueueAction action,

@@ -186,6 +186,24 @@ TEST_F(Failover, a_promotion_holds_the_mail_for_a_remote_account)
     EXPECT_EQ("ready 1@here, waiting 2@here", queue());
 }
 
+TEST_F(Failover, an_inherited_handoff_for_a_remote_account_is_held_and_a_new_one_is_not)
+{
+    at = &two;
+    ASSERT_EQ(OK, apply(METHOD_REMOTE_SET, remote_op(kCarol, kMakeRemote, 0), kCarol).status);
+    at = &one;
+    const Delivery d = {{{kAlice}, {kCarol, outcome({{{}}}), {}, two.shard.v}}};
+    ASSERT_EQ(OK, deliver(d));
+    promote();
+    ASSERT_EQ(OK, deliver(d));
+    ASSERT_EQ(OK, carry_all());
+    at = &two;
+    ASSERT_EQ(2u, parcels().size());
+    EXPECT_EQ(PARCEL_HELD, parcel(0).row.state);
+    EXPECT_EQ(PARCEL_READY, parcel(1).row.state);
+    order(PB__OP_QUEUE_CHANGE__HOW__RELEASE, 0);
+    EXPECT_EQ(0u, held_parcels());
+}
+
 TEST_F(Failover, held_mail_for_a_remote_account_keeps_its_week_when_newer_mail_is_deferred)
 {
     ASSERT_EQ(OK, apply(METHOD_REMOTE_SET, remote_op(kBob, kMakeRemote, 0), kBob).status);
