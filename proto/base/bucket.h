@@ -31,6 +31,12 @@ struct bucket_listing {
     void *ctx;
 };
 
+struct bucket_range {
+    const char *key;
+    uint64_t offset;
+    size_t bytes; /* not 0 */
+};
+
 struct bucket {
     /* The object appears whole or not at all. After an error it may still appear. */
     enum err (*put)(struct bucket *b, const char *key, struct slice bytes, struct buf *why);
@@ -41,4 +47,11 @@ struct bucket {
     /* Visits each item once, in any order. Its memory does not grow with their number. */
     enum err (*list)(struct bucket *b, const struct bucket_listing *listing, struct buf *why);
     void (*close)(struct bucket *b);
+
+    /* Only the archive needs these two, so a folder and a stream lack them. */
+
+    /* As `get`. It gives fewer bytes, or none, if the object ends before the range does. */
+    enum err (*get_range)(struct bucket *b, struct bucket_range range, struct buf *out, struct buf *why);
+    /* Running and later calls soon end with ERR_UNAVAILABLE. It does not block. */
+    void (*cancel)(struct bucket *b);
 };

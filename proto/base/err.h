@@ -34,7 +34,9 @@
     X(ERR_CHARSET, 27, "unsupported character set")                                                                    \
     X(ERR_MOVED, 28, "the account lives in another shard")                                                             \
     X(ERR_THROTTLED, 29, "too many failed logins, try again later")                                                    \
-    X(ERR_AUTHZ, 30, "acting for that user is not allowed")
+    X(ERR_AUTHZ, 30, "acting for that user is not allowed")                                                            \
+    X(ERR_COLD, 31, "an archived attachment cannot be read now")                                                       \
+    X(ERR_BACKLOG, 32, "the disks have no room until more mail is archived")
 
 enum err {
 #define ERR_ENUM(name, number, text) name = number,
@@ -42,7 +44,7 @@ enum err {
 #undef ERR_ENUM
 };
 
-#define ERR_MAX 30
+#define ERR_MAX 32
 
 #define MUST_CHECK __attribute__((warn_unused_result))
 

@@ -98,3 +98,4 @@
 #define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
 #define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
 #define LEVEL_FAILOVER 10         /* a standby site follows backups, is promoted, and takes late mail */
+#define LEVEL_ARCHIVE 10          /* old attachments lie in a bucket */

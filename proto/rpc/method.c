@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "proto/schema/abuse.pb-c.h"
+#include "proto/schema/archive.pb-c.h"
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"

@@ -78,6 +78,11 @@
     X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end))                             \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
+    X(ARCHIVE_PACK, archive_pack, 84, OpArchivePack, NONE)                                                             \
+    X(ARCHIVE_EMAIL, archive_email, 85, OpArchiveEmail, NONE)                                                          \
+    X(ARCHIVE_RECALL, archive_recall, 86, OpArchiveRecall, NONE)                                                       \
+    X(ARCHIVE_DEAD, archive_dead, 87, OpArchiveDead, NONE)                                                             \
+    X(ARCHIVE_PASS, archive_pass, 88, OpArchivePass, NONE)                                                             \
     X(TOKEN_SET, token_set, 92, OpTokenSet, NONE)                                                                      \
     X(MOVE_START, move_start, 96, OpMoveStart, NONE)                                                                   \
     X(MOVE_STEP, move_step, 97, OpMoveStep, NONE)                                                                      \
@@ -178,7 +183,11 @@
     X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
     X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \
     X(TRACE, trace, 211, ReadTrace, ReadTraceResult)                                                                   \
-    X(QUEUE_STATUS, queue_status, 212, ReadQueueStatus, ReadQueueStatusResult)
+    X(QUEUE_STATUS, queue_status, 212, ReadQueueStatus, ReadQueueStatusResult)                                         \
+    X(ARCHIVE_STATUS, archive_status, 213, ReadArchiveStatus, ReadArchiveStatusResult)                                 \
+    X(ARCHIVE_PACKS, archive_packs, 214, ReadArchivePacks, ReadArchivePacksResult)                                     \
+    X(ARCHIVE_USE, archive_use, 215, ReadArchiveUse, ReadArchiveUseResult)                                             \
+    X(ARCHIVE_ORDER, archive_order, 216, ReadArchiveOrder, ReadArchiveOrderResult)
 
 /* What frontends need. All else is refused to them (storage/node). Frontends face the Internet, and somebody who breaks
  * into one must not command the cluster. */
@@ -263,7 +272,7 @@ enum method {
 };
 
 #define METHOD_WRITE_MAX 127
-#define METHOD_MAX 212
+#define METHOD_MAX 216
 
 struct ProtobufCMessageDescriptor;
 
