@@ -10,6 +10,7 @@
 #include "storage/apply/copy/cross_receipt.h"
 #include "storage/apply/delivery/pending.h"
 #include "storage/apply/queue/queue_transit.h"
+#include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/moving.h"
 
@@ -202,6 +203,25 @@ static enum err remove_cross_copies(struct op_context *ox, const struct op_accou
     return store_del_range(&ox->store, &k, io_budget, out_done);
 }
 
+/* The packs of an account that lives in another shard have their rows there, and do not die. */
+static enum err remove_packs(struct op_context *ox, const struct op_account *a, uint32_t *io_budget, bool *out_done)
+{
+    for (*out_done = false; *io_budget > 0; (*io_budget)--) {
+        struct archive_pack pack;
+        const enum err e = archive_pack_next(&ox->store, ARCHIVE_PACKS, (struct archive_name){.account = a->id}, &pack);
+        if (e != OK) {
+            *out_done = true;
+            return store_optional(e);
+        }
+        if (a->row.state == ACCOUNT_REMOVED || planted(PLANT_ARCHIVE_PURGE_KILLS)) {
+            TRY(archive_pack_kill(&ox->store, pack, ox->head.entry_ms));
+        } else {
+            TRY(archive_pack_del(&ox->store, &pack));
+        }
+    }
+    return OK;
+}
+
 static enum err remove_rest(struct op_context *ox, const struct op_account *account, bool *out_done)
 {
     static const enum account_table tables[] = {
@@ -210,7 +230,7 @@ static enum err remove_rest(struct op_context *ox, const struct op_account *acco
         ACCOUNT_SCRIPTS,        ACCOUNT_SCRIPT_DATA,      ACCOUNT_RIGHTS,           ACCOUNT_GRANTEES,
         ACCOUNT_SHARE_POINTERS, ACCOUNT_RECEIPTS,         ACCOUNT_RECEIPT_EMAILS,   ACCOUNT_FOLDER_LOG,
         ACCOUNT_POP3,           ACCOUNT_ESTIMATES,        ACCOUNT_IMPORTED,         ACCOUNT_IMPORTED_FILES,
-        ACCOUNT_FAILOVER,       ACCOUNT_REMOTE,           ACCOUNT_SECRET,
+        ACCOUNT_FAILOVER,       ACCOUNT_ARCHIVE,          ACCOUNT_REMOTE,           ACCOUNT_SECRET,
     };
     const struct account_id a = account->id;
     uint32_t budget = PURGE_ROWS_MAX;
@@ -221,6 +241,9 @@ static enum err remove_rest(struct op_context *ox, const struct op_account *acco
     TRY(store_del_range(&ox->store, &k, &budget, out_done));
     if (*out_done) {
         TRY(remove_cross_copies(ox, account, &budget, out_done));
+    }
+    if (*out_done && ox->head.level >= LEVEL_ARCHIVE) {
+        TRY(remove_packs(ox, account, &budget, out_done));
     }
     for (size_t i = 0; *out_done && i < sizeof(tables) / sizeof(tables[0]); i++) {
         key_account(&k, &ox->store, a, tables[i]);

@@ -3,6 +3,7 @@
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/restoring.h"
 #include "storage/mailbox/content.h"
+#include "storage/mailbox/email.h"
 
 #define EMAIL_KEY_BYTES 18 /* table, account, table, email */
 
@@ -10,10 +11,10 @@
 static bool row_body(struct slice key, struct slice row, struct body_ref *out)
 {
     struct email_row email;
-    if (key.n != EMAIL_KEY_BYTES || key.p[0] != SHARD_ACCOUNTS || key.p[9] != ACCOUNT_EMAILS || row.n < sizeof(email)) {
+    if (key.n != EMAIL_KEY_BYTES || key.p[0] != SHARD_ACCOUNTS || key.p[9] != ACCOUNT_EMAILS ||
+        !email_row_parse(row, &email)) {
         return handoff_row_body(key, row, out);
     }
-    memcpy(&email, row.p, sizeof(email));
     *out = email_body(&email);
     return true;
 }

@@ -38,6 +38,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
+    case SHARD_ARCHIVE:
     case SHARD_AUDIT:
         return true;
     }
@@ -95,6 +96,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_ESTIMATES:
     case ACCOUNT_IMPORTED:
     case ACCOUNT_IMPORTED_FILES:
+    case ACCOUNT_ARCHIVE:
     case ACCOUNT_FAILOVER:
         return true;
     }

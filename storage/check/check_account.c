@@ -145,6 +145,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     if (!parts) {
         TRY(check_cross_copies(a));
         TRY(check_emails(a));
+        TRY(check_archive(a));
     }
     if (check_is_whole(a) || a->row.state == ACCOUNT_SHARD) {
         TRY(check_dup_records(a));

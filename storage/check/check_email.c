@@ -67,6 +67,9 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
         check_problem_row(a->run, prefix, rest, "an email of another size than its messages");
     }
     TRY(check_email_record(w, prefix, rest, email));
+    if (email_is_archived(&row)) {
+        TRY(check_archived_email(a->run, &row, prefix, rest));
+    }
     if (email >= a->row.next_email) {
         check_problem_row(a->run, prefix, rest, "an email number that was not given out");
     }

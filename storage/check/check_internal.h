@@ -101,6 +101,9 @@ MUST_CHECK enum err check_kept(struct check_account *a);
 MUST_CHECK enum err check_cross_copies(struct check_account *a);
 MUST_CHECK enum err check_queue(struct check_account *a);
 MUST_CHECK enum err check_emails(struct check_account *a);
+MUST_CHECK enum err check_archive(struct check_account *a);
+MUST_CHECK enum err check_archived_email(struct check_run *r, const struct email_row *email, const struct key *prefix,
+                                         struct slice rest);
 /* For an account that is only partly here: only counts the references to bodies. */
 MUST_CHECK enum err check_bodies_of(struct check_account *a);
 /* Whether all of the account is here, so that its rows must agree. */

@@ -46,8 +46,8 @@ static enum err stage_begin(const struct mover *m, const struct move_row *row, c
 {
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
     op.account = m->account.v;
-    op.size = email->body_bytes;
-    op.expected = email->body_bytes;
+    op.size = email_body(email).bytes;
+    op.expected = email_body(email).bytes;
     op.away = true;
     return request_fill(m, destination(row), METHOD_STAGE_BEGIN, &op.base, out);
 }
@@ -75,9 +75,9 @@ static enum err email_op(const struct mover *m, const struct move_row *row, uint
     op.id = id_of(m);
     op.after = m->email;
     op.email = number;
-    op.row = pb_bytes(slice_make(email, sizeof(*email)));
+    op.row = pb_bytes(slice_make(email, email_row_bytes(email)));
     op.record = pb_bytes(record);
-    source.size = email->body_bytes;
+    source.size = email_body(email).bytes;
     source.staged_index = out->alone ? m->staged_index : 0;
     op.body = &source;
     return request_fill(m, destination(row), METHOD_ARRIVE_EMAIL, &op.base, out);
@@ -97,7 +97,7 @@ enum err mover_make_email(const struct mover *m, const struct store *s, const st
     if (out->alone && m->staged_index == 0) {
         return stage_begin(m, row, &found, out);
     }
-    if (out->alone && m->staged < found.body_bytes) {
+    if (out->alone && m->staged < email_body(&found).bytes) {
         return stage_chunk(m, s, row, &found, out);
     }
     return email_op(m, row, email, &found, record, out);

@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "replication/log/body.h"
+#include "storage/mailbox/archive_location.h"
 #include "storage/mailbox/content_frame.h"
 
 #define CHUNK_CRC_BYTES (KV_CHUNK_BYTES - REPL_BODY_CHUNK_DATA)
@@ -151,9 +152,29 @@ enum err content_body_read(const struct store *s, struct body_ref body, uint64_t
     return e;
 }
 
+/* Turns an offset in the mail into one in the stub. */
+static enum err stub_offset_find(const struct store *s, const struct email_row *email, uint64_t *io, size_t bytes)
+{
+    Pb__ArchiveLocation *l;
+    SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
+    TRY(archive_location_get(s, email, &arena, &l));
+    const struct archive_span span = archive_location_span(l, email->body_bytes, (uint32_t)*io);
+    if (span.is_frame || *io + bytes > span.offset + span.bytes) {
+        return ERR_COLD;
+    }
+    *io = *io - span.offset + span.stub_offset;
+    return OK;
+}
+
 enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
                       struct buf *out)
 {
+    if (email_is_archived(email) && offset + bytes > email->first_hole) {
+        if (bytes == 0) {
+            return OK;
+        }
+        TRY(stub_offset_find(s, email, &offset, bytes));
+    }
     return store_required(content_body_read(s, email_body(email), offset, bytes, out));
 }
 

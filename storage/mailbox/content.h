@@ -11,7 +11,8 @@
 #include "storage/mailbox/row.h"
 
 /* Appends octets [offset, offset + bytes), which lie within the mail. Only the frames that hold them are decoded, and a
- * frame that is read in several steps only once. ERR_CORRUPT: they are missing or damaged. */
+ * frame that is read in several steps only once. ERR_CORRUPT: they are missing or damaged. ERR_COLD: some are archived
+ * (storage/archive/archive_read.h). */
 MUST_CHECK enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
                                  struct buf *out);
 /* The same for a body. ERR_NOTFOUND: they are missing. ERR_CORRUPT: they are damaged. */

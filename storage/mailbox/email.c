@@ -1,9 +1,10 @@
 #include "storage/mailbox/email.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "replication/volume.h"
+#include "storage/mailbox/archive_location.h"
 
-#define FIRST_CHUNK_RECORD (KV_CHUNK_BYTES - sizeof(struct email_row))
 #define PAGE_BYTES 4096
 #define CACHE_LINE_BYTES 64
 
@@ -88,8 +89,17 @@ static void email_key(struct key *k, const struct store *s, struct account_id a,
     key_u64(k, email);
 }
 
+/* How much of the record the first chunk can hold. */
+static size_t first_chunk_room(const struct email_row *row)
+{
+    return KV_CHUNK_BYTES - email_row_bytes(row);
+}
+
 static uint32_t version_of(const struct email_row *row)
 {
+    if (email_is_archived(row)) {
+        return EMAIL_VERSION_ARCHIVED;
+    }
     if (row->packed != 0) {
         return EMAIL_VERSION_PACKED;
     }
@@ -99,7 +109,7 @@ static uint32_t version_of(const struct email_row *row)
 static enum err put_further_chunks(const struct store *s, const struct key *k, struct slice record)
 {
     uint8_t chunk = 1;
-    for (size_t off = FIRST_CHUNK_RECORD; off < record.n; off += KV_CHUNK_BYTES) {
+    for (size_t off = 0; off < record.n; off += KV_CHUNK_BYTES) {
         struct key piece = *k;
         key_u8(&piece, chunk++);
         TRY(store_put(s, &piece, slice_sub(record, off, off + KV_CHUNK_BYTES)));
@@ -112,16 +122,48 @@ enum err email_put(const struct store *s, struct account_id a, uint64_t email, c
 {
     struct key k;
     uint8_t *p;
-    struct slice first = slice_sub(record, 0, FIRST_CHUNK_RECORD);
-    ASSERT(record.n <= (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - sizeof(*row));
+    struct slice first = slice_sub(record, 0, first_chunk_room(row));
+    ASSERT(record.n <= (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - email_row_bytes(row));
     email_key(&k, s, a, email);
-    TRY(kv_reserve(s->t, key_slice(&k), sizeof(*row) + first.n, &p));
+    TRY(kv_reserve(s->t, key_slice(&k), email_row_bytes(row) + first.n, &p));
     struct email_row full = *row;
     full.version = version_of(row);
     full.record_bytes = (uint32_t)record.n;
-    memcpy(p, &full, sizeof(full));
-    memcpy(p + sizeof(full), first.p, first.n);
-    return put_further_chunks(s, &k, record);
+    memcpy(p, &full, email_row_bytes(row));
+    if (first.n > 0) {
+        memcpy(p + email_row_bytes(row), first.p, first.n);
+    }
+    return put_further_chunks(s, &k, slice_sub(record, first.n, record.n));
+}
+
+void email_body_set(struct email_row *io, struct body_ref body)
+{
+    io->body_index = body.index;
+    io->body_ordinal = body.ordinal;
+    io->packed = (uint16_t)((io->packed & ~PACKED_BODY) | (body.blob * PACKED_BODY));
+    if (email_is_archived(io)) {
+        io->stub_bytes = body.bytes;
+    } else {
+        io->body_bytes = body.bytes;
+    }
+}
+
+static enum err record_copy(const struct store *s, const struct email_row *row, struct buf *out)
+{
+    struct email_row stored;
+    struct slice record;
+    SCOPED(email_reader_close) struct email_reader reader = {.store = NULL};
+    TRY(email_reader_open(&reader, s, row->account));
+    TRY(email_reader_stored(&reader, row->number, &stored, &record));
+    return buf_append_slice(out, record);
+}
+
+enum err email_replace(const struct store *s, const struct email_row *row, uint64_t entry_ms)
+{
+    SCOPED_BUF(record, (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES);
+    TRY(record_copy(s, row, &record));
+    TRY(email_drop_row(s, row->account, row->number, entry_ms));
+    return email_put(s, row->account, row->number, row, buf_slice(&record));
 }
 
 static void email_refs_key(struct key *k, const struct store *s, struct account_id a, uint64_t email)
@@ -137,29 +179,53 @@ enum err email_ref_take(const struct store *s, struct account_id a, uint64_t ema
     return count_take(s, &k);
 }
 
-static enum err email_decode(struct slice value, struct email_row *out)
+bool email_row_parse(struct slice value, struct email_row *out)
 {
-    struct email_row row;
-    if (value.n < sizeof(row)) {
+    const size_t short_bytes = offsetof(struct email_row, stub_bytes);
+    if (value.n < short_bytes) {
+        return false;
+    }
+    memcpy(out, value.p, short_bytes);
+    memset((uint8_t *)out + short_bytes, 0, sizeof(*out) - short_bytes);
+    if (email_is_archived(out)) {
+        memcpy(out, value.p, size_min(value.n, email_row_bytes(out)));
+    }
+    return value.n >= email_row_bytes(out);
+}
+
+static enum err email_decode(struct slice value, struct account_id a, uint64_t email, struct email_row *out)
+{
+    if (!email_row_parse(value, out) || out->version != version_of(out) ||
+        value.n != email_row_bytes(out) + size_min(out->record_bytes, first_chunk_room(out)) ||
+        (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED)) != 0 ||
+        out->record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - sizeof(*out)) {
         return ERR_CORRUPT;
     }
-    memcpy(&row, value.p, sizeof(row));
-    size_t first = size_min(row.record_bytes, FIRST_CHUNK_RECORD);
-    if (row.version != version_of(&row) || value.n != sizeof(row) + first || (row.packed & ~PACKED_ALL) != 0 ||
-        row.record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES) {
-        return ERR_CORRUPT;
-    }
-    *out = row;
+    out->account = a;
+    out->number = email;
     return OK;
 }
 
-enum err email_get(const struct store *s, struct account_id a, uint64_t email, struct email_row *out)
+enum err email_find(const struct store *s, struct account_id a, uint64_t email, struct email_row *out)
 {
     struct key k;
     struct slice v;
     email_key(&k, s, a, email);
-    TRY(store_required(store_get(s, &k, &v)));
-    return email_decode(v, out);
+    const enum err e = store_get(s, &k, &v);
+    if (e == ERR_NOTFOUND) {
+        return ERR_EXPUNGED;
+    }
+    TRY(e);
+    return email_decode(v, a, email, out);
+}
+
+enum err email_get(const struct store *s, struct account_id a, uint64_t email, struct email_row *out)
+{
+    const enum err e = email_find(s, a, email, out);
+    if (e == ERR_EXPUNGED) {
+        return ERR_CORRUPT;
+    }
+    return e;
 }
 
 enum err email_drop_row(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms)
@@ -170,7 +236,7 @@ enum err email_drop_row(const struct store *s, struct account_id a, uint64_t ema
     TRY(email_get(s, a, email, &row));
     email_key(&k, s, a, email);
     TRY(store_del_must(s, &k));
-    for (size_t off = FIRST_CHUNK_RECORD; off < row.record_bytes; off += KV_CHUNK_BYTES) {
+    for (size_t off = first_chunk_room(&row); off < row.record_bytes; off += KV_CHUNK_BYTES) {
         struct key piece = k;
         key_u8(&piece, chunk++);
         TRY(store_del_must(s, &piece));
@@ -183,6 +249,9 @@ static enum err email_delete(const struct store *s, struct account_id a, uint64_
     struct email_row row;
     TRY(email_get(s, a, email, &row));
     TRY(thread_drop(s, a, &row));
+    if (email_is_archived(&row)) {
+        TRY(archive_location_del(s, a, email));
+    }
     return email_drop_row(s, a, email, entry_ms);
 }
 
@@ -289,8 +358,8 @@ static enum err reader_first(struct email_reader *r, uint64_t email, struct emai
     enum err e = reader_position(r, email, &value);
     r->at = 0;
     TRY(e);
-    TRY(email_decode(value, out));
-    *out_first = slice_sub(value, sizeof(*out), value.n);
+    TRY(email_decode(value, r->account, email, out));
+    *out_first = slice_sub(value, email_row_bytes(out), value.n);
     r->at = email;
     return OK;
 }

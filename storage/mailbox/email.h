@@ -1,7 +1,7 @@
-/* Emails: what copies of a message share. The row (email_row, then the message record, in chunks of 4,080 bytes) never
- * changes; references to it are counted in a row of their own that exists only from two on, so that an ordinary
- * delivery writes none. Bodies are counted the same way across the shard; at zero the body is killed (replication drops
- * its chunks when the log and the retention allow). */
+/* Emails: what copies of a message share. The row (email_row, then the message record, in chunks of 4,080 bytes)
+ * changes only when it is archived or recalled. References to it are counted in a row of their own that exists only
+ * from two on, so that an ordinary delivery writes none. Bodies are counted the same way across the shard; at zero the
+ * body is killed (replication drops its chunks when the log and the retention allow). */
 #pragma once
 
 #include "proto/pack/record.h"
@@ -17,16 +17,25 @@ MUST_CHECK enum err body_ref_drop(const struct store *s, uint64_t index, uint16_
  * starts with one reference and holds one to its body that the caller has accounted for. */
 MUST_CHECK enum err email_put(const struct store *s, struct account_id a, uint64_t email, const struct email_row *row,
                               struct slice record);
+/* Gives a row its body, which is the stub if the row is archived. */
+void email_body_set(struct email_row *io, struct body_ref body);
+/* Stores a row that was read and has got another body. It drops the reference to the old one. */
+MUST_CHECK enum err email_replace(const struct store *s, const struct email_row *row, uint64_t entry_ms);
 MUST_CHECK enum err email_ref_take(const struct store *s, struct account_id a, uint64_t email);
-/* The last reference deletes the email, its thread references and its reference to the body. */
+/* The last reference deletes the email, its location, its thread references and its reference to the body. */
 MUST_CHECK enum err email_ref_drop(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms);
 
-/* Deletes an email, whatever refers to it, and its reference to the body. Its thread references stay. For copies of
+/* Deletes an email, whatever refers to it, and its reference to the body. Its other rows stay. For copies of
  * accounts that are not whole. */
 MUST_CHECK enum err email_drop_row(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms);
 
 /* Only the fixed part. ERR_CORRUPT when it is missing: a message row pointed at it. */
 MUST_CHECK enum err email_get(const struct store *s, struct account_id a, uint64_t email, struct email_row *out);
+
+/* The same for a number that may be gone: ERR_EXPUNGED. */
+MUST_CHECK enum err email_find(const struct store *s, struct account_id a, uint64_t email, struct email_row *out);
+/* Takes the fixed part from the start of a value, unchecked. False: that is too short. */
+bool email_row_parse(struct slice value, struct email_row *out);
 
 /* Walks emails as their numbers come: ascending ones are one cursor step each. */
 struct email_reader {

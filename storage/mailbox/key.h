@@ -28,6 +28,7 @@ enum shard_table {
     SHARD_BODY_REFS = 'b',       /* index(8) ordinal(2) */
     SHARD_COPIES = 'c',          /* account(8) copy id(16) */
     SHARD_DIRECTORY = 'd',       /* directory table byte, ... */
+    SHARD_ARCHIVE = 'D',         /* storage/mailbox/archive_pack.h */
     SHARD_ABUSE = 'g',           /* storage/abuse/abuse_rows.h */
     SHARD_HANDOFFS = 'h',        /* index(8) slot(4) piece(2) */
     SHARD_HOLDS = 'H',           /* account(8): the account has a hold */
@@ -78,6 +79,7 @@ enum account_table {
     ACCOUNT_SCRIPT_ON = 'W',        /* one row */
     ACCOUNT_DUP_RECORDS = 'X',      /* [key(16)] */
     ACCOUNT_DUP_RECORD_TIMES = 'Y', /* ms(8) key(16) */
+    ACCOUNT_ARCHIVE = 'a',          /* storage/mailbox/archive_pack.h */
     ACCOUNT_SOURCE_QUEUE = 'b',     /* one row */
     ACCOUNT_IMPORTED_FILES = 'd',   /* key of the entry(12) */
     ACCOUNT_EMAILS = 'e',           /* email(8) [piece(1)] */

@@ -5,6 +5,7 @@
 #include "proto/mail/flags.h"
 #include "proto/mail/metadata.h"
 #include "proto/mail/queue.h"
+#include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/cut.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/folder_log.h"
@@ -221,6 +222,7 @@ static const struct {
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
     {ACCOUNT_FAILOVER, CUT_KEY_BYTES, CUT_KEY_BYTES, 0, CUT_VALUE_BYTES},
+    {ACCOUNT_ARCHIVE, 1, 19, 0, KV_CHUNK_BYTES},
     {ACCOUNT_REMOTE, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_IMPORTED, IMPORTED_KEY_BYTES, IMPORTED_KEY_BYTES, 1, KV_CHUNK_BYTES},
     {ACCOUNT_IMPORTED_FILES, IMPORT_FILE_KEY_BYTES, IMPORT_FILE_KEY_BYTES, IMPORTED_FILE_VALUE_BYTES,
@@ -261,6 +263,9 @@ static bool row_readable(struct slice key, struct slice value)
     if (key.p[0] == ACCOUNT_FOLDER_LOG) { /* the head, or an event */
         struct folder_log_head head;
         return key.n == 1 ? folder_log_head_decode(value, &head) : key.n == 1 + FOLDER_LOG_KEY_BYTES;
+    }
+    if (key.p[0] == ACCOUNT_ARCHIVE) {
+        return archive_row_is_valid(slice_sub(key, 1, key.n), value);
     }
     if (key.p[0] == ACCOUNT_SCRIPTS) {
         return get_be64(key.p + 1) != 0 && script_row_is_valid(value);

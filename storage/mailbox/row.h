@@ -90,10 +90,12 @@ struct message_row {
 #define PACKED_RECORD 1u
 #define PACKED_BODY 2u /* the body is one blob. The pieces of a staged body each say what they are */
 #define PACKED_ALL (PACKED_RECORD | PACKED_BODY)
+#define PACKED_ARCHIVED 4u /* only in rows: the body is a stub (archive_location.h) */
 
 #define EMAIL_VERSION_PACKED 2 /* of an email_row in which `packed` is not 0 */
+#define EMAIL_VERSION_ARCHIVED 3
 
-/* Before the message record in an email's first chunk. Never changes. */
+/* Before the message record in an email's first chunk. Only OpArchiveEmail changes it. */
 struct email_row {
     uint32_t version;
     uint32_t record_bytes; /* as it is stored */
@@ -106,7 +108,24 @@ struct email_row {
     uint64_t thread_subject; /* the thread index rows that this email holds a reference to: */
     uint64_t thread_own;     /* hash of its Message-ID, 0 = none */
     uint64_t thread_parent;  /* hash of what it answers, 0 = none */
+    /* Stored only with PACKED_ARCHIVED: */
+    uint32_t stub_bytes;
+    uint32_t first_hole; /* its offset in the mail */
+    /* Not stored, but taken from the key: */
+    struct account_id account;
+    uint64_t number;
 };
+
+static inline bool email_is_archived(const struct email_row *row)
+{
+    return (row->packed & PACKED_ARCHIVED) != 0;
+}
+
+/* How much of the row is stored. */
+static inline size_t email_row_bytes(const struct email_row *row)
+{
+    return email_is_archived(row) ? offsetof(struct email_row, account) : offsetof(struct email_row, stub_bytes);
+}
 
 struct body_ref {
     uint64_t index;
@@ -115,14 +134,19 @@ struct body_ref {
     uint32_t bytes; /* octets of the mail */
 };
 
+/* Of an archived email, its stub. */
 static inline struct body_ref email_body(const struct email_row *row)
 {
     struct body_ref body = {row->body_index, row->body_ordinal, (row->packed & PACKED_BODY) != 0, row->body_bytes};
+    if (email_is_archived(row)) {
+        body.bytes = row->stub_bytes;
+    }
     return body;
 }
 
 static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
-                  sizeof(struct message_row) == 56 && sizeof(struct email_row) == 80,
+                  sizeof(struct message_row) == 56 && offsetof(struct email_row, stub_bytes) == 80 &&
+                  offsetof(struct email_row, account) == 88,
               "rows are on disk");
 
 /* An account in any state. */

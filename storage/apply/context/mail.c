@@ -76,8 +76,8 @@ static enum err check_record(struct slice record, uint32_t size, struct op_mail 
     return OK;
 }
 
-static enum err check_body(struct op_context *ox, const Pb__BodySource *source, const uint64_t *accounts, size_t n,
-                           struct op_body *out)
+enum err op_body_check(struct op_context *ox, const Pb__BodySource *source, const uint64_t *accounts, size_t n,
+                       struct op_body *out)
 {
     if (source->staged_index == 0) {
         return check_attachment(ox, source->size, out);
@@ -113,7 +113,7 @@ enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const 
         return ERR_INVAL;
     }
     *out = mail_of(req);
-    TRY(check_body(ox, req.body, accounts, n_accounts, &out->body));
+    TRY(op_body_check(ox, req.body, accounts, n_accounts, &out->body));
     return check_fields(req, out);
 }
 
@@ -159,10 +159,8 @@ enum err op_body_decline(struct op_context *ox, uint64_t account, const Pb__Body
 enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
                      struct email_row row)
 {
-    row.body_index = mail->body.ref.index;
-    row.body_ordinal = mail->body.ref.ordinal;
-    row.body_bytes = mail->body.ref.bytes;
     row.packed = mail->packed;
+    email_body_set(&row, mail->body.ref);
     TRY(op_body_use(ox, &mail->body));
     return email_put(&ox->store, a, email, &row, mail->record);
 }

@@ -232,6 +232,9 @@ struct op_mail_request {
  * record), ERR_NOTFOUND (no such reservation of one of the accounts), ERR_LIMIT. */
 MUST_CHECK enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const uint64_t *accounts,
                                   size_t n_accounts, struct op_mail *out);
+/* The same for a body alone. out->ref says how large it is, and whether it is a blob. */
+MUST_CHECK enum err op_body_check(struct op_context *ox, const Pb__BodySource *source, const uint64_t *accounts,
+                                  size_t n, struct op_body *out);
 /* The mail of a staged message (staging.h), whose request has passed that check before. */
 MUST_CHECK enum err op_mail_staged(struct op_mail_request req, uint64_t index, const struct stage_row *row,
                                    struct op_mail *out);

@@ -14,6 +14,19 @@ struct plan {
     bool there;
 };
 
+/* The email's location follows with the account's other rows. */
+static enum err stub_check(struct op_context *ox, const Pb__OpArriveEmail *req, struct plan *p)
+{
+    p->mail =
+        (struct op_mail){.body.ref = email_body(&p->row), .packed = p->row.packed, .record = pb_slice(req->record)};
+    if (ox->head.level < LEVEL_ARCHIVE || req->body == NULL || req->body->size != p->row.stub_bytes ||
+        (p->row.packed & ~PACKED_ALL) != PACKED_ARCHIVED || req->record.len > MESSAGE_RECORD_MAX) {
+        return ERR_INVAL;
+    }
+    p->mail.body.ref.ordinal = 0;
+    return op_body_check(ox, req->body, &req->account, 1, &p->mail.body);
+}
+
 static enum err arrive_email_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveEmail *req = request;
@@ -26,10 +39,13 @@ static enum err arrive_email_prepare(struct op_context *ox, const void *request,
     if (req->after != p->arrival.last_email || p->arrival.ready) {
         return ERR_STALE;
     }
-    if (req->row.len != sizeof(p->row) || req->email == 0 || req->email == UINT64_MAX) {
+    if (!email_row_parse(pb_slice(req->row), &p->row) || req->row.len != email_row_bytes(&p->row) || req->email == 0 ||
+        req->email == UINT64_MAX) {
         return ERR_INVAL;
     }
-    memcpy(&p->row, req->row.data, sizeof(p->row));
+    if (email_is_archived(&p->row)) {
+        return stub_check(ox, req, p);
+    }
     const struct op_mail_request mail = {.body = req->body, .record = req->record, .packed = p->row.packed};
     return op_mail_check(ox, mail, &req->account, 1, &p->mail);
 }
@@ -58,8 +74,8 @@ static uint8_t arrive_email_level(struct slice request)
         return LEVEL_NOW;
     }
     const Pb__OpArriveEmail *req = (const void *)m;
-    if (req->row.len == sizeof(row)) {
-        memcpy(&row, req->row.data, sizeof(row));
+    if (email_row_parse(pb_slice(req->row), &row) && email_is_archived(&row)) {
+        return LEVEL_ARCHIVE;
     }
     if (row.packed != 0) {
         return LEVEL_PACKED;

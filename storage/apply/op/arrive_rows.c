@@ -4,6 +4,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/apply/copy/cross_copy.h"
 #include "storage/apply/queue/queue_transit.h"
+#include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
 
@@ -42,6 +43,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     }
     if (row->key.p[0] == ACCOUNT_FAILOVER) {
         return ox->head.level < LEVEL_FAILOVER;
+    }
+    if (row->key.p[0] == ACCOUNT_ARCHIVE) {
+        return ox->head.level < LEVEL_ARCHIVE;
     }
     if (row->key.p[0] == ACCOUNT_FOLDER_LOG) {
         return ox->head.level < LEVEL_NOTIFY;
@@ -119,6 +123,9 @@ static enum err arrive_rows_take(struct op_context *ox, struct plan *p, const st
     }
     if (row->key.p[0] == ACCOUNT_KEPT) {
         return take_kept(ox, p->account->id, row);
+    }
+    if (row->key.p[0] == ACCOUNT_ARCHIVE) {
+        return archive_row_arrived(&ox->store, p->account->id, slice_sub(row->key, 1, row->key.n), row->value);
     }
     return OK;
 }

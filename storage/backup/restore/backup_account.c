@@ -81,14 +81,13 @@ static enum err email_strip(struct filter *f, const struct load_row *row)
 {
     struct email_row email;
     struct key k = {.n = 0};
-    if (row->key.n != ACCOUNT_HEAD_BYTES + sizeof(uint64_t) || row->value.n < sizeof(email)) {
+    if (row->key.n != ACCOUNT_HEAD_BYTES + sizeof(uint64_t) || !email_row_parse(row->value, &email)) {
         return OK;
     }
-    memcpy(&email, row->value.p, sizeof(email));
     email.record_bytes = 0;
     key_bytes(&k, f->store.prefix, STORE_PREFIX_BYTES);
     key_bytes(&k, row->key.p, row->key.n);
-    TRY(store_put_row(&f->store, &k, &email, sizeof(email)));
+    TRY(store_put_row(&f->store, &k, &email, email_row_bytes(&email)));
     return commit_some(f, k.n + sizeof(email));
 }
 
@@ -197,8 +196,7 @@ static enum err bodies_want(struct filter *f)
         if (e != OK) {
             return store_optional(e);
         }
-        if (rest.n == sizeof(uint64_t) && value.n >= sizeof(email)) {
-            memcpy(&email, value.p, sizeof(email));
+        if (rest.n == sizeof(uint64_t) && email_row_parse(value, &email)) {
             TRY(body_want(f, email_body(&email)));
         }
     }

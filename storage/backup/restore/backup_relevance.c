@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/archive.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
@@ -67,6 +68,7 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     const Pb__OpSend *send = op;
     const Pb__OpCopy *copy = op;
     const Pb__OpCrossCopyOpen *open = op;
+    const Pb__OpArchiveEmail *archived = op;
     switch (head->method) {
     case METHOD_DELIVER:
         return deliver_relevance(head, op, account);
@@ -86,6 +88,9 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     if ((head->method == METHOD_COPY && copy->copy_id.len > 0) ||
         (head->method == METHOD_CROSS_COPY_OPEN && open->copy_id.len > 0)) {
         return shared_if(named); /* a step of the whole shard may undo it */
+    }
+    if (head->method == METHOD_ARCHIVE_EMAIL && archived->body != NULL && archived->body->staged_index != 0) {
+        return shared_if(named); /* its reservation is the shard's */
     }
     if (named) {
         return BACKUP_RELEVANCE_OWN;

@@ -1,0 +1,94 @@
+/* OpArchiveEmail: replaces an email's body by its stub, moves its holes to another pack, or makes it whole again. It is
+ * allowed on a full disk. ERR_INVAL, and the errors in archive.proto. */
+#include "proto/base/plant.h"
+#include "storage/apply/context/op.h"
+#include "storage/mailbox/archive_location.h"
+
+struct plan {
+    struct email_row email;
+    struct op_body body;
+};
+
+/* A closed pack without emails may die at any moment, so only an open one gets new emails. */
+static enum err location_check(const struct op_context *ox, const Pb__ArchiveLocation *l, const struct email_row *email)
+{
+    struct archive_pack pack;
+    if (l->email != email->number || !archive_location_is_valid(l, email->body_bytes)) {
+        return ERR_INVAL;
+    }
+    if (planted(PLANT_ARCHIVE_LATE_EMAIL)) {
+        return OK;
+    }
+    const struct archive_name name = archive_location_pack(l, email->account);
+    TRY(archive_pack_get(&ox->store, ARCHIVE_PACKS, &name, &pack));
+    if (pack.state != ARCHIVE_PACK_UPLOADED || pack.bytes != l->pack_bytes) {
+        return ERR_STALE;
+    }
+    return OK;
+}
+
+static enum err stub_check(struct op_context *ox, const Pb__ArchiveLocation *l, const struct email_row *email)
+{
+    Pb__ArchiveLocation *old;
+    if (l == NULL || !email_is_archived(email)) {
+        return ERR_STALE;
+    }
+    TRY(archive_location_get(&ox->store, email, ox->arena, &old));
+    if (!archive_location_same_holes(old, l)) {
+        return ERR_STALE;
+    }
+    return OK;
+}
+
+static enum err archive_email_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpArchiveEmail *req = request;
+    const struct account_id a = {req->account};
+    struct plan *p = plan;
+    ox->unrecorded = true;
+    TRY(archive_account_check(&ox->store, a));
+    TRY(email_find(&ox->store, a, req->email, &p->email));
+    uint32_t local_bytes = p->email.body_bytes;
+    if (req->location != NULL) {
+        TRY(location_check(ox, req->location, &p->email));
+        local_bytes -= archive_location_hole_bytes(req->location);
+    }
+    if (req->body == NULL) {
+        return stub_check(ox, req->location, &p->email);
+    }
+    if (req->body->size != local_bytes) {
+        return ERR_INVAL;
+    }
+    p->body.ref = (struct body_ref){.blob = req->blob, .bytes = local_bytes};
+    return op_body_check(ox, req->body, &(uint64_t){0}, 1, &p->body);
+}
+
+static enum err archive_email_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpArchiveEmail *req = request;
+    struct plan *p = plan;
+    (void)result;
+    ox->changed = true;
+    TRY(archive_location_del(&ox->store, p->email.account, req->email));
+    p->email.packed &= PACKED_RECORD;
+    if (req->location != NULL) {
+        TRY(archive_location_put(&ox->store, p->email.account, req->location));
+        p->email.packed |= PACKED_ARCHIVED;
+        p->email.first_hole = req->location->holes[0];
+    }
+    if (req->body == NULL) {
+        return OK;
+    }
+    email_body_set(&p->email, p->body.ref);
+    TRY(op_body_use(ox, &p->body));
+    return email_replace(&ox->store, &p->email, ox->head.entry_ms);
+}
+
+STORAGE_OP(archive_email) = {
+    .method = METHOD_ARCHIVE_EMAIL,
+    .takes_body = true,
+    .level = LEVEL_ARCHIVE,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = archive_email_prepare,
+    .commit = archive_email_commit,
+};
