@@ -1,9 +1,12 @@
 #include "storage/driver/cross_driver.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "proto/message/thread.h"
+#include "proto/pack/blob.h"
 #include "replication/log/body.h"
+#include "storage/archive/archive_read.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/moving.h"
 
@@ -46,6 +49,7 @@ void cross_driver_fini(struct cross_driver *d)
 {
     batch_clear(d);
     buf_fini(&d->decision);
+    pack_encoder_free(d->encoder);
 }
 
 /* Completes the batch's next request, which has its attachment already. */
@@ -74,12 +78,33 @@ static enum err make_stage_begin(const struct driving *x, const struct email_row
     return request_add(x, METHOD_STAGE_BEGIN, &op.base);
 }
 
+/* The copy of an archived email is whole. A body that was recalled meanwhile may be cut into other pieces. */
+static enum err chunk_read(const struct driving *x, const struct email_row *email, struct cross_request *r)
+{
+    struct cross_driver *d = x->d;
+    struct archive_octets want = {(uint32_t)d->staged,
+                                  (uint32_t)u64_min(email->body_bytes - d->staged, STAGE_CHUNK_BYTES)};
+    SCOPED_BUF(octets, STAGE_CHUNK_BYTES);
+    if (!email_is_archived(email) && email->body_index == d->staged_body) {
+        return content_chunk(x->source, email_body(email), d->staged, &r->body, &r->staged_raw_bytes);
+    }
+    if (planted(PLANT_ARCHIVE_STUB_COPIED) && d->staged == 0) {
+        return content_chunk(x->source, email_body(email), 0, &r->body, &r->staged_raw_bytes);
+    }
+    if (d->encoder == NULL) {
+        TRY(pack_encoder_new(&d->encoder));
+    }
+    TRY(archive_read(d->archive, x->source, email, want, &octets));
+    r->staged_raw_bytes = want.bytes;
+    return pack_blob_encode(d->encoder, buf_slice(&octets), &r->body);
+}
+
 static enum err make_stage_chunk(const struct driving *x, const struct email_row *email)
 {
     struct cross_driver *d = x->d;
     struct cross_request *r = &d->batch[d->n];
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
-    TRY(content_chunk(x->source, email_body(email), d->staged, &r->body, &r->staged_raw_bytes));
+    TRY(chunk_read(x, email, r));
     op.account = x->row->start->to_account;
     op.staged_index = r->staged_index = d->staged_index;
     op.offset = (uint32_t)(r->staged_offset = d->staged);
@@ -131,7 +156,7 @@ static enum err make_add(const struct driving *x, uint32_t uid, uint64_t number,
     op.uid = x->d->adding = uid;
     op.body = &body;
     op.record = pb_bytes(record);
-    op.packed = staged_index == 0 ? email.packed : email.packed & ~PACKED_BODY;
+    op.packed = staged_index == 0 ? email.packed : email.packed & PACKED_RECORD;
     if ((email.packed & PACKED_RECORD) != 0) {
         op.threading = pb_bytes(slice_make(threading, threading_bytes));
     }
@@ -144,6 +169,7 @@ static enum err make_staged(const struct driving *x, uint32_t uid, uint64_t numb
     struct cross_driver *d = x->d;
     if (uid != d->staged_uid || d->staged_index == 0) {
         d->staged_uid = uid;
+        d->staged_body = email->body_index;
         d->staged_index = 0;
         return make_stage_begin(x, email);
     }
@@ -164,13 +190,15 @@ static enum err make_emails(const struct driving *x)
         struct message_row message;
         struct email_row email;
         uint32_t uid;
-        bool attached;
+        bool attached = false;
         enum err e = message_walk_next(&walk, &uid, &message);
         if (e != OK) {
             return store_optional(e);
         }
         TRY(email_get(x->source, d->name.account, message.email, &email));
-        TRY(content_attachment(x->source, email_body(&email), &r->body, &attached));
+        if (!email_is_archived(&email)) {
+            TRY(content_attachment(x->source, email_body(&email), &r->body, &attached));
+        }
         if (!attached) {
             return d->n == 0 ? make_staged(x, uid, message.email, &email) : OK;
         }
@@ -330,6 +358,10 @@ static enum err make_batch(struct driving *x, const struct account_row *account,
         return OK;
     }
     batch_clear(d);
+    if (d->refusal == ERR_COLD) {
+        d->refusal = OK;
+        return ERR_COLD;
+    }
     TRY(make_stage_abort(x));
     end.refusal = d->refusal;
     return make_end(x, end, PB__OP_CROSS_COPY_END__HOW__CANCEL);

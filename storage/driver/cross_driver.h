@@ -6,6 +6,9 @@
 
 #include "storage/apply/copy/cross_copy.h"
 
+struct archive_reader;
+struct pack_encoder;
+
 #define CROSS_BATCH_MAX 64
 #define CROSS_BATCH_BYTES (512u * 1024) /* and one request more */
 /* A cross copy that gets no further for so long is cancelled, before a frontend's call gives up and says NO. A new
@@ -28,14 +31,17 @@ struct cross_request {
 struct cross_driver {
     struct shard_id from;
     struct cross_key name;
-    struct shard_id to;   /* where the target has moved; 0: it is where the row says */
-    bool target_unknown;  /* the last shard that was asked knows nothing of it */
-    uint32_t searched;    /* it has been looked for in the shards up to this one */
-    uint64_t search_ms;   /* when that began; wall time */
-    uint64_t progress_ms; /* wall time of the last batch that succeeded; 0: none has */
-    uint32_t added;       /* the target has the emails of the UIDs up to this one */
-    uint32_t adding;      /* the same once the batch has succeeded */
-    uint32_t staged_uid;  /* whose body the reservation is for */
+    struct archive_reader *archive; /* the owner sets it; NULL: no archived attachment can be read */
+    struct pack_encoder *encoder;   /* for those; it is made when it is needed */
+    struct shard_id to;             /* where the target has moved; 0: it is where the row says */
+    bool target_unknown;            /* the last shard that was asked knows nothing of it */
+    uint32_t searched;              /* it has been looked for in the shards up to this one */
+    uint64_t search_ms;             /* when that began; wall time */
+    uint64_t progress_ms;           /* wall time of the last batch that succeeded; 0: none has */
+    uint32_t added;                 /* the target has the emails of the UIDs up to this one */
+    uint32_t adding;                /* the same once the batch has succeeded */
+    uint32_t staged_uid;            /* whose body the reservation is for */
+    uint64_t staged_body;           /* the index that this body had at first */
     uint64_t staged_index;
     uint64_t staged;     /* octets of it */
     enum err refusal;    /* the target is to be asked to cancel */
@@ -51,7 +57,8 @@ void cross_driver_init(struct cross_driver *d, struct shard_id from, const struc
 void cross_driver_fini(struct cross_driver *d);
 
 /* Fills d->batch with d->n requests. shards: the cluster's account shards. now_ms: wall clock. ERR_NOTFOUND: the cross
- * copy is over, or its account is moving or has moved to another shard, whose leader goes on. */
+ * copy is over, or its account is moving or has moved to another shard, whose leader goes on. ERR_COLD: ask again
+ * when what d->archive has missed is there. */
 MUST_CHECK enum err cross_driver_next(struct cross_driver *d, const struct store *source, uint32_t shards,
                                       uint64_t now_ms);
 /* status: the transport's or the operation's. result: the result message, or with ERR_MOVED the shard as le32. */

@@ -11,6 +11,8 @@
 
 struct abuse_sums;
 struct activity;
+struct archive_orders;
+struct archive_reader;
 struct guest;
 struct node_info;
 struct pop3_locks;
@@ -44,6 +46,8 @@ struct read_context {
     const struct guest *guest;       /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
     struct text_use *text;           /* the call's; storage/text/text_query.h */
     struct search_cache *searched;   /* storage/search/search_cache.h */
+    struct archive_reader *archive;  /* the call's; storage/archive/archive_read.h */
+    struct archive_orders *archive_orders; /* storage/archive/archive_orders.h */
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */

@@ -5,8 +5,6 @@
 #include "storage/mailbox/content.h"
 #include "storage/method/node_info.h"
 
-#define BODY_REPLY_MAX (192 * 1024)
-
 enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbox, struct account_row *out_account,
                         struct mailbox_row *out_mailbox)
 {

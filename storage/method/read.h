@@ -15,6 +15,7 @@
 
 /* Bound of a reply's meta and attachment together. The rest of the frame is for its head and protobuf's tags. */
 #define REPLY_BYTES_MAX (240 * 1024)
+#define BODY_REPLY_MAX (192 * 1024)
 
 /* All that storage says of a method. Its number, name and messages are in its row of proto/rpc/method.h. */
 struct storage_method {

@@ -1,6 +1,8 @@
 /* ReadBody: a range of a message's bytes. ERR_EXPUNGED when the message is gone, ERR_NOTFOUND when the mailbox is.
- * ERR_CORRUPT. */
+ * ERR_CORRUPT, ERR_COLD. */
+#include "proto/base/minmax.h"
 #include "replication/volume_health.h"
+#include "storage/archive/archive_read.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/method/node_info.h"
@@ -23,6 +25,37 @@ static enum err known_damage_check(const struct read_context *rc, const struct s
     return OK;
 }
 
+static enum err archived_range(const struct read_context *rc, const struct store *s, const struct email_row *email,
+                               const Pb__ReadBody *req, struct buf *out)
+{
+    const uint32_t left = email->body_bytes - req->offset;
+    struct archive_octets want = {req->offset, u32_min(u32_min(req->length, BODY_REPLY_MAX), left)};
+    if (req->until_hole) {
+        Pb__ArchiveLocation *l;
+        TRY(archive_location_get(s, email, rc->arena, &l));
+        const struct archive_span span = archive_location_span(l, email->body_bytes, want.offset);
+        want.bytes = u32_min(want.bytes, span.offset + span.bytes - want.offset);
+    }
+    const struct archive_octets all = {want.offset, (uint32_t)u64_min(u64_minus(req->end, want.offset), left)};
+    if (all.bytes > want.bytes) {
+        TRY(archive_read_check(rc->archive, s, email, all));
+    }
+    return archive_read(rc->archive, s, email, want, out);
+}
+
+static enum err range_read(const struct read_context *rc, const struct store *s, const struct email_row *email,
+                           const Pb__ReadBody *req, struct buf *out)
+{
+    if (!email_is_archived(email) || req->offset >= email->body_bytes || req->length == 0) {
+        return method_body_range(s, email, req->offset, req->length, out);
+    }
+    const enum err e = archived_range(rc, s, email, req, out);
+    if (req->cached_only && rc->archive != NULL) {
+        rc->archive->missed.bytes = 0;
+    }
+    return e;
+}
+
 static enum err body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
 {
     const Pb__ReadBody *req = (const Pb__ReadBody *)request;
@@ -40,7 +73,7 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
     }
     TRY(e);
     TRY(email_get(&s, a, row.email, &email));
-    TRY(method_body_range(&s, &email, req->offset, req->length, attach));
+    TRY(range_read(rc, &s, &email, req, attach));
     if (req->offset + attach->len < email.body_bytes) {
         TRY(known_damage_check(rc, &s, email_body(&email)));
     }

@@ -209,7 +209,7 @@ static enum err add_email(struct fetch *f, const struct message_row *row)
     } else {
         TRY(email_reader_row(&f->emails, row->email, &email));
     }
-    if ((columns & FETCH_COL_CONTENT) != 0 && email.body_bytes <= FETCH_CONTENT_MAX) {
+    if ((columns & FETCH_COL_CONTENT) != 0 && email.body_bytes <= FETCH_CONTENT_MAX && !email_is_archived(&email)) {
         content = email.body_bytes;
     }
     size_t bytes = f->fixed_bytes + content + f->preview.bytes;

@@ -1,0 +1,161 @@
+#include "storage/archive/archive_buckets.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/plant.h"
+#include "proto/base/scope.h"
+
+/* Its content is one line: the cluster's id, the time, the number of the bucket at that time, and maybe "promoted". */
+#define OWNER_KEY "owner"
+#define OWNER_BYTES_MAX 256
+
+const char *archive_bucket_name(size_t bucket)
+{
+    static const char *const names[ARCHIVE_BUCKETS_MAX] = {"archive.url", "archive.second_url"};
+    return names[bucket];
+}
+
+void archive_buckets_cancel(const struct archive_buckets *b)
+{
+    for (size_t i = 0; i < b->n; i++) {
+        b->at[i]->cancel(b->at[i]);
+    }
+}
+
+void archive_buckets_close(struct archive_buckets *b)
+{
+    for (; b->n > 0; b->n--) {
+        b->at[b->n - 1]->close(b->at[b->n - 1]);
+    }
+}
+
+/* --- names --- */
+
+static struct slice word_take(struct slice *io, uint8_t separator)
+{
+    const struct slice word = slice_sub(*io, 0, slice_find(*io, separator));
+    *io = slice_sub(*io, size_min(word.n + 1, io->n), io->n);
+    return word;
+}
+
+struct archive_object archive_object_of(const struct archive_name *pack)
+{
+    struct archive_object object;
+    char id[33];
+    u128_hex(&pack->id, id);
+    snprintf(object.key, sizeof(object.key), ARCHIVE_PACKS_PREFIX "%" PRIu64 "/%s", pack->account.v, id);
+    return object;
+}
+
+bool archive_object_parse(const char *key, struct archive_name *out)
+{
+    struct slice rest = slice_str(key);
+    word_take(&rest, '/');
+    return slice_u64(word_take(&rest, '/'), &out->account.v) == OK && u128_from_hex(rest, &out->id) == OK &&
+           out->account.v != 0 && out->account.v != UINT64_MAX && strcmp(archive_object_of(out).key, key) == 0;
+}
+
+/* --- the claim --- */
+
+struct owner {
+    bool exists;
+    struct archive_claim claim; /* of no cluster if it cannot be read */
+    uint64_t bucket;
+};
+
+static enum err owner_get(struct bucket *b, struct owner *out, struct buf *why)
+{
+    struct archive_claim claim;
+    SCOPED_BUF(text, OWNER_BYTES_MAX);
+    const enum err e = b->get(b, OWNER_KEY, &text, why);
+    *out = (struct owner){.exists = e != ERR_NOTFOUND};
+    if (e == ERR_NOTFOUND || e == ERR_LIMIT) {
+        return OK;
+    }
+    TRY(e);
+    struct slice rest = slice_trim(buf_slice(&text));
+    if (u128_from_hex(word_take(&rest, ' '), &claim.cluster) == OK &&
+        slice_u64(word_take(&rest, ' '), &claim.claimed_ms) == OK &&
+        slice_u64(word_take(&rest, ' '), &out->bucket) == OK) {
+        claim.promoted = rest.n > 0;
+        out->claim = claim;
+    }
+    return OK;
+}
+
+static enum err owner_put(const struct archive_buckets *b, size_t i, const struct archive_claim *claim, struct buf *why)
+{
+    char id[33];
+    SCOPED_BUF(text, OWNER_BYTES_MAX);
+    u128_hex(&claim->cluster, id);
+    TRY(buf_printf(&text, "%s %" PRIu64 " %zu%s\n", id, claim->claimed_ms, i + 1, claim->promoted ? " promoted" : ""));
+    return b->at[i]->put(b->at[i], OWNER_KEY, buf_slice(&text), why);
+}
+
+static enum err owners_get(const struct archive_buckets *b, struct owner *out, struct buf *why)
+{
+    for (size_t i = 0; i < b->n; i++) {
+        TRY(owner_get(b->at[i], &out[i], why));
+    }
+    return OK;
+}
+
+/* Two URLs may lead to one bucket, which must not pass for two copies. It may also have been copied with its claim. */
+static bool owners_are_one(const struct archive_buckets *b, const struct owner *o)
+{
+    return b->n > 1 && o[0].bucket == o[1].bucket && o[0].claim.claimed_ms == o[1].claim.claimed_ms;
+}
+
+static enum err other_explain(size_t bucket, const struct owner *o, struct buf *why)
+{
+    char id[33];
+    u128_hex(&o->claim.cluster, id);
+    return EXPLAIN(why, ERR_AUTHZ, "the bucket of %s is claimed by another cluster, %s", archive_bucket_name(bucket),
+                   id);
+}
+
+enum err archive_claim_read(const struct archive_buckets *b, const struct u128 *cluster, struct archive_claim *out,
+                            struct buf *why)
+{
+    struct owner o[ARCHIVE_BUCKETS_MAX] = {0};
+    struct archive_claim latest = {.cluster = *cluster};
+    TRY(owners_get(b, o, why));
+    for (size_t i = 0; i < b->n; i++) {
+        if (!o[i].exists || (i > 0 && owners_are_one(b, o))) {
+            return EXPLAIN(why, ERR_AUTHZ, "the bucket of %s is not claimed: run `pillarbox ctl archive claim`",
+                           archive_bucket_name(i));
+        }
+        if (!u128_eq(&o[i].claim.cluster, cluster) && !planted(PLANT_ARCHIVE_ANY_OWNER)) {
+            return other_explain(i, &o[i], why);
+        }
+        latest.claimed_ms = u64_max(latest.claimed_ms, o[i].claim.claimed_ms);
+        latest.promoted = latest.promoted || o[i].claim.promoted;
+    }
+    *out = latest;
+    return OK;
+}
+
+enum err archive_claim_write(const struct archive_buckets *b, const struct archive_claim *claim, bool force,
+                             struct buf *why)
+{
+    struct owner o[ARCHIVE_BUCKETS_MAX] = {0};
+    TRY(owners_get(b, o, why));
+    for (size_t i = 0; i < b->n; i++) {
+        if (o[i].exists && !u128_eq(&o[i].claim.cluster, &claim->cluster) && !force) {
+            return other_explain(i, &o[i], why);
+        }
+    }
+    for (size_t i = 0; i < b->n; i++) {
+        if (!u128_eq(&o[i].claim.cluster, &claim->cluster) || claim->promoted || (i > 0 && owners_are_one(b, o))) {
+            TRY(owner_put(b, i, claim, why));
+        }
+    }
+    TRY(owners_get(b, o, why));
+    if (o[0].exists && owners_are_one(b, o)) {
+        return EXPLAIN(why, ERR_INVAL, "archive.url and archive.second_url lead to the same bucket");
+    }
+    return OK;
+}
