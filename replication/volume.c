@@ -471,6 +471,7 @@ void volume_stats(const struct volume *v, struct volume_stats *out)
     out->copy_bytes = __atomic_load_n(&v->copies.sent_bytes, __ATOMIC_RELAXED);
     out->catch_up_bytes = __atomic_load_n(&v->stats.catch_up_bytes, __ATOMIC_RELAXED);
     out->log_bytes = __atomic_load_n(&v->stats.log_bytes, __ATOMIC_RELAXED);
+    out->used_percent = __atomic_load_n(&v->stats.used_percent, __ATOMIC_RELAXED);
     out->logs_cut = __atomic_load_n(&v->stats.logs_cut, __ATOMIC_RELAXED);
     out->elections = __atomic_load_n(&v->stats.elections, __ATOMIC_RELAXED);
     out->messages = __atomic_load_n(&v->stats.messages, __ATOMIC_RELAXED);

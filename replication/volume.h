@@ -208,6 +208,7 @@ struct volume_stats {
     uint64_t elections;                  /* begun here because no leader was heard */
     uint64_t catch_up_bytes;             /* sent from logs to followers that were behind */
     uint64_t log_bytes;                  /* that logs and their dead bodies take; given back when room is short */
+    uint32_t used_percent;               /* of the space above the reserve, without log_bytes */
     bool logs_cut;                       /* room is short: logs are shorter than their limits allow */
 };
 void volume_stats(const struct volume *v, struct volume_stats *out);

@@ -16,6 +16,7 @@
 #define PARTIAL_FULL_MS 60000             /* or so long when there is no room */
 
 struct space {
+    uint64_t used_bytes;
     uint64_t free_bytes;
     uint64_t margin_bytes;
     int64_t bytes; /* below 0: the margin is touched */
@@ -55,7 +56,7 @@ static struct space measure_space(struct volume *v)
     if (v->cfg.disk_free != NULL) {
         growable = u64_min(growable, v->cfg.disk_free(v->cfg.disk_ctx));
     }
-    struct space r = {.free_bytes = growable + u64_minus(st.file_bytes, st.used_bytes)};
+    struct space r = {.used_bytes = st.used_bytes, .free_bytes = growable + u64_minus(st.file_bytes, st.used_bytes)};
     r.margin_bytes = u64_min(MARGIN_BYTES, (st.used_bytes + r.free_bytes) / 8) + v->cfg.reserve_bytes / 4;
     r.bytes = (int64_t)(r.free_bytes - v->cfg.reserve_bytes - r.margin_bytes);
     return r;
@@ -159,6 +160,9 @@ static void check_space(struct volume *v, const struct turn *turn)
     uint64_t logs_bytes = logs_beyond(v, 0);
     uint64_t each = space_of_each(v, &r, logs_bytes);
     __atomic_store_n(&v->stats.log_bytes, logs_bytes, __ATOMIC_RELAXED);
+    const uint64_t all_bytes = r.used_bytes + u64_minus(r.free_bytes, v->cfg.reserve_bytes);
+    const uint64_t percent = u64_minus(r.used_bytes, logs_bytes) / (all_bytes / 100 + 1);
+    __atomic_store_n(&v->stats.used_percent, (uint32_t)percent, __ATOMIC_RELAXED);
     __atomic_store_n(&v->stats.logs_cut, each != UINT64_MAX, __ATOMIC_RELAXED);
     for (size_t i = 0; i < v->n_groups && !v->dead; i++) {
         struct group *g = v->groups[i];

@@ -39,6 +39,8 @@ struct managesieve_status managesieve_status_of(enum err e)
     case ERR_NOMEM:
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
+    case ERR_COLD:
+    case ERR_BACKLOG:
     case ERR_TIMEOUT:
     case ERR_STALE:
     case ERR_CLOSED:

@@ -33,6 +33,8 @@ struct pop3_status pop3_status_of(enum err e)
     case ERR_LIMIT:
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
+    case ERR_COLD:
+    case ERR_BACKLOG:
     case ERR_MOVED:
     case ERR_TIMEOUT:
     case ERR_CLOSED:

@@ -1,5 +1,5 @@
 pb_library(pb_node
-  DIRS storage/node storage/node/local storage/node/gossip storage/node/cluster storage/node/indexer storage/node/scrub storage/node/writer storage/node/balance storage/node/requests
+  DIRS storage/node storage/node/local storage/node/gossip storage/node/cluster storage/node/indexer storage/node/scrub storage/node/archive storage/node/writer storage/node/balance storage/node/requests
     storage/node/jobs storage/node/jobs/handoff storage/node/jobs/housekeeper storage/node/jobs/maintenance
     storage/node/jobs/growth storage/node/jobs/balancer storage/node/jobs/scheduler
   LINK pb_storage pb_replication pb_kv pb_rpc)

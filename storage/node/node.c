@@ -10,7 +10,10 @@
 #include "storage/directory/pending.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
+#include "storage/node/archive/cold_reads.h"
+#include "storage/node/archive/node_archive.h"
 #include "storage/node/jobs/account_moves.h"
+#include "storage/node/jobs/archive_job.h"
 #include "storage/node/jobs/balancer/balancer.h"
 #include "storage/node/jobs/housekeeper/housekeeper.h"
 #include "storage/node/jobs/maintenance/maintenance.h"
@@ -53,6 +56,7 @@ struct node {
     struct housekeeper *housekeeper;
     struct account_moves *moves;
     struct cross_copies *cross_copies;
+    struct archive_job *archive;
     struct growth *growth;
     struct scheduler_thread *scheduler;
     struct readiness *readiness;
@@ -381,6 +385,7 @@ static void requests_end(struct node *n)
     if (n->rpc != NULL) {
         rpc_server_stop(n->rpc);
     }
+    cold_reads_stop(n->common.cold_reads);
     requests_stop(&n->requests);
 }
 
@@ -483,6 +488,32 @@ static void cross_copies_end(struct node *n)
     cross_copies_stop(n->cross_copies);
 }
 
+static enum err archive_make(struct node *n)
+{
+    const struct node_archive *a = n->cfg->archive;
+    if (a != NULL) {
+        TRY(cold_reads_open(&a->clients_buckets, a->cache_bytes, n->common.clock, &n->common.cold_reads));
+    }
+    return archive_job_new(a, &n->archive, &n->common.archive_orders);
+}
+
+static void archive_unmake(struct node *n)
+{
+    archive_job_free(n->archive);
+    cold_reads_close(n->common.cold_reads);
+}
+
+static enum err archive_begin(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return archive_job_start(n->archive, &w);
+}
+
+static void archive_end(struct node *n)
+{
+    archive_job_stop(n->archive);
+}
+
 static enum err moves_run(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -555,6 +586,7 @@ static const struct component {
     {scrub_make, scrub_unmake},
     {writer_make, writer_unmake},
     {table_make, table_unmake},
+    {archive_make, archive_unmake},
     {NULL, server_close}, /* requests that were passed on are answered when the calls to other nodes end */
     {members_open, members_close},
     {requests_make, requests_unmake},
@@ -571,6 +603,7 @@ static const struct component {
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
     {cross_copies_begin, cross_copies_end},
+    {archive_begin, archive_end},
     {growth_begin, growth_end},
     {scheduler_thread_begin, scheduler_thread_end},
     {indexer_begin, indexer_end},

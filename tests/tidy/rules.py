@@ -8,7 +8,7 @@ from tree import line_of
 # What the folders of storage/node may include besides each other, which makes no circle: mail's state, and what all parts
 # of a node share.
 NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "storage/mailbox/", "storage/method/",
-        "storage/node/gossip/gossip.h", "storage/node/local/"]
+        "storage/node/gossip/gossip.h", "storage/node/local/", "storage/archive/", "storage/node/archive/"]
 # What all background jobs of a node may include.
 JOBS = NODE + ["storage/driver/", "storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/worker.h",
                "storage/node/jobs/propose_wait.h", "storage/node/jobs/own_location.h"]
@@ -73,7 +73,9 @@ EDGES = {
     "storage/": ["proto/", "replication/", "storage/"],
     **layers("storage/apply/", APPLY, "context", "account queue directory", "copy delivery"),
     "storage/apply/": APPLY + ["storage/abuse/", "storage/audit/", "storage/apply/"],
-    "storage/driver/": APPLY + ["storage/apply/", "storage/driver/"],
+    "storage/driver/": APPLY + ["storage/apply/", "storage/archive/archive_read.h", "storage/driver/"],
+    "storage/archive/": ["proto/", "storage/mailbox/", "storage/archive/"],
+    "storage/node/archive/": ["proto/", "replication/volume.h", "storage/archive/", "storage/node/archive/"],
     "storage/text/": ["proto/", "storage/mailbox/", "storage/text/text_"],
     "storage/search/": ["proto/", "storage/mailbox/", "storage/text/text_", "storage/search/"],
     "storage/text/indexing/": ["proto/", "storage/mailbox/", "storage/search/search_text.h", "storage/text/"],
@@ -82,7 +84,7 @@ EDGES = {
     "storage/backup/take/": APPLY + ["storage/apply/", "storage/backup/backup_", "storage/backup/take/"],
     "storage/backup/restore/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/restore/"],
     "storage/backup/failover/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/encrypted/",
-                                         "storage/backup/restore/", "storage/backup/failover/"],
+                                         "storage/backup/restore/", "storage/backup/failover/", "storage/archive/"],
     "storage/node/local/": ["proto/", "replication/volume.h", "storage/apply/context/entry.h", "storage/node/local/"],
     "storage/node/gossip/": ["proto/", "storage/directory/nodes.h", "storage/node/gossip/"],
     "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/gossip/tables_file.h"],
@@ -94,7 +96,7 @@ EDGES = {
     "storage/node/scrub/": NODE + ["storage/node/scrub/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/jobs/": JOBS + ["storage/node/jobs/account_moves.h", "storage/node/jobs/cross_copies.h",
-                                  "storage/node/jobs/idn_duplicates.h"],
+                                  "storage/node/jobs/idn_duplicates.h", "storage/node/jobs/archive_job.h"],
     "storage/node/jobs/handoff/": JOBS + ["storage/node/jobs/handoff/"],
     "storage/node/jobs/maintenance/": JOBS + ["storage/node/jobs/handoff/", "storage/node/jobs/maintenance/"],
     "storage/node/jobs/housekeeper/": JOBS + ["storage/audit/", "storage/node/jobs/handoff/", "storage/node/jobs/housekeeper/"],
@@ -168,7 +170,7 @@ EDGES = {
                              "frontend/s3/s3.h", "deploy/admin/verbs/", "deploy/admin/backup/"],
     "deploy/admin/": ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
     "deploy/config/": ["proto/base/", "deploy/config/"],
-    "deploy/config/connections/": ["proto/", "frontend/", "deploy/config/"],
+    "deploy/config/connections/": ["proto/", "frontend/", "storage/archive/archive_buckets.h", "deploy/config/"],
     **layers("deploy/program/", ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
              "service certificates", "launch join", "scaling", "roles/frontend roles/storage", "roles", "commands setup manual"),
     "deploy/program/": [""],

@@ -80,6 +80,8 @@ static enum api_problem_kind kind_of_error(enum err e)
     case ERR_NOMEM:
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
+    case ERR_COLD:
+    case ERR_BACKLOG:
     case ERR_TIMEOUT:
     case ERR_OVERLOAD:
     case ERR_CLOSED:

@@ -4,6 +4,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "deploy/config/connections/archive_keys.h"
 #include "deploy/config/files_limit.h"
 #include "deploy/config/node_keys.h"
 #include "deploy/config/open_ports.h"
@@ -22,15 +23,18 @@
 #include "frontend/net/server.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/version.h"
 #include "proto/rpc/transport/socket.h"
 #include "storage/directory/nodes.h"
+#include "storage/node/archive/node_archive.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/node.h"
 
+#define ARCHIVE_RETRY_MS 30000
 #define FULL_POLL_MS 1000
 #define READERS_A_CPU 4
 #define READERS_MIN 16
@@ -99,12 +103,31 @@ static uint32_t readers_of(const struct config *c)
     return u32_min(u32_max(READERS_A_CPU * (uint32_t)get_nprocs(), READERS_MIN), READERS_MAX);
 }
 
-static enum err storage_node_start(const struct config *c, const struct node_config *cfg, struct storage *s,
-                                   struct buf *why)
+static enum err storage_archive_open(const struct config *c, struct storage *s, struct buf *why)
+{
+    if (c->archive_url[0] == '\0' && c->archive_second_url[0] == '\0') {
+        return OK;
+    }
+    s->archive = mem_alloc(sizeof(*s->archive));
+    TRY_ALLOC(s->archive);
+    *s->archive = (struct node_archive){.times = {.after_ms = c->archive_after_ms,
+                                                  .settle_ms = c->archive_settle_ms,
+                                                  .keep_ms = c->archive_keep_ms,
+                                                  .interval_ms = c->archive_interval_ms,
+                                                  .scrub_interval_ms = c->archive_scrub_interval_ms,
+                                                  .bytes_per_s = c->archive_bytes_per_s},
+                                        .cache_bytes = c->archive_cache_bytes};
+    TRY(archive_keys_open(c, ARCHIVE_RETRY_MS, &s->archive->buckets, why));
+    return archive_keys_open(c, 0, &s->archive->clients_buckets, why);
+}
+
+static enum err storage_node_start(const struct config *c, struct node_config cfg, struct storage *s, struct buf *why)
 {
     struct node *n;
     (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
-    TRY(node_start_when_space(cfg, &n, why));
+    TRY(storage_archive_open(c, s, why));
+    cfg.archive = s->archive;
+    TRY(node_start_when_space(&cfg, &n, why));
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
     __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
@@ -174,7 +197,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,
     };
-    return storage_node_start(c, &cfg, s, why);
+    return storage_node_start(c, cfg, s, why);
 }
 
 static void storage_node_stop(struct storage *s)
@@ -188,6 +211,12 @@ static void storage_node_stop(struct storage *s)
     if (s->node != NULL) {
         node_stop(s->node);
         s->node = NULL;
+    }
+    if (s->archive != NULL) {
+        archive_buckets_close(&s->archive->buckets);
+        archive_buckets_close(&s->archive->clients_buckets);
+        mem_free(s->archive);
+        s->archive = NULL;
     }
 }
 

@@ -34,6 +34,8 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
         return (struct imap_error){"EXPUNGEISSUED", "Some of the messages no longer exist"};
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
+    case ERR_COLD:
+    case ERR_BACKLOG:
     case ERR_TIMEOUT:
     case ERR_OVERLOAD:
     case ERR_EXPIRED:

@@ -8,6 +8,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "storage/driver/cross_driver.h"
+#include "storage/node/archive/cold_reads.h"
 #include "storage/node/jobs/propose_wait.h"
 
 #define RUNS_MAX 64    /* each with one batch in memory */
@@ -22,6 +23,7 @@ METRIC_COUNTER(metric_retries, "pillarbox_cross_copy_retries_total",
 /* The work on one cross copy. */
 struct run {
     struct cross_driver driver;
+    struct archive_reader archive;
     struct propose_wait wait;
     struct propose_step steps[CROSS_BATCH_MAX];
     struct buf results[CROSS_BATCH_MAX];
@@ -58,6 +60,8 @@ static enum err run_add(struct cross_copies *c)
     struct run *r = mem_zalloc(sizeof(*r));
     TRY_ALLOC(r);
     cross_driver_init(&r->driver, c->shard, &c->after);
+    r->archive = cold_reads_reader(c->worker.node->cold_reads);
+    r->driver.archive = &r->archive;
     propose_wait_init(&r->wait);
     r->wait.wakes = &c->job;
     for (size_t i = 0; i < CROSS_BATCH_MAX; i++) {
@@ -130,6 +134,11 @@ static bool run_advance(const struct cross_copies *c, struct run *r, uint64_t no
             return c->n < RUNS_MAX;
         }
         enum err e = batch_make(c, r);
+        if (e == ERR_COLD) { /* if the bytes do not come, the driver cancels the copy */
+            (void)!cold_reads_fetch(c->worker.node->cold_reads, &r->archive, NULL);
+            r->next_ms = now_ms + PAUSE_MS;
+            continue;
+        }
         if (e != OK) {
             failure_log(r->driver.from, e);
             return false;

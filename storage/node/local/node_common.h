@@ -8,6 +8,8 @@
 #include "storage/apply/context/entry.h"
 
 struct activity;
+struct archive_orders;
+struct cold_reads;
 struct proxy_table;
 
 struct node_common {
@@ -21,7 +23,9 @@ struct node_common {
     struct rng *rng;
     struct kv *kv;
     struct volume *volume;
-    struct proxy_table *proxies; /* storage/method/proxy_table.h */
+    struct proxy_table *proxies;   /* storage/method/proxy_table.h */
+    struct cold_reads *cold_reads; /* these two are NULL without an archive */
+    struct archive_orders *archive_orders;
     char *data_dir;
     uint64_t started_ms;            /* monotonic */
     uint64_t undelete_retention_ms; /* of expunged messages; 0: they are not kept */

@@ -7,7 +7,8 @@
 
 #include "storage/apply/context/entry.h"
 
-struct rpc_tls; /* proto/rpc/tls/tls.h */
+struct node_archive; /* storage/node/archive/node_archive.h */
+struct rpc_tls;      /* proto/rpc/tls/tls.h */
 
 /* Asks Kubernetes about the pod of a relay. */
 struct node_pods {
@@ -61,6 +62,7 @@ struct node_config {
     bool frontend_here;      /* so may this process */
     bool self_started;       /* no operator made the cluster: while it has no domain, it may stand in for a lost one */
     struct node_pods pods;
+    const struct node_archive *archive; /* NULL: it is off */
     /* Of tcp connections, outlive the node; NULL: plain. */
     const struct rpc_tls *rpc_tls;  /* RPC and hints */
     const struct rpc_tls *peer_tls; /* between nodes */

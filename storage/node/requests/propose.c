@@ -4,16 +4,19 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/schema/migration.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/audit_prefix.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
+#include "storage/archive/archive_orders.h"
 #include "storage/directory/revocations.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
+#include "storage/node/archive/node_archive.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/node_table.h"
@@ -249,6 +252,27 @@ static struct entry_head head_of(const struct rpc_request *r)
                                .request_id = r->head.request_id};
 }
 
+/* An import waits for the archive before it fills the disk, unless clients wait for its frozen account. */
+static enum err import_admit(const struct node_common *n, const struct rpc_request *r)
+{
+    ProtobufCMessage *m;
+    uint64_t term;
+    if (r->head.method != METHOD_IMPORT_MESSAGE || n->archive_orders == NULL ||
+        !archive_orders_is_packing(n->archive_orders) || !volume_leads(n->volume, r->head.shard, &term)) {
+        return OK;
+    }
+    SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
+    TRY(pb_unpack(&pb__op_import_message__descriptor, r->meta, &arena, &m));
+    const Pb__OpImportMessage *op = (const void *)m;
+    if (op->freeze_id == 0 && op->late == NULL && !node_archive_has_room(n->volume)) {
+        return ERR_BACKLOG;
+    }
+    if (op->body != NULL) {
+        archive_orders_imported(n->archive_orders, r->head.shard, (struct account_id){op->account}, op->body->size);
+    }
+    return OK;
+}
+
 void propose_request(struct proposer *p, struct rpc_request *r)
 {
     if (!storage_issue_ok(r->head.issue_ms, clock_wall_ms(p->node->clock))) {
@@ -261,6 +285,9 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     if ((e == ERR_UNSUPPORTED || e == ERR_UNAVAILABLE) && !volume_leads(p->node->volume, r->head.shard, &term)) {
         forward_or_refuse(p->cluster, r); /* a node that has just joined does not know the cluster's level yet */
         return;
+    }
+    if (e == OK) {
+        e = import_admit(p->node, r);
     }
     if (e != OK) {
         refuse(r, e);

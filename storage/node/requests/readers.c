@@ -3,6 +3,7 @@
 #include <sys/sysinfo.h>
 
 #include "proto/base/arena.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
@@ -15,6 +16,7 @@
 #include "storage/method/pop3_locks.h"
 #include "storage/method/process_table.h"
 #include "storage/method/session_table.h"
+#include "storage/node/archive/cold_reads.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/maps.h"
 #include "storage/node/indexer/indexer.h"
@@ -32,12 +34,15 @@
 #define SUMS_ROWS 8192                             /* 16 MiB */
 #define SEARCH_CACHE_BYTES ((size_t)32 * 1024 * 1024)
 #define SEARCHES_A_CPU 2 /* one may wait for the disk */
+#define COLD_WAITS_MAX 8 /* of one request; one for damaged bytes counts twice */
 #define ARENA_BYTES (64 * 1024 * 1024)
 #define META_BYTES_MAX (RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES)
 
 METRIC_HISTOGRAM(metric_read, "pillarbox_storage_read_seconds",
                  "Time to answer a read, waiting in the queue not counted");
 METRIC_GAUGE(metric_queue, "pillarbox_storage_read_queue", "Reads waiting for a reader");
+
+METRIC_COUNTER(metric_cold, "pillarbox_archive_read_failures_total", "Reads that could not get an archived attachment");
 
 METRIC_COUNTER_L(metric_replica_answered, "pillarbox_directory_replica_reads_total",
                  "Reads of the directory that asked this replica instead of the leader", "result=\"answered\"");
@@ -76,6 +81,7 @@ struct reader_thread {
     struct arena arena;
     struct buf meta;
     struct buf attach;
+    struct archive_reader archive;
 };
 
 /* Reads of many messages, which take turns by account and leave readers to the others. */
@@ -121,6 +127,8 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .node = &all->info,
         .arena = &rd->arena,
         .searched = all->search_cache,
+        .archive = &rd->archive,
+        .archive_orders = n->archive_orders,
     };
     uint64_t now;
     if (volume_state_prefix(n->volume, r->head.shard, rc.prefix) != OK) {
@@ -142,11 +150,46 @@ static bool reads_mail(const struct rpc_request *r)
     return r->head.shard.v != 0 && r->head.method != METHOD_GUARD_COUNT && r->head.method != METHOD_GUARD_RECALL;
 }
 
+static void cold_wait_done(void *readers, void *request, enum err status)
+{
+    if (status == OK) {
+        readers_submit(readers, request);
+        return;
+    }
+    metric_add(&metric_cold, status == ERR_COLD);
+    rpc_request_reply(request, status, 0, slice_str(""), slice_str(""));
+}
+
+/* The request comes back when its bytes are in memory. It is answered before its caller gives up, and counts its waits
+ * in `user`. */
+static void cold_wait(struct reader_thread *rd, struct rpc_request *r)
+{
+    const struct node_common *n = rd->all->node;
+    const struct cold_wait wait = {u64_minus(r->deadline_ms, r->head.budget_ms / 4), cold_wait_done, rd->all, r};
+    const uintptr_t waits = (uintptr_t)r->user + 1 + rd->archive.damaged;
+    enum err e = ERR_COLD;
+    r->user = (void *)waits;
+    if (waits <= COLD_WAITS_MAX) {
+        e = cold_reads_fetch(n->cold_reads, &rd->archive, &wait);
+    } else if (rd->archive.damaged) {
+        const struct archive_object object = archive_object_of(&rd->archive.missed.pack);
+        log_warn("archive.damaged", "a pack is damaged; run `pillarbox ctl archive verify --read`",
+                 LOG_STR("object", object.key));
+    }
+    if (e != OK) {
+        cold_wait_done(rd->all, r, e);
+    }
+}
+
 static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struct kv_txn *t, uint64_t term)
 {
     uint64_t start = clock_perf_us();
     uint64_t hint = 0;
     enum err e = damage_status(rd->all->node, r->head.shard, read_answer(rd, r, t, term));
+    if (e == ERR_COLD) {
+        cold_wait(rd, r);
+        return;
+    }
     if (e != OK) {
         buf_reset(&rd->meta);
         buf_reset(&rd->attach);
@@ -276,6 +319,7 @@ static void reader_run(void *owner, void *memory, void *work)
     bool search = is_search(r);
     metric_add(&metric_queue, -1);
     reader_handle(rd, r);
+    rd->archive.missed.bytes = 0;
     arena_reset(&rd->arena);
     buf_reset(&rd->meta);
     buf_reset(&rd->attach);
@@ -288,6 +332,7 @@ static void reader_begin(void *owner, void *memory)
 {
     struct reader_thread *rd = memory;
     rd->all = owner;
+    rd->archive = cold_reads_reader(rd->all->node->cold_reads);
     arena_init(&rd->arena, ARENA_BYTES);
     buf_init(&rd->meta, RPC_RECV_BYTES_MAX);
     buf_init(&rd->attach, RPC_RECV_BYTES_MAX);
@@ -304,6 +349,7 @@ static void reader_end(void *owner, void *memory)
 
 static enum err shared_open(struct readers *p)
 {
+    metric_register(&metric_cold);
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
     TRY(process_table_new(&p->processes));

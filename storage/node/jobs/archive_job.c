@@ -1,0 +1,212 @@
+#include "storage/node/jobs/archive_job.h"
+
+#include "proto/base/kv_scope.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/cluster/level.h"
+#include "storage/archive/archive_schedule.h"
+#include "storage/node/archive/node_archive.h"
+#include "storage/node/cluster/conditions.h"
+#include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/propose_wait.h"
+
+#define GAUGES_MS 2000
+#define OFF_MS 10000
+
+METRIC_GAUGE(metric_buckets, "pillarbox_archive_buckets", "How many buckets this node has for the archive");
+METRIC_GAUGE(metric_unreachable, "pillarbox_archive_unreachable", "1 while a bucket of the archive fails this node");
+METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed", "1 while this cluster has not claimed its archive");
+METRIC_GAUGE(metric_messages, "pillarbox_archive_messages", "Archived messages of the shards that this node leads");
+METRIC_GAUGE(metric_bytes, "pillarbox_archive_bytes", "The size of the packs of the shards that this node leads");
+METRIC_GAUGE(metric_dead, "pillarbox_archive_dead_bytes",
+             "The size of the dead packs of the shards that this node leads");
+METRIC_GAUGE(metric_single, "pillarbox_archive_single_packs",
+             "Packs with one sound copy, of the shards that this node leads");
+METRIC_GAUGE(metric_lost, "pillarbox_archive_lost_packs",
+             "Packs without a sound copy, of the shards that this node leads");
+METRIC_COUNTER(metric_uploaded, "pillarbox_archive_packed_bytes_total", "Bytes of the packs that this node has made");
+METRIC_COUNTER(metric_repaired, "pillarbox_archive_repaired_total", "Packs copied from one bucket to the other");
+METRIC_COUNTER(metric_failures, "pillarbox_archive_failures_total",
+               "Failures in packing, checking, recalling and deleting");
+
+struct archive_job {
+    struct worker worker;
+    struct job job;
+    struct archiver archiver;
+    struct archive_schedule schedule;
+};
+
+/* --- the archiver's host --- */
+
+static uint32_t host_shards(void *ctx)
+{
+    const struct archive_job *j = ctx;
+    return node_n_shards(j->worker.node) - 1;
+}
+
+static enum err host_read(void *ctx, struct shard_id shard, enum method method, const ProtobufCMessage *request,
+                          struct arena *arena, ProtobufCMessage **out)
+{
+    const struct archive_job *j = ctx;
+    if (job_stopping(&j->job)) {
+        return ERR_SHUTDOWN;
+    }
+    return worker_read(&j->worker, shard, method, request, arena, out);
+}
+
+/* The term is looked at twice, since a copy may replace the replica of a node that has stopped leading. */
+static enum err host_snapshot(void *ctx, struct shard_id shard, struct store *out)
+{
+    const struct archive_job *j = ctx;
+    const struct worker *w = &j->worker;
+    const uint64_t term = worker_term(w, shard);
+    if (job_stopping(&j->job)) {
+        return ERR_SHUTDOWN;
+    }
+    if (conditions_doubts_clock(w->cluster->conditions) || worker_led_prefix(w, shard, out->prefix) != OK) {
+        return ERR_NOT_LEADER;
+    }
+    TRY(volume_snapshot(w->node->volume, shard, &out->t));
+    if (worker_term(w, shard) != term) {
+        return ERR_NOT_LEADER;
+    }
+    return OK;
+}
+
+static enum err host_write(void *ctx, const struct archive_write *w, struct buf *result)
+{
+    const struct archive_job *j = ctx;
+    struct proposal_spec spec = {.shard = w->shard,
+                                 .account = w->account,
+                                 .method = w->method,
+                                 .op = w->op,
+                                 .body = w->body,
+                                 .staged_index = w->staged_index,
+                                 .staged_offset = w->staged_offset,
+                                 .staged_raw_bytes = w->staged_raw_bytes};
+    return propose_and_wait(&j->worker, &spec, result);
+}
+
+static bool host_has_room(void *ctx)
+{
+    const struct archive_job *j = ctx;
+    return node_archive_has_room(j->worker.node->volume);
+}
+
+static void step_log(void *ctx, const struct archiver *x)
+{
+    const struct archive_job *j = ctx;
+    if (job_stopping(&j->job)) {
+        return;
+    }
+    metric_add(&metric_uploaded, (int64_t)x->moved_bytes);
+    metric_add(&metric_repaired, (int64_t)x->report.repaired);
+    metric_add(&metric_failures, (int64_t)x->report.failures);
+    metric_set(&metric_unclaimed, x->claim_status == ERR_AUTHZ && !x->reads_only);
+    metric_set(&metric_unreachable, x->claim_status != ERR_AUTHZ && x->claim_status != OK);
+    if (x->report.reasons[0] != '\0' && !x->reads_only) {
+        log_warn("archive.problem", "the archive has met a problem",
+                 LOG_SLICE("why", slice_trim(slice_str(x->report.reasons))));
+    }
+}
+
+/* --- the thread --- */
+
+static enum err gauges_publish(const struct archive_job *j)
+{
+    struct archive_totals sum = {.packs = 0};
+    SCOPED_TXN(txn);
+    TRY(kv_begin(j->worker.node->kv, false, &txn));
+    for (uint32_t shard = 1; shard < node_n_shards(j->worker.node); shard++) {
+        struct store s = {.t = txn};
+        struct archive_totals t;
+        if (worker_led_prefix(&j->worker, (struct shard_id){shard}, s.prefix) == OK &&
+            archive_totals_get(&s, &t) == OK) {
+            sum.messages += t.messages;
+            sum.bytes += t.bytes;
+            sum.dead_bytes += t.dead_bytes;
+            sum.single += t.single;
+            sum.lost += t.lost;
+        }
+    }
+    metric_set(&metric_buckets, (int64_t)j->archiver.buckets.n);
+    metric_set(&metric_messages, (int64_t)sum.messages);
+    metric_set(&metric_bytes, (int64_t)sum.bytes);
+    metric_set(&metric_dead, (int64_t)sum.dead_bytes);
+    metric_set(&metric_single, (int64_t)sum.single);
+    metric_set(&metric_lost, (int64_t)sum.lost);
+    return OK;
+}
+
+static void archive_job_run(void *arg)
+{
+    struct archive_job *j = arg;
+    struct node_table *table = j->worker.cluster->table;
+    uint64_t gauges_ms = 0;
+    uint64_t rest_ms = OFF_MS;
+    do {
+        if (clock_mono_ms(j->worker.node->clock) >= gauges_ms && gauges_publish(j) == OK) {
+            gauges_ms = clock_mono_ms(j->worker.node->clock) + GAUGES_MS;
+        }
+        if (j->archiver.buckets.n > 0) {
+            j->archiver.reads_only =
+                node_table_restoring(table) || node_table_is_drill(table) || node_table_level(table) < LEVEL_ARCHIVE;
+            rest_ms = archive_schedule_turn(&j->schedule);
+        }
+    } while (!job_stopping(&j->job) && (rest_ms == 0 || job_sleep(&j->job, rest_ms) == OK));
+}
+
+static void order_added(void *ctx)
+{
+    struct archive_job *j = ctx;
+    job_wake(&j->job);
+}
+
+enum err archive_job_new(const struct node_archive *cfg, struct archive_job **out, struct archive_orders **out_orders)
+{
+    struct archive_job *j = *out = mem_zalloc(sizeof(*j));
+    TRY_ALLOC(j);
+    if (cfg == NULL) {
+        return OK;
+    }
+    const struct archive_orders_config orders = {(uint32_t)cfg->buckets.n, cfg->times.keep_ms, order_added, j};
+    j->archiver.cfg = cfg->times;
+    j->archiver.buckets = cfg->buckets;
+    TRY(archiver_init(&j->archiver));
+    TRY(archive_orders_new(&orders, out_orders));
+    j->schedule =
+        (struct archive_schedule){.archiver = &j->archiver, .orders = *out_orders, .stepped = step_log, .ctx = j};
+    return OK;
+}
+
+enum err archive_job_start(struct archive_job *j, const struct worker *by)
+{
+    j->worker = *by;
+    j->archiver.host = (struct archive_host){.cluster = {j, host_shards, host_read},
+                                             .cluster_id = by->node->cluster,
+                                             .clock = by->node->clock,
+                                             .rng = by->node->rng,
+                                             .snapshot = host_snapshot,
+                                             .write = host_write,
+                                             .has_room = host_has_room};
+    return job_start(&j->job, "pb-archive", archive_job_run, j);
+}
+
+void archive_job_stop(struct archive_job *j)
+{
+    if (j != NULL) {
+        job_cancel(&j->job);
+        archive_buckets_cancel(&j->archiver.buckets);
+        job_stop(&j->job);
+    }
+}
+
+void archive_job_free(struct archive_job *j)
+{
+    if (j != NULL) {
+        archive_orders_free(j->schedule.orders);
+        archiver_fini(&j->archiver);
+        mem_free(j);
+    }
+}
