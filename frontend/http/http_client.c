@@ -96,6 +96,9 @@ static enum err connect_any(struct fetch *f)
         dial_free(f->dial);
         f->dial = NULL;
         TRY(dial_new(&f->dial));
+        if (f->keeping) {
+            dial_cancel_on(f->dial, r->stopped);
+        }
         e = dial_connect(f->dial, &to, NULL, CONNECT_MS);
     }
     return dialed(f, e);
@@ -314,6 +317,8 @@ static enum err fetch_run_keeping(struct fetch *f, bool *out_reusable)
     struct http_response *response = f->response;
     if (f->dial == NULL) {
         TRY(fetch_connect(f));
+    } else {
+        dial_cancel_on(f->dial, f->request->stopped);
     }
     f->deadline_ms = fetch_mono_ms() + f->request->timeout_ms;
     response->framing.strict = true; /* else the line after the last chunk would begin the next response */

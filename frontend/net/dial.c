@@ -16,6 +16,7 @@
 #include "proto/base/minmax.h"
 
 #define READ_BYTES 4096
+#define STOP_POLL_MS 100
 /* Receiving stops at so many bytes that nobody has read. One round of the loop may bring some more. */
 #define RAW_BYTES_HIGH (64 * 1024)
 
@@ -39,6 +40,7 @@ struct dial {
     bool sending;
     bool ended; /* nothing more will be received */
     bool cancelled;
+    const bool *stopped; /* atomic; may be NULL */
 };
 
 static enum err dial_fail(struct dial *d, enum err err, const char *words)
@@ -131,7 +133,7 @@ static uint64_t dial_mono_ms(const struct dial *d)
 
 static enum err check_cancelled(struct dial *d)
 {
-    if (d->cancelled) {
+    if (d->cancelled || (d->stopped != NULL && __atomic_load_n(d->stopped, __ATOMIC_ACQUIRE))) {
         return dial_fail(d, ERR_SHUTDOWN, err_text(ERR_SHUTDOWN));
     }
     return OK;
@@ -145,6 +147,9 @@ static enum err dial_wait(struct dial *d, uint64_t until_ms)
     uint64_t now_ms = dial_mono_ms(d);
     if (now_ms >= until_ms) {
         return dial_fail(d, ERR_TIMEOUT, err_text(ERR_TIMEOUT));
+    }
+    if (d->stopped != NULL) {
+        until_ms = u64_min(until_ms, now_ms + STOP_POLL_MS);
     }
     if (d->loop == NULL) {
         io_wait(d->io, until_ms - now_ms);
@@ -286,6 +291,11 @@ void dial_cancel(struct dial *d)
 {
     d->cancelled = true;
     dial_wake(d);
+}
+
+void dial_cancel_on(struct dial *d, const bool *stopped)
+{
+    d->stopped = stopped;
 }
 
 const char *dial_failure(const struct dial *d)

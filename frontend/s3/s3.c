@@ -1,12 +1,15 @@
 #include "frontend/s3/s3.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "frontend/s3/s3_list.h"
 #include "frontend/s3/s3_retry.h"
 #include "frontend/s3/s3_sign.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define CONFIRMATION_BYTES_MAX (64 * 1024)
@@ -43,6 +46,39 @@ static enum err check_whole_object(void *ctx, const struct http_response *respon
     return OK;
 }
 
+/* Content-Range = "bytes" SP first-pos "-" last-pos "/" ( complete-length / "*" ). Only the object's end may shorten
+ * it. */
+static bool content_range_matches(struct slice value, const struct bucket_range *range, size_t body_bytes)
+{
+    uint64_t first, last, total;
+    if (!slice_ieq_str(piece_take(&value, ' '), "bytes") || slice_u64(piece_take(&value, '-'), &first) != OK ||
+        slice_u64(piece_take(&value, '/'), &last) != OK || first != range->offset || last + 1 != first + body_bytes) {
+        return false;
+    }
+    return body_bytes == range->bytes || (slice_u64(value, &total) == OK && total == last + 1);
+}
+
+static enum err check_range(void *ctx, const struct http_response *response, struct buf *why)
+{
+    const struct bucket_range *range = ctx;
+    if (response->status == 416) { /* the object ends before the range begins */
+        return OK;
+    }
+    if (response->status == 200 && range->offset > 0 && response->body->len > 0) {
+        return EXPLAIN(why, ERR_IO, S3_RANGE_IGNORED);
+    }
+    if (response->status != 206) {
+        return check_whole_object(NULL, response, why);
+    }
+    if (content_range_matches(http_response_field(response, "Content-Range"), range, response->body->len)) {
+        return OK;
+    }
+    if (response->stage != HTTP_COMPLETE) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, and is not the whole range");
+    }
+    return EXPLAIN(why, ERR_IO, "the answer's Content-Range is not the range that was asked for");
+}
+
 static enum err s3_bucket_put(struct bucket *b, const char *key, struct slice bytes, struct buf *why)
 {
     SCOPED_BUF(md5, S3_HEAD_BYTES_MAX);
@@ -68,6 +104,25 @@ static enum err s3_bucket_get(struct bucket *b, const char *key, struct buf *out
     return s3_retry(s3_client_of(b), &r, why);
 }
 
+static enum err s3_bucket_get_range(struct bucket *b, struct bucket_range range, struct buf *out, struct buf *why)
+{
+    char field[64];
+    const size_t limit_bytes = out->limit_bytes;
+    (void)snprintf(field, sizeof(field), "bytes=%" PRIu64 "-%" PRIu64, range.offset, range.offset + range.bytes - 1);
+    const struct s3_request r = {.method = "GET",
+                                 .key = range.key,
+                                 .range = slice_str(field),
+                                 .answer = out,
+                                 .reports_notfound = true,
+                                 .reports_limit = limit_bytes < range.bytes,
+                                 .check = check_range,
+                                 .ctx = &range};
+    out->limit_bytes = size_min(limit_bytes, range.bytes); /* ends the download if the server sends more */
+    const enum err e = s3_retry(s3_client_of(b), &r, why);
+    out->limit_bytes = limit_bytes;
+    return e;
+}
+
 static enum err s3_bucket_remove(struct bucket *b, const char *key, struct buf *why)
 {
     SCOPED_BUF(answer, CONFIRMATION_BYTES_MAX);
@@ -85,6 +140,11 @@ static enum err s3_bucket_list(struct bucket *b, const struct bucket_listing *li
     return s3_list(s3_client_of(b), listing, why);
 }
 
+static void s3_bucket_cancel(struct bucket *b)
+{
+    __atomic_store_n(&s3_client_of(b)->cancelled, true, __ATOMIC_RELEASE);
+}
+
 static void s3_bucket_close(struct bucket *b)
 {
     s3_client_fini(s3_client_of(b));
@@ -99,7 +159,9 @@ enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *w
                                 .get = s3_bucket_get,
                                 .remove = s3_bucket_remove,
                                 .list = s3_bucket_list,
-                                .close = s3_bucket_close};
+                                .close = s3_bucket_close,
+                                .get_range = s3_bucket_get_range,
+                                .cancel = s3_bucket_cancel};
     const enum err e = s3_client_init(&b->client, cfg, why);
     if (e != OK) {
         s3_bucket_close(&b->bucket);

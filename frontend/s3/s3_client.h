@@ -26,6 +26,7 @@ struct s3_client {
     struct s3_url url;
     char *credentials_file;
     uint64_t retry_ms;
+    bool cancelled; /* atomic */
 
     pthread_mutex_t mutex; /* for the rest */
     struct s3_session *session;

@@ -48,6 +48,7 @@ static enum err request_write_fields(const struct s3_session *s, const struct s3
         {"content-md5", r->content_md5},
         {"content-type", slice_str(type)},
         {"host", slice_str(s->authority)},
+        {"range", r->range},
         {"x-amz-content-sha256", slice_str(payload_hash)},
         {"x-amz-date", slice_str(calendar_format(clock_wall_s(clock_system()), S3_DATE_FORMAT, date, sizeof(date)))},
         {"x-amz-security-token", slice_str(s->credentials.token)},
@@ -92,6 +93,7 @@ static enum err request_exchange(const struct s3_client *c, const struct s3_sess
         .fields = buf_slice(&fields),
         .source = r->content_md5.n > 0 ? &source : NULL,
         .timeout_ms = u64_min(u64_max(c->retry_ms, STALL_MS_MIN), STALL_MS_MAX),
+        .stopped = &c->cancelled,
     };
     return http_pool_fetch(s->pool, &request, response, why);
 }
@@ -121,10 +123,14 @@ enum err s3_request_attempt(const struct s3_client *c, const struct s3_session *
     buf_reset(r->answer);
     const enum err e = request_exchange(c, s, r, &response, why);
     const bool refused = response.status >= 300;
+    if (e == ERR_LIMIT && r->range.n > 0 && response.status == 200 && !r->reports_limit) {
+        buf_truncate(why, why_bytes);
+        return EXPLAIN(why, ERR_IO, S3_RANGE_IGNORED);
+    }
     if (e != OK && !(refused && e == ERR_LIMIT)) { /* the status of a huge error page still counts */
         return request_classify_failure(e, &response, why);
     }
-    if (!refused) {
+    if (!refused || (r->range.n > 0 && response.status == 416)) {
         return r->check(r->ctx, &response, why);
     }
     uint64_t pause_s;

@@ -3,16 +3,19 @@
 
 #include "frontend/s3/s3_client.h"
 
+#define S3_RANGE_IGNORED "the store, or a proxy in front of it, ignores Range and sends the whole object"
+
 struct s3_request {
     const char *method;
     const char *key;    /* below the URL's prefix; for a listing, what is listed */
     struct slice query; /* of a listing: encoded, and sorted by name */
+    struct slice range; /* the value of Range, or empty */
     struct slice content;
     struct slice content_md5; /* empty: there is no content, not even an empty one */
     struct buf *answer;
     /* These become ERR_IO unless the caller asks for them. They have no reason. */
     bool reports_notfound, reports_limit;
-    /* Checks an answer with a status below 300. ERR_UNAVAILABLE asks for another attempt. */
+    /* Checks an answer with a status below 300, or with 416 to a range. ERR_UNAVAILABLE asks for another attempt. */
     enum err (*check)(void *ctx, const struct http_response *response, struct buf *why);
     void *ctx;
 };

@@ -12,8 +12,10 @@
 #define PAUSE_MS_MAX 5000
 #define TOKEN_WAIT_MS 120000 /* Kubernetes may take more than a minute to update a mounted Secret */
 #define RENEWALS_MAX 8
+#define CANCEL_POLL_MS 100
 
 struct retries {
+    const bool *cancelled; /* atomic */
     unsigned attempts;
     unsigned renewals;         /* attempts that followed at once, because the credentials had changed */
     uint64_t first_failure_ms; /* the time counts from here, so that a long transfer is retried too */
@@ -21,13 +23,25 @@ struct retries {
     uint64_t asked_pause_ms; /* by the last answer */
 };
 
+static bool retries_cancelled(const struct retries *t)
+{
+    return __atomic_load_n(t->cancelled, __ATOMIC_ACQUIRE);
+}
+
+static void retries_sleep(const struct retries *t, uint64_t ms)
+{
+    for (; ms > 0 && !retries_cancelled(t); ms = u64_minus(ms, CANCEL_POLL_MS)) {
+        (void)poll(NULL, 0, (int)u64_min(ms, CANCEL_POLL_MS));
+    }
+}
+
 /* False, at once: the time is up. */
 static bool retries_pause(struct retries *t, uint64_t limit_ms)
 {
     const uint64_t left_ms = u64_minus(limit_ms, clock_mono_ms(clock_system()) - t->first_failure_ms);
     const uint64_t ms = u64_max(t->pause_ms, t->asked_pause_ms) + rng_below(rng_system(), t->pause_ms);
     t->pause_ms = u64_min(2 * t->pause_ms, PAUSE_MS_MAX);
-    (void)poll(NULL, 0, (int)u64_min(ms, left_ms));
+    retries_sleep(t, u64_min(ms, left_ms));
     return left_ms > 0;
 }
 
@@ -56,7 +70,7 @@ static enum err attempts_run(struct retries *t, struct s3_client *c, const struc
     if (key.n >= BUCKET_KEY_BYTES || (r->query.n == 0 && !s3_url_path_valid(key))) {
         return EXPLAIN(reason, ERR_IO, "the key is too long, or has a segment that is empty, \".\" or \"..\"");
     }
-    for (;;) {
+    while (!retries_cancelled(t)) {
         SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(c);
         buf_reset(reason);
         t->asked_pause_ms = 0;
@@ -65,6 +79,8 @@ static enum err attempts_run(struct retries *t, struct s3_client *c, const struc
             return e;
         }
     }
+    buf_reset(reason);
+    return EXPLAIN(reason, ERR_UNAVAILABLE, "the request was cancelled");
 }
 
 /* If `why` is small, it gets the start of the text. */
@@ -86,7 +102,7 @@ static enum err attempts_describe(const struct retries *t, const struct s3_url *
 enum err s3_retry(struct s3_client *c, const struct s3_request *r, struct buf *why)
 {
     SCOPED_BUF(reason, S3_REASON_BYTES_MAX);
-    struct retries t = {.pause_ms = PAUSE_MS_FIRST};
+    struct retries t = {.cancelled = &c->cancelled, .pause_ms = PAUSE_MS_FIRST};
     enum err e = attempts_run(&t, c, r, &reason);
     if (e == OK || e == ERR_NOMEM || (e == ERR_NOTFOUND && r->reports_notfound) ||
         (e == ERR_LIMIT && r->reports_limit)) {

@@ -13,6 +13,7 @@ import socketserver
 import ssl
 import sys
 import threading
+import time
 from typing import Callable, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote
 from xml.sax.saxutils import escape
@@ -64,6 +65,8 @@ class Mock(socketserver.ThreadingTCPServer):
     mode    "ok"; "down": connections close without an answer; "flaky": every third request meets one of FAULTS
     locked  deleting, and replacing with other bytes, get 403
     before  is called with method and key before a request is served, outside the lock
+    delay_s every request waits this long
+    log     the requests that were served
     """
     daemon_threads, request_queue_size = True, 256
 
@@ -72,6 +75,7 @@ class Mock(socketserver.ThreadingTCPServer):
         self.objects: dict[str, bytes] = {}
         self.log: list[Request] = []
         self.mode, self.locked = "ok", False
+        self.delay_s = 0.0
         self.before: Callable[[str, str], object] | None = None
         self.lock, self.faults = threading.Lock(), itertools.cycle(FAULTS)
         self.key_id, self.secret = secrets.token_hex(10), secrets.token_hex(20)
@@ -131,6 +135,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         if (before := mock.before) and len(body) == length:
             before(method, key)
+        time.sleep(mock.delay_s)
+        self.content_range = ""
         if mock.mode == "down" or len(body) < length:
             self.close_connection = True
             return
@@ -175,7 +181,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if method == "GET":
             if key not in objects:
                 raise Refusal(404, "NoSuchKey")
-            return 200, objects[key]
+            return self.content(objects[key])
         if self.server.locked and (method == "DELETE" or objects.get(key, body) != body):
             raise Refusal(403, "AccessDenied")
         if method == "DELETE":
@@ -185,6 +191,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
             raise Refusal(400, "BadDigest")
         objects[key] = body
         return 200, b""
+
+    def content(self, whole: bytes) -> tuple[int, bytes]:
+        wanted = re.fullmatch(r"bytes=(\d+)-(\d+)", self.headers.get("range", ""))
+        if not wanted:
+            return 200, whole
+        first, last = int(wanted[1]), min(int(wanted[2]), len(whole) - 1)
+        if first > last:
+            raise Refusal(416, "InvalidRange")
+        self.content_range = f"bytes {first}-{last}/{len(whole)}"
+        return 206, whole[first:last + 1]
 
     def page(self, prefix: str) -> str:
         """Items come in the order of their names' hashes. The token is the last hash, behind characters that a query must encode."""
@@ -208,6 +224,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault == "no answer":
             return
         self.send_response(status)
+        if self.content_range:
+            self.send_header("Content-Range", self.content_range)
         if chunked:
             self.send_header("Transfer-Encoding", "chunked")
             answer = b"%x\r\n%s\r\n0\r\n\r\n" % (len(answer), answer)

@@ -71,6 +71,11 @@ struct S3 : testing::Test {
         buf_reset(&why);
         return b->get(b, "k", &object, &why);
     }
+    err get_range(uint64_t offset, size_t bytes)
+    {
+        buf_reset(&why);
+        return b->get_range(b, {"k", offset, bytes}, &object, &why);
+    }
     err list()
     {
         const auto visit = [](void *ctx, const bucket_item *item) {
@@ -119,6 +124,81 @@ TEST_F(S3, an_answer_that_is_cut_anywhere_is_no_object)
     for (size_t n = 0; n < whole.size(); n++) {
         server.says({whole.substr(0, n) + HANG_UP});
         EXPECT_EQ(get(), ERR_UNAVAILABLE) << n;
+    }
+}
+
+std::string partial(const std::string &range, const std::string &body)
+{
+    return answer(206, body, "Content-Range: bytes " + range + "\r\n");
+}
+
+TEST_F(S3, a_range_is_shorter_only_at_the_end_of_the_object)
+{
+    const std::pair<std::string, std::string> cases[] = {{partial("2-5/9", "cdef"), "cdef"},
+                                                         {partial("2-5/*", "cdef"), "cdef"},
+                                                         {partial("2-3/4", "cd"), "cd"},
+                                                         {refusal(416, "InvalidRange"), ""}};
+    for (const auto &[text, bytes] : cases) {
+        server.says({text});
+        EXPECT_EQ(get_range(2, 4), OK) << text;
+        EXPECT_EQ(text_of(object), bytes);
+        EXPECT_PRED2(has, server.requests().at(0), "range: bytes=2-5\r");
+    }
+    EXPECT_EQ(server.connections(), 1u);
+    EXPECT_EQ(object.limit_bytes, 10u);
+    EXPECT_EQ(get(), ERR_IO) << "416 without a range";
+}
+
+TEST_F(S3, another_range_than_was_asked_for_is_refused)
+{
+    for (const std::string &text :
+         {partial("0-3/9", "abcd"), partial("2-3/9", "cd"), partial("2-3/*", "cd"), partial("2-5/6", "cd"),
+          partial("2-6/9", "cdefg"), answer(206, "cdef"), answer(204)}) {
+        server.says({text});
+        EXPECT_EQ(get_range(2, 4), ERR_IO) << text;
+    }
+    server.says({refusal(404, "NoSuchKey"), partial("0-10/11", "abcdefghijk")});
+    EXPECT_EQ(get_range(2, 4), ERR_NOTFOUND);
+    EXPECT_EQ(get_range(0, 11), ERR_LIMIT);
+}
+
+TEST_F(S3, a_whole_object_serves_only_for_a_range_that_holds_it)
+{
+    server.says({answer(200, "abcd")});
+    EXPECT_EQ(get_range(0, 4), OK);
+    EXPECT_EQ(text_of(object), "abcd");
+    EXPECT_EQ(get_range(1, 4), ERR_IO);
+    EXPECT_PRED2(has, text_of(why), "ignores Range");
+    server.says({"HTTP/1.1 200 X\r\nContent-Length: 1000000\r\n\r\nabcde"}); /* the rest never comes */
+    EXPECT_EQ(get_range(0, 4), ERR_IO);
+    EXPECT_PRED2(has, text_of(why), "ignores Range");
+}
+
+TEST_F(S3, without_time_for_retries_there_is_one_attempt)
+{
+    ASSERT_EQ(open(0), OK);
+    server.says({answer(503)});
+    EXPECT_EQ(get_range(0, 4), ERR_UNAVAILABLE);
+    EXPECT_EQ(server.requests().size(), 1u);
+}
+
+/* Each of these would take a minute. */
+TEST_F(S3, cancel_ends_a_pause_a_stalled_answer_a_stalled_handshake_and_later_calls)
+{
+    const std::pair<std::string, std::string> cases[] = {
+        {"http", answer(503, "", "Retry-After: 60\r\n")}, {"http", "HTTP/1.1 2"}, {"https", ""}};
+    for (const auto &[scheme, text] : cases) {
+        ASSERT_EQ(open(60000, scheme), OK);
+        server.says({text});
+        const uint64_t start_ms = clock_mono_ms(clock_system());
+        std::thread caller([this] { EXPECT_EQ(get(), ERR_UNAVAILABLE); });
+        usleep(200000);
+        b->cancel(b);
+        caller.join();
+        EXPECT_LT(clock_mono_ms(clock_system()) - start_ms, 10000u) << text;
+        server.says({answer(200)});
+        EXPECT_EQ(get(), ERR_UNAVAILABLE);
+        EXPECT_PRED2(has, text_of(why), "cancelled");
     }
 }
 
