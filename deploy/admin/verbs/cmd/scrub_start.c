@@ -1,5 +1,6 @@
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/archive/orders.h"
 #include "deploy/admin/verbs/cluster/scrub.h"
 
 #define POLL_MS 200
@@ -9,6 +10,8 @@
 static const struct verb_param params[] = {
     VERB_SCRUB_NODE_PARAM,
     {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the scrub ends, and show its status"},
+    {"no_archive", PARAM_FLAG, PARAM_OPTION,
+     "do not download and check the archive's packs; the scrub of one node never does"},
     {NULL},
 };
 
@@ -101,6 +104,30 @@ static enum err passes_await(struct verb *v, const struct verb_node_list *nodes,
     return failed;
 }
 
+static enum err packs_check_begin(struct verb *v)
+{
+    Pb__ReadArchiveOrder order = verb_archive_order_of(PB__READ_ARCHIVE_ORDER__KIND__VERIFY);
+    struct verb_archive_shards shards;
+    order.read = true;
+    TRY(verb_archive_shards(v, NULL, &order, &shards));
+    return verb_archive_orders_give(v, shards, order);
+}
+
+/* A scrub must not wait for a shard that has no leader, or for a bucket. */
+static void archive_scrub_begin(struct verb *v)
+{
+    if (verb_given(v, "no_archive") || verb_given(v, "node") || !verb_archive_is_on(v)) {
+        return;
+    }
+    const enum err e = packs_check_begin(v);
+    if (e != OK) {
+        verb_warn(v, "not all of the archive is checked: %s", err_text(e));
+        return;
+    }
+    verb_advise(v, "The nodes also download and check the archive's packs. `pillarbox ctl health` shows what they "
+                   "cannot repair.");
+}
+
 static enum err scrub_start_run(struct verb *v)
 {
     struct verb_node_list nodes;
@@ -113,6 +140,7 @@ static enum err scrub_start_run(struct verb *v)
             failed = verb_scrub_report(v, nodes.at[i].id, e);
         }
     }
+    archive_scrub_begin(v);
     if (verb_given(v, "wait")) {
         TRY(passes_await(v, &nodes, started_ms));
     }

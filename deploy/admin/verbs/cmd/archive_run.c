@@ -1,0 +1,62 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/archive/orders.h"
+#include "deploy/admin/verbs/directory/setting.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
+    {"forget_backups", PARAM_FLAG, PARAM_OPTION,
+     "keep no dead pack for the chains of `backup rotate`, until that runs again; they may then lack attachments"},
+    {NULL},
+};
+
+static enum err places_forget(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    Pb__BackupTime *backup = op->setting->backup;
+    (void)user;
+    if (backup == NULL) {
+        return ERR_NOTFOUND;
+    }
+    verb_audit(v, "archive", arena_printf(&v->arena, "backup_places=%zu", backup->n_places), "backup_places=0");
+    backup->n_places = 0;
+    backup->has_places = true;
+    return OK;
+}
+
+static enum err backups_forget(struct verb *v)
+{
+    const enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_BACKUP, "*", places_forget, NULL);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
+}
+
+static enum err archive_run_run(struct verb *v)
+{
+    Pb__ReadArchiveOrder order = verb_archive_order_of(PB__READ_ARCHIVE_ORDER__KIND__RUN);
+    Pb__ReadArchiveOrderResult r;
+    struct verb_archive_shards shards;
+    TRY(verb_archive_shards(v, verb_text(v, "address"), &order, &shards));
+    TRY(verb_archive_require(v));
+    if (verb_given(v, "forget_backups")) {
+        TRY(backups_forget(v));
+    }
+    TRY(verb_audit_access(v, verb_text_or(v, "address", "archive"), "run=started"));
+    TRY(verb_archive_orders_run(v, shards, order, &r));
+    verb_say(v, "messages: %" PRIu64 ", packs uploaded: %" PRIu64 ", packs deleted: %" PRIu64 ", failures: %" PRIu64,
+             r.messages, r.packs, r.deleted, r.failures);
+    return verb_archive_report(v, &r);
+}
+
+VERB(archive_run) = {
+    .name = "archive run",
+    .group = GROUP_RUNNING,
+    .help = "archive all old attachments now, and delete the packs that are due; it waits for archive.settle, and the "
+            "nodes go on if it is interrupted",
+    .params = params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_ARCHIVE_OFF},
+    .run = archive_run_run,
+};

@@ -1,0 +1,156 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/archive/orders.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "proto/base/minmax.h"
+#include "proto/base/piece.h"
+#include "deploy/config/local_time.h"
+
+#define SAMPLES 20000
+#define OWNER_WAIT_MS 5000
+
+static const struct verb_param params[] = {
+    {"quick", PARAM_FLAG, PARAM_OPTION, "ask no bucket, and leave out the share of attachments"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"configured", CELL_BOOL, "whether archive.url is set"},
+    {"owner", CELL_BOOL, "whether the buckets have confirmed this cluster's claim; absent with `quick`"},
+    {"problem", CELL_TEXT, "why they have not", .optional = true},
+    {"recalled", CELL_BOOL, "whether all mail is to lie on the nodes"},
+    {"messages", CELL_NUMBER, "with archived attachments"},
+    {"bytes", CELL_BYTES, "the size of the packs, in each bucket", .title = "size"},
+    {"packs", CELL_NUMBER, "that are not dead"},
+    {"open", CELL_NUMBER, "of those, not read back yet"},
+    {"single", CELL_NUMBER, "of those, with only one sound copy"},
+    {"lost", CELL_NUMBER, "of those, with no sound copy"},
+    {"dead", CELL_NUMBER, "packs that no message needs, and that wait to be deleted"},
+    {"dead_bytes", CELL_BYTES, "their size", .title = "dead size"},
+    {"oldest_backup", CELL_TIME_MS, "packs that have died since then are kept for `backup rotate`", .optional = true},
+    {"last_pass", CELL_TIME_MS, "since when each shard has begun a visit to its accounts", .optional = true},
+    {"mail_bytes", CELL_BYTES, "an estimate of all mail, uncompressed; absent with `quick`", .title = "all mail"},
+    {"attachment_bytes", CELL_BYTES, "the part of that which is archived, or can be when it is old",
+     .title = "attachments"},
+    {"attachment_percent", CELL_NUMBER, "the same as a share"},
+    {NULL},
+};
+
+struct status {
+    Pb__ReadArchiveStatusResult totals;
+    bool owner;
+    const char *problem;
+    bool recalled;
+    bool backups_are_unknown;
+    uint64_t oldest_backup_s; /* 0: there is none */
+};
+
+static enum err owner_read(struct verb *v, struct status *io)
+{
+    const Pb__ReadArchiveOrder order = verb_archive_order_of(PB__READ_ARCHIVE_ORDER__KIND__OWNER);
+    const Pb__ReadArchiveOrderResult *r;
+    const enum err e = verb_archive_order(v, (struct shard_id){0}, order, OWNER_WAIT_MS, &r);
+    if (e == ERR_TIMEOUT) {
+        io->problem = "the claim could not be read in time: a bucket is slow or down";
+    } else if (e == ERR_UNSUPPORTED) {
+        io->problem = "the directory's leader has no archive.url";
+    } else {
+        TRY(e);
+        struct slice reasons = slice_str(r->reasons);
+        io->owner = r->owner;
+        io->problem = arena_slice_str(&v->arena, piece_cut(&reasons, '\n'));
+    }
+    return OK;
+}
+
+static enum err settings_read(struct verb *v, struct status *io)
+{
+    Pb__Setting *s;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_ARCHIVE, "*", &s));
+    io->recalled = s != NULL && s->archive != NULL && s->archive->recalled;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_BACKUP, "*", &s));
+    if (s == NULL || s->backup == NULL) {
+        return OK;
+    }
+    io->backups_are_unknown = !s->backup->has_places;
+    for (size_t i = 0; i < s->backup->n_places; i++) {
+        if (i == 0 || s->backup->places[i]->oldest_s < io->oldest_backup_s) {
+            io->oldest_backup_s = s->backup->places[i]->oldest_s;
+        }
+    }
+    return OK;
+}
+
+static void status_give(struct verb *v, const struct status *s)
+{
+    const Pb__ReadArchiveStatusResult *t = &s->totals;
+    VERB_FIELDS(v, {"configured", .flag = t->configured});
+    if (!verb_given(v, "quick")) {
+        VERB_FIELDS(v, {"owner", .flag = s->owner}, {"problem", .text = s->problem});
+    }
+    VERB_FIELDS(v, {"recalled", .flag = s->recalled}, {"messages", .number = t->messages},
+                {"bytes", .number = t->bytes}, {"packs", .number = t->packs}, {"open", .number = t->open},
+                {"single", .number = t->single}, {"lost", .number = t->lost}, {"dead", .number = t->dead},
+                {"dead_bytes", .number = t->dead_bytes},
+                {"oldest_backup", .number = s->oldest_backup_s * 1000, .none = s->oldest_backup_s == 0},
+                {"last_pass", .number = t->pass_began_ms, .none = t->pass_began_ms == 0});
+    if (!verb_given(v, "quick")) {
+        VERB_FIELDS(v, {"mail_bytes", .number = t->mail_bytes}, {"attachment_bytes", .number = t->attachment_bytes},
+                    {"attachment_percent", .number = t->attachment_bytes * 100 / u64_max(t->mail_bytes, 1)});
+    }
+    verb_end(v);
+}
+
+static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
+{
+    if (t->messages > 0 && !t->configured) {
+        verb_warn(v, "archived attachments cannot be read, since archive.url is not set");
+    }
+    if (t->lost > 0) {
+        verb_warn(v, "some packs have no sound copy; `pillarbox ctl archive verify` names them");
+    }
+    if (t->single > 0) {
+        verb_warn(v, "some packs have only one copy, and backups do not hold their attachments: set "
+                     "archive.second_url, and run `pillarbox ctl archive claim`");
+    }
+}
+
+static void backups_advise(struct verb *v, const struct status *s)
+{
+    char since[32];
+    if (s->totals.dead > 0 && s->backups_are_unknown) {
+        verb_advise(v, "No dead pack is deleted until `backup rotate` has run again.");
+    } else if (s->totals.dead > 0 && s->oldest_backup_s != 0) {
+        local_time_format((int64_t)s->oldest_backup_s, since);
+        verb_advise(v, "Packs that have died since %s are kept for the chains of `backup rotate`.", since);
+    }
+}
+
+static enum err archive_status_run(struct verb *v)
+{
+    const bool is_full = !verb_given(v, "quick");
+    struct status s = {.problem = ""};
+    TRY(verb_archive_totals(v, (uint32_t)is_full * SAMPLES, &s.totals));
+    TRY(settings_read(v, &s));
+    if (is_full && s.totals.configured) {
+        TRY(owner_read(v, &s));
+    }
+    status_give(v, &s);
+    if (verb_form(v) != FORM_DATA) {
+        copies_warn(v, &s.totals);
+        backups_advise(v, &s);
+    }
+    return OK;
+}
+
+VERB(archive_status) = {
+    .name = "archive status",
+    .group = GROUP_RUNNING,
+    .help = "show what lies in the archive's buckets, and the share of attachments in all mail, also with the archive "
+            "off",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = archive_status_run,
+    .route = "GET /v1/archive",
+};
