@@ -1,6 +1,7 @@
 #include "deploy/program/roles/config_check.h"
 
 #include "deploy/config/config_load.h"
+#include "deploy/config/connections/archive_keys.h"
 #include "deploy/config/connections/cluster_tls.h"
 #include "deploy/config/connections/routing.h"
 #include "deploy/config/node_keys.h"
@@ -44,6 +45,7 @@ static enum err location_check(const char *key, const char *name, struct buf *wh
 enum err config_check_storage(const struct config *c, struct buf *why)
 {
     TRY(room_check(c, why));
+    TRY(archive_keys_check(c, why));
     TRY(location_check("cluster.zone", c->cluster_zone, why));
     return location_check("cluster.host", c->cluster_host, why);
 }
