@@ -4,11 +4,12 @@
 #include <stdio.h>
 
 #include "proto/base/explain.h"
+#include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 
-/* Its content is one line: the cluster's id, the time, the number of the bucket at that time, and maybe "promoted". */
+/* One line: the cluster's id, the time, the bucket's number then, a checksum of the time, and maybe "promoted". */
 #define OWNER_KEY "owner"
 #define OWNER_BYTES_MAX 256
 
@@ -66,9 +67,15 @@ struct owner {
     uint64_t bucket;
 };
 
+static uint32_t claim_checksum(const struct archive_claim *claim)
+{
+    return crc32c(0, &claim->claimed_ms, sizeof(claim->claimed_ms));
+}
+
 static enum err owner_get(struct bucket *b, struct owner *out, struct buf *why)
 {
     struct archive_claim claim;
+    uint64_t checksum;
     SCOPED_BUF(text, OWNER_BYTES_MAX);
     const enum err e = b->get(b, OWNER_KEY, &text, why);
     *out = (struct owner){.exists = e != ERR_NOTFOUND};
@@ -79,7 +86,8 @@ static enum err owner_get(struct bucket *b, struct owner *out, struct buf *why)
     struct slice rest = slice_trim(buf_slice(&text));
     if (u128_from_hex(word_take(&rest, ' '), &claim.cluster) == OK &&
         slice_u64(word_take(&rest, ' '), &claim.claimed_ms) == OK &&
-        slice_u64(word_take(&rest, ' '), &out->bucket) == OK) {
+        slice_u64(word_take(&rest, ' '), &out->bucket) == OK && slice_u64(word_take(&rest, ' '), &checksum) == OK &&
+        checksum == claim_checksum(&claim)) {
         claim.promoted = rest.n > 0;
         out->claim = claim;
     }
@@ -91,7 +99,8 @@ static enum err owner_put(const struct archive_buckets *b, size_t i, const struc
     char id[33];
     SCOPED_BUF(text, OWNER_BYTES_MAX);
     u128_hex(&claim->cluster, id);
-    TRY(buf_printf(&text, "%s %" PRIu64 " %zu%s\n", id, claim->claimed_ms, i + 1, claim->promoted ? " promoted" : ""));
+    TRY(buf_printf(&text, "%s %" PRIu64 " %zu %" PRIu32 "%s\n", id, claim->claimed_ms, i + 1, claim_checksum(claim),
+                   claim->promoted ? " promoted" : ""));
     return b->at[i]->put(b->at[i], OWNER_KEY, buf_slice(&text), why);
 }
 
@@ -149,7 +158,7 @@ enum err archive_claim_write(const struct archive_buckets *b, const struct archi
         }
     }
     for (size_t i = 0; i < b->n; i++) {
-        if (!u128_eq(&o[i].claim.cluster, &claim->cluster) || claim->promoted || (i > 0 && owners_are_one(b, o))) {
+        if (!u128_eq(&o[i].claim.cluster, &claim->cluster) || force || (i > 0 && owners_are_one(b, o))) {
             TRY(owner_put(b, i, claim, why));
         }
     }

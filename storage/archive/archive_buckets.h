@@ -38,7 +38,7 @@ struct archive_claim {
 /* Gives the latest claim. ERR_AUTHZ, with a reason: this cluster has not claimed all buckets. */
 MUST_CHECK enum err archive_claim_read(const struct archive_buckets *b, const struct u128 *cluster,
                                        struct archive_claim *out, struct buf *why);
-/* A claim that the cluster has already stays, except in a promotion. ERR_AUTHZ: another cluster has one, and nothing
+/* A claim that the cluster has already stays, unless it is forced. ERR_AUTHZ: another cluster has one, and nothing
  * was written. ERR_INVAL: the two buckets are the same. */
 MUST_CHECK enum err archive_claim_write(const struct archive_buckets *b, const struct archive_claim *claim, bool force,
                                         struct buf *why);

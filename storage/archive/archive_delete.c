@@ -137,10 +137,11 @@ static bool predates_claim(const struct archiver *x, const struct archive_pack *
     return pack->state_ms < x->claim.claimed_ms;
 }
 
+/* A leader whose clock is behind dates a death too early. */
 static bool is_due(const struct deletion *d, const struct archive_pack *pack)
 {
     return clock_wall_ms(d->x->host.clock) >= pack->state_ms + d->x->cfg.keep_ms &&
-           (pack->state_ms < d->backups_ms || planted(PLANT_ARCHIVE_NO_BACKUPS));
+           (pack->state_ms + d->x->cfg.keep_ms / 10 < d->backups_ms || planted(PLANT_ARCHIVE_NO_BACKUPS));
 }
 
 static enum err pack_delete(struct deletion *d, const struct archive_pack *pack)
@@ -184,7 +185,7 @@ enum err archive_delete(struct archiver *x, struct archive_name *io_from)
         const enum err e = pack_delete(&d, &pack);
         if (e == ERR_PERM && x->claim_status == OK) { /* object lock may keep this one only */
             archiver_fail(x, e);
-        } else if (e != ERR_LOCKED) {
+        } else if (e != ERR_LOCKED && e != ERR_STALE) {
             TRY(e);
         }
     }

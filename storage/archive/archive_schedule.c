@@ -140,7 +140,7 @@ static enum err order_begin(struct archiver *x, struct archive_order *o)
     return OK;
 }
 
-/* After a failure the order goes on with the next account, unless that would fail too. */
+/* After a failure the order goes on, unless the rest would fail too. */
 static enum err order_run(struct archiver *x, struct archive_order *o)
 {
     const uint64_t account = o->task.next_account;

@@ -9,26 +9,44 @@
 
 /* Each part of the work gives ERR_NOTFOUND when it has ended. */
 
-static enum err unless_more(const struct archive_selection *emails)
-{
-    if (emails->more) {
-        return OK;
-    }
-    return ERR_NOTFOUND;
-}
-
-/* It ends the work that is only for the other kind of account. Most visits select nothing, and do not come here. */
-static enum err recalled_expect(struct archiver *x, bool expected)
+/* Whether the account's mail is to lie on the nodes. */
+static enum err recalled_read(struct archiver *x, bool *out)
 {
     bool all;
-    bool own;
     TRY(archive_policy_recalled(&x->host.cluster, &all));
     ARCHIVER_SNAPSHOT(x, s);
-    TRY(archive_recalled_get(&s, x->account, &own));
-    if ((all || own) != expected) {
+    TRY(archive_recalled_get(&s, x->account, out));
+    *out = *out || all;
+    return OK;
+}
+
+static enum err account_check(struct archiver *x)
+{
+    ARCHIVER_SNAPSHOT(x, s);
+    return archive_account_check(&s, x->account);
+}
+
+/* move: archive_recall, which is only for recalled accounts, or archive_upload, which is only for others. */
+static enum err selection_move(struct archiver *x, const struct archive_selection *emails,
+                               enum err (*move)(struct archiver *x, const struct archive_selection *emails))
+{
+    bool recalled;
+    if (emails->n == 0) {
         return ERR_NOTFOUND;
     }
-    return archive_account_check(&s, x->account);
+    TRY(recalled_read(x, &recalled));
+    if (recalled != (move == archive_recall)) {
+        return ERR_NOTFOUND;
+    }
+    enum err e = account_check(x);
+    if (e == OK) {
+        e = move(x, emails);
+    }
+    if (e == ERR_NOTFOUND) { /* the account has left, and its work is not done */
+        return ERR_LOCKED;
+    }
+    TRY(e);
+    return emails->more ? OK : ERR_NOTFOUND;
 }
 
 static enum err work_verify(struct archiver *x, struct archive_task *t)
@@ -40,33 +58,24 @@ static enum err work_recall(struct archiver *x, struct archive_task *t)
 {
     struct archive_selection emails = {.n = 0};
     TRY(archive_select_archived(x, &t->cursor, &emails));
-    if (emails.n > 0) {
-        TRY(recalled_expect(x, true));
-        TRY(archive_recall(x, &emails));
-    }
-    return unless_more(&emails);
+    return selection_move(x, &emails, archive_recall);
 }
 
 static enum err work_repack(struct archiver *x, struct archive_task *t)
 {
     struct archive_selection emails = {.n = 0};
     TRY(archive_select_sparse(x, &t->cursor, &emails));
-    if (emails.n > 0) {
-        TRY(recalled_expect(x, false));
-        TRY(archive_upload(x, &emails));
-    }
-    return unless_more(&emails);
+    return selection_move(x, &emails, archive_upload);
 }
 
 static enum err work_pack(struct archiver *x, struct archive_task *t)
 {
     struct archive_selection emails = {.n = 0};
     TRY(archive_select_local(x, &t->cursor, &emails));
-    if (emails.n > 0 && (t->packs_all || emails.more || emails.overdue || emails.bytes >= WORTH_PACKING_BYTES)) {
-        TRY(recalled_expect(x, false));
-        TRY(archive_upload(x, &emails));
+    if (!t->packs_all && !emails.more && !emails.overdue && emails.bytes < WORTH_PACKING_BYTES) {
+        return ERR_NOTFOUND;
     }
-    return unless_more(&emails);
+    return selection_move(x, &emails, archive_upload);
 }
 
 static enum err work_kill(struct archiver *x, struct archive_task *t)
@@ -116,6 +125,10 @@ static enum err account_begin(struct archiver *x, struct archive_task *t)
     t->is_past_accounts = t->account.v < t->next_account; /* the store has failed */
     t->next_account = t->account.v + 1;
     TRY(e);
+    if (row.state == ACCOUNT_ARRIVING && t->is_order) { /* it may be gone when its old shard looks for it */
+        x->account = t->account;
+        return ERR_LOCKED;
+    }
     if (!account_is_away(row.state) && row.state != ACCOUNT_REMOVED) {
         work_begin(t, t->work & ~WORK_ON_DEAD);
     }
@@ -134,10 +147,8 @@ enum err archive_task_step(struct archiver *x, struct archive_task *t)
         return account_begin(x, t);
     }
     const enum err e = works[__builtin_ctz(t->left)](x, t);
-    if (e == ERR_NOTFOUND) {
+    if (e != OK) {
         work_begin(t, t->left & (t->left - 1));
-    } else if (e != OK) {
-        t->left = 0;
     }
     if ((e == ERR_LOCKED || e == ERR_MOVED) && !t->is_order) {
         return OK;

@@ -33,5 +33,5 @@ struct archive_task {
     struct archive_name from;
 };
 
-/* After an error the task can go on, with the next account. */
+/* After an error the task can go on, with the next part of its work. */
 MUST_CHECK enum err archive_task_step(struct archiver *x, struct archive_task *t);

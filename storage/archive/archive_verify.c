@@ -61,9 +61,6 @@ static enum err batch_list(struct archiver *x, struct batch *b)
 static enum err copy_check(struct archiver *x, size_t bucket, const struct archive_pack *pack, enum err *out)
 {
     *out = archive_window_fetch_pack(&x->window, bucket, pack, &x->why);
-    if (*out == ERR_CORRUPT) { /* maybe only on the way */
-        *out = archive_window_fetch_pack(&x->window, bucket, pack, &x->why);
-    }
     if (*out == ERR_CORRUPT) {
         return OK;
     }
@@ -132,7 +129,8 @@ static enum err pack_read(struct archiver *x, const struct archive_pack *pack)
 static bool needs_reading(const struct archiver *x, struct archive_check how, const struct batch *b, size_t i)
 {
     const struct archive_pack *p = &b->at[i];
-    if (p->state < ARCHIVE_PACK_CLOSED || (p->emails == 0 && (p->copies == 0 || x->buckets.n == 1))) {
+    const bool is_adopted = get_le64(p->sha256) == 0; /* nobody knows its right bytes */
+    if (p->state < ARCHIVE_PACK_CLOSED || (p->emails == 0 && (is_adopted || x->buckets.n == 1))) {
         return false;
     }
     return b->listed[i] != (1u << x->buckets.n) - 1 || (p->emails > 0 && p->copies < x->buckets.n) ||

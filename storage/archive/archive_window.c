@@ -97,10 +97,12 @@ enum err archive_window_fetch_pack(struct archive_window *w, size_t bucket, cons
 {
     uint8_t sha256[ENCRYPTION_SHA256_BYTES];
     w->range = (struct archive_range){pack->name, pack->bytes, 0, pack->bytes + 1}; /* a longer object is damaged too */
-    TRY(range_get(w, bucket, why));
-    encryption_sha256(buf_slice(&w->bytes), sha256);
-    if (memcmp(sha256, pack->sha256, sizeof(sha256)) != 0) {
-        return ERR_CORRUPT;
+    for (int tries = 0; tries < 2; tries++) {
+        TRY(range_get(w, bucket, why));
+        encryption_sha256(buf_slice(&w->bytes), sha256);
+        if (memcmp(sha256, pack->sha256, sizeof(sha256)) == 0) {
+            return OK;
+        }
     }
-    return OK;
+    return ERR_CORRUPT;
 }

@@ -7,6 +7,7 @@
 struct plan {
     struct email_row email;
     struct op_body body;
+    bool is_done; /* the request is a repeat */
 };
 
 /* A closed pack without emails may die at any moment, so only an open one gets new emails. */
@@ -27,34 +28,18 @@ static enum err location_check(const struct op_context *ox, const Pb__ArchiveLoc
     return OK;
 }
 
-static enum err stub_check(struct op_context *ox, const Pb__ArchiveLocation *l, const struct email_row *email)
+/* old: the email's location, or NULL. */
+static enum err new_body_check(struct op_context *ox, const Pb__OpArchiveEmail *req, const Pb__ArchiveLocation *old,
+                               struct plan *p)
 {
-    Pb__ArchiveLocation *old;
-    if (l == NULL || !email_is_archived(email)) {
-        return ERR_STALE;
-    }
-    TRY(archive_location_get(&ox->store, email, ox->arena, &old));
-    if (!archive_location_same_holes(old, l)) {
-        return ERR_STALE;
-    }
-    return OK;
-}
-
-static enum err archive_email_prepare(struct op_context *ox, const void *request, void *plan)
-{
-    const Pb__OpArchiveEmail *req = request;
-    const struct account_id a = {req->account};
-    struct plan *p = plan;
-    ox->unrecorded = true;
-    TRY(archive_account_check(&ox->store, a));
-    TRY(email_find(&ox->store, a, req->email, &p->email));
+    const Pb__ArchiveLocation *l = req->location;
     uint32_t local_bytes = p->email.body_bytes;
-    if (req->location != NULL) {
-        TRY(location_check(ox, req->location, &p->email));
-        local_bytes -= archive_location_hole_bytes(req->location);
+    if (l != NULL) {
+        TRY(location_check(ox, l, &p->email));
+        local_bytes -= archive_location_hole_bytes(l);
     }
     if (req->body == NULL) {
-        return stub_check(ox, req->location, &p->email);
+        return l != NULL && old != NULL && archive_location_same_holes(old, l) ? OK : ERR_STALE;
     }
     if (req->body->size != local_bytes) {
         return ERR_INVAL;
@@ -63,11 +48,34 @@ static enum err archive_email_prepare(struct op_context *ox, const void *request
     return op_body_check(ox, req->body, &(uint64_t){0}, 1, &p->body);
 }
 
+static enum err archive_email_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpArchiveEmail *req = request;
+    const struct account_id a = {req->account};
+    struct plan *p = plan;
+    Pb__ArchiveLocation *old = NULL;
+    ox->unrecorded = true;
+    TRY(archive_account_check(&ox->store, a));
+    TRY(email_find(&ox->store, a, req->email, &p->email));
+    p->is_done = req->location == NULL;
+    if (email_is_archived(&p->email)) {
+        TRY(archive_location_get(&ox->store, &p->email, ox->arena, &old));
+        p->is_done = req->location != NULL && slice_eq(pb_slice(old->pack), pb_slice(req->location->pack));
+    }
+    if (p->is_done) {
+        return OK;
+    }
+    return new_body_check(ox, req, old, p);
+}
+
 static enum err archive_email_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArchiveEmail *req = request;
     struct plan *p = plan;
     (void)result;
+    if (p->is_done) {
+        return op_body_decline(ox, 0, req->body);
+    }
     ox->changed = true;
     TRY(archive_location_del(&ox->store, p->email.account, req->email));
     p->email.packed &= PACKED_RECORD;

@@ -10,6 +10,7 @@
 
 struct cold_account;
 
+/* Its bytes follow it. */
 struct cold_block {
     struct hmap_node node;
     struct list by_age;
@@ -19,7 +20,6 @@ struct cold_block {
     size_t bucket;        /* from which it came */
     uint32_t run_bytes;   /* how much its download has read ahead */
     uint32_t next_offset; /* not 0: its first use begins the next download, at this offset */
-    uint8_t bytes[];
 };
 
 struct cold_cache {

@@ -278,7 +278,7 @@ static enum err blocks_download(struct cold_reads *c, struct download *d)
         *b = (struct cold_block){.range = {all->pack, all->pack_bytes, all->offset + at, (uint32_t)part.n},
                                  .bucket = d->get.bucket,
                                  .run_bytes = d->run_bytes};
-        memcpy(b->bytes, part.p, part.n);
+        memcpy(b + 1, part.p, part.n);
         if (at == 0 && d->run_bytes >= READ_AHEAD_FROM_BYTES && range_end(all) < all->pack_bytes) {
             b->next_offset = range_end(all);
         }
@@ -318,7 +318,7 @@ static enum err blocks_copy(struct cold_reads *c, const struct archive_range *ra
             return ERR_COLD;
         }
         const uint32_t n = u32_min(range_end(range), range_end(&b->range)) - at;
-        TRY(buf_append(out, b->bytes + (at - b->range.offset), n));
+        TRY(buf_append(out, (const uint8_t *)(b + 1) + (at - b->range.offset), n));
         cold_cache_use(&c->cache, b);
         read_ahead(c, b);
         at += n;

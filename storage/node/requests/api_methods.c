@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "proto/rpc/transport/frame.h"
+#include "proto/schema/archive.pb-c.h"
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "storage/mailbox/pb.h"
@@ -32,9 +33,10 @@ static const enum method api_methods[] = {
     METHOD_SEND_COUNT, METHOD_SEND_COUNTS, METHOD_TRACE, METHOD_AUDIT, METHOD_TLS_COUNTS, METHOD_DMARC_COUNTS,
     /* the cluster's state */
     METHOD_MAP, METHOD_STATUS, METHOD_SHARD, METHOD_SHARD_SIZE, METHOD_GROWTH, METHOD_MOVES, METHOD_BALANCE,
-    METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES, METHOD_HEALTH, METHOD_PROCESS_REPORT};
+    METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES, METHOD_HEALTH, METHOD_PROCESS_REPORT,
+    METHOD_ARCHIVE_STATUS};
 
-/* It may ask for the state of the scrub, and have a line stored for a command of its own. */
+/* It may ask about the scrub and the archive's claim, and have a line stored for a command of its own. */
 static bool api_may_ask(unsigned method, struct slice request)
 {
     ProtobufCMessage *m;
@@ -44,6 +46,9 @@ static bool api_may_ask(unsigned method, struct slice request)
     }
     if (method == METHOD_SCRUB) {
         return ((const Pb__ReadScrub *)(const void *)m)->action == PB__READ_SCRUB__ACTION__STATUS;
+    }
+    if (method == METHOD_ARCHIVE_ORDER) {
+        return ((const Pb__ReadArchiveOrder *)(const void *)m)->kind == PB__READ_ARCHIVE_ORDER__KIND__OWNER;
     }
     return ((const Pb__OpAuditAdd *)(const void *)m)->n_lines == 0;
 }
@@ -55,5 +60,6 @@ bool api_may_call(unsigned method, struct slice request)
             return true;
         }
     }
-    return (method == METHOD_SCRUB || method == METHOD_AUDIT_ADD) && api_may_ask(method, request);
+    return (method == METHOD_SCRUB || method == METHOD_ARCHIVE_ORDER || method == METHOD_AUDIT_ADD) &&
+           api_may_ask(method, request);
 }
