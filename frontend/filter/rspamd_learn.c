@@ -75,7 +75,12 @@ static enum err piece_fetch(struct reading *r, uint32_t offset)
     body.mailbox = r->learn_job.mailbox.v;
     body.uid = r->learn_job.uid;
     body.offset = offset;
-    body.length = offset == 0 ? PIECE_BYTES : body_step(offset, r->bytes - offset, PIECE_BYTES);
+    if (offset == 0) {
+        body.length = PIECE_BYTES;
+        body.end = UINT32_MAX;
+    } else {
+        body.length = body_step(offset, r->bytes - offset, PIECE_BYTES);
+    }
     const struct backend_request request = {.shard = r->account.shard,
                                             .account = r->account.id,
                                             .method = METHOD_BODY,

@@ -68,8 +68,8 @@ static enum err find_range(struct reading *r, struct arena *arena)
 
 static enum err read_url_range(struct reading *r, struct imap_byte_range range, imap_chunk_fn fn)
 {
-    while (range.length > 0) {
-        TRY(imap_body_read_chunk(&r->run, r->url.uid, &range, fn, r));
+    for (enum imap_read how = IMAP_READ_FIRST; range.length > 0; how = IMAP_READ_NEXT) {
+        TRY(imap_body_read_chunk(&r->run, r->url.uid, &range, how, fn, r));
         TRY(r->run.s->out.err);
     }
     return OK;

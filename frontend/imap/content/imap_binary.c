@@ -127,7 +127,7 @@ static void pass_begin(struct binary *b)
 }
 
 /* Reads twice the bytes that are missing, which is enough for usual mail. A small message has come with the row. */
-static enum err pass_read(struct binary *b)
+static enum err pass_read(struct binary *b, enum imap_read how)
 {
     struct msg_section_place place = b->decoder.place;
     uint64_t enough = READ_BYTES_MIN + 2 * (uint64_t)(b->to - place.decoded);
@@ -135,18 +135,21 @@ static enum err pass_read(struct binary *b)
     if (b->row->content.n >= b->key.end) {
         return pass_chunk(b, slice_sub(b->row->content, range.from, range.from + range.length));
     }
-    return imap_body_read_chunk(b->run, b->row->uid, &range, pass_chunk, b);
+    return imap_body_read_chunk(b->run, b->row->uid, &range, how, pass_chunk, b);
 }
 
 /* Gives the decoded bytes [from, to) to `put`, as far as the section has them. */
-static enum err pass_run(struct binary *b, uint32_t from, uint32_t to, imap_chunk_fn put)
+static enum err pass_run(struct binary *b, uint32_t from, uint32_t to, enum imap_read how, imap_chunk_fn put)
 {
     b->from = from;
     b->to = to;
     b->put = put;
     pass_begin(b);
     while (b->decoder.place.at < b->key.end && b->decoder.place.decoded < to) {
-        TRY(pass_read(b));
+        TRY(pass_read(b, how));
+        if (how == IMAP_READ_FIRST) {
+            how = IMAP_READ_NEXT;
+        }
     }
     return OK;
 }
@@ -154,7 +157,7 @@ static enum err pass_run(struct binary *b, uint32_t from, uint32_t to, imap_chun
 /* How many decoded bytes the section has below `to`. */
 static enum err binary_count(struct binary *b, uint32_t to, uint32_t *out_bytes)
 {
-    TRY(pass_run(b, to, to, NULL));
+    TRY(pass_run(b, to, to, IMAP_READ_FIRST, NULL));
     *out_bytes = u32_min(b->decoder.place.decoded, to);
     return OK;
 }
@@ -180,7 +183,7 @@ static enum err put_short(void *user, struct slice bytes)
 
 static enum err send_short(struct binary *b, uint32_t from, uint32_t to)
 {
-    TRY(pass_run(b, from, to, put_short));
+    TRY(pass_run(b, from, to, IMAP_READ_LAZY, put_short));
     struct slice bytes = buf_slice(&b->kept);
     literal_begin(b, b->decoder.n_parts > 0 || slice_find(bytes, 0) < bytes.n, bytes.n);
     imap_send_binary(b->run->s, bytes);
@@ -199,7 +202,7 @@ static enum err put_long(void *user, struct slice bytes)
 
 static enum err send_long(struct binary *b, uint32_t from, uint32_t to)
 {
-    TRY(pass_run(b, from, to, put_long));
+    TRY(pass_run(b, from, to, IMAP_READ_FIRST, put_long));
     if (b->decoder.place.decoded < to) {
         return ERR_CORRUPT; /* fewer bytes than were counted */
     }

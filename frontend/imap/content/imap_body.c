@@ -6,6 +6,7 @@
 #include "frontend/imap/content/imap_page.h"
 #include "frontend/imap/session/imap_session.h"
 #include "frontend/net/fiber.h"
+#include "frontend/net/loop.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -17,6 +18,8 @@
 #define PICKED_BYTES_MAX ((size_t)256 * 1024)
 /* Bytes of a header block that are handled between two yields: each line may be compared with a thousand names. */
 #define PICK_STEP_BYTES ((size_t)4 * 1024)
+/* Once its failed reads have taken this long, a command no longer waits for the archive's bucket. */
+#define FAILED_MS_MAX 1000
 
 static void out_label(struct imap_fetch_run *run, const struct imap_fetch_arg *arg)
 {
@@ -38,8 +41,20 @@ static void out_literal_header(struct imap_fetch_run *run, const struct imap_fet
     imap_out_str(run->out, "}\r\n");
 }
 
+static enum err body_call(struct imap_fetch_run *run, const Pb__ReadBody *req, struct arena *arena,
+                          struct backend_reply *out)
+{
+    const struct loop *loop = conn_loop(run->s->conn);
+    const uint64_t began_ms = loop_mono_ms(loop);
+    const enum err e = imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req->base, arena, out);
+    if (e != OK && e != ERR_EXPUNGED) {
+        run->failed_ms += loop_mono_ms(loop) - began_ms;
+    }
+    return e;
+}
+
 enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
-                              imap_chunk_fn fn, void *user)
+                              enum imap_read how, imap_chunk_fn fn, void *user)
 {
     Pb__ReadBody req = PB__READ_BODY__INIT;
     req.account = imap_view_account(run->s, run->view)->id.v;
@@ -47,9 +62,14 @@ enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct i
     req.uid = uid;
     req.offset = io_range->from;
     req.length = body_step(io_range->from, io_range->length, CHUNK_BYTES);
+    req.until_hole = how == IMAP_READ_LAZY;
+    req.cached_only = how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
+    if (how == IMAP_READ_FIRST && req.length < io_range->length) {
+        req.end = io_range->from + io_range->length;
+    }
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
-    TRY(imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req.base, &arena, &reply));
+    TRY(body_call(run, &req, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > io_range->length) {
         return ERR_CORRUPT;
     }
@@ -62,8 +82,8 @@ enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct i
 static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range range, imap_chunk_fn fn,
                            void *user)
 {
-    while (range.length > 0) {
-        TRY(imap_body_read_chunk(run, uid, &range, fn, user));
+    for (enum imap_read how = IMAP_READ_FIRST; range.length > 0; how = IMAP_READ_NEXT) {
+        TRY(imap_body_read_chunk(run, uid, &range, how, fn, user));
     }
     return OK;
 }
@@ -94,25 +114,21 @@ void imap_body_end_early(struct imap_fetch_run *run, const struct imap_row *row,
                  LOG_STR("user", run->s->account.name), LOG_STR("ip", conn_peer_ip(run->s->conn)),
                  LOG_U64("uid", row->uid), LOG_ERR(e));
         run->out->err = ERR_CLOSED;
-    }
-}
-
-static void record_failure(struct imap_fetch_run *run, enum err e)
-{
-    if (run->failed == OK) {
         run->failed = e;
     }
 }
 
 void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const char *value, enum err e)
 {
-    out_label(run, arg);
-    imap_out_str(run->out, value);
-    run->damaged = run->damaged || e == ERR_CORRUPT;
     if (e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
+        out_label(run, arg);
+        imap_out_str(run->out, value);
         run->expunged = true;
-    } else if (!run->expunged) {
-        record_failure(run, e);
+        return;
+    }
+    run->unreadable = true;
+    if (run->failed == OK) {
+        run->failed = e;
     }
 }
 
@@ -338,13 +354,9 @@ void imap_section_format(struct imap_fetch_run *run, const struct imap_fetch_arg
         return;
     }
     enum err e = format_section(run, arg, row);
-    if (e == OK) {
-        return;
-    }
-    out_nil(run, arg); /* no such part, or nothing to be had */
-    if (e == ERR_EXPUNGED) {
-        run->expunged = true;
-    } else if (e != ERR_NOTFOUND) {
-        record_failure(run, e);
+    if (e == ERR_NOTFOUND) { /* no such part */
+        out_nil(run, arg);
+    } else if (e != OK) {
+        imap_body_failed(run, arg, "NIL", e);
     }
 }

@@ -8,9 +8,16 @@ struct backend_reply;
 
 typedef enum err (*imap_chunk_fn)(void *user, struct slice bytes);
 
+/* What a read does about archived parts. */
+enum imap_read {
+    IMAP_READ_FIRST, /* it fails if one further on in the range cannot be had, so that no literal begins */
+    IMAP_READ_NEXT,
+    IMAP_READ_LAZY /* it ends before one, since the caller may not need the whole range */
+};
+
 /* Reads the next chunk of a range, never an empty one, and gives it to fn: *io_range becomes what is left. */
 MUST_CHECK enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
-                                         imap_chunk_fn fn, void *user);
+                                         enum imap_read how, imap_chunk_fn fn, void *user);
 /* Reads a row that has only the stored record. It points into the arena and the reply. ERR_EXPUNGED. */
 MUST_CHECK enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct arena *arena,
                                           struct backend_reply *out_reply, struct imap_row *out);
@@ -21,7 +28,8 @@ MUST_CHECK enum err imap_body_use_parts(struct imap_fetch_run *run, uint32_t uid
 MUST_CHECK enum err imap_body_count_fields(struct imap_fetch_run *run, const struct imap_section *sec, uint32_t uid,
                                            struct imap_byte_range block, uint32_t *out_bytes);
 
-/* Reading failed before anything of the item was written. Writes it with `value`, and keeps e for the tagged reply. */
+/* Reading failed before anything of the item was written. If the message is gone, the item gets `value`. Otherwise it
+ * is left out, and e is kept for the tagged reply. */
 void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const char *value, enum err e);
 /* Reading ended with e after the literal's length was written. Unless that is OK, the connection is closed: the client
  * would take what follows for the message. */

@@ -29,7 +29,7 @@ struct imap_row {
     struct slice bodystructure;
     struct slice headers; /* empty when the record does not keep all of them */
     struct slice record;
-    struct slice content; /* empty when the message is too large for a page */
+    struct slice content; /* empty when the message is archived, or too large for a page */
     struct slice preview;
 };
 
@@ -49,10 +49,11 @@ struct imap_fetch_run {
     struct imap_session *s;
     struct imap_out *out;
     const struct imap_view *view;
-    bool expunged;    /* content of a message was gone */
-    bool unknown_cte; /* BINARY met a transfer encoding that it cannot undo */
-    bool damaged;     /* content of the message in hand cannot be read */
-    enum err failed;  /* the first other reason why something is NIL */
+    bool expunged;      /* content of a message was gone */
+    bool unknown_cte;   /* BINARY met a transfer encoding that it cannot undo */
+    bool unreadable;    /* the item in hand could not be read, and has written nothing */
+    enum err failed;    /* the first other reason why something is missing */
+    uint64_t failed_ms; /* spent on reads that failed */
 };
 
 struct imap_fetch_item {

@@ -14,6 +14,7 @@
 
 extern const struct imap_fetch_item imap_fetch_flags;
 extern const struct imap_fetch_item imap_fetch_modseq;
+extern const struct imap_fetch_item imap_fetch_rfc822_size;
 extern const struct imap_fetch_item imap_fetch_uid;
 
 static bool wants(const struct imap_fetch *f, const struct imap_fetch_item *item)
@@ -54,19 +55,39 @@ static void format_head(struct imap_out *o, uint32_t seq)
     }
 }
 
-void imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+/* Takes back the output from this position on. False: some of it has been sent. */
+static bool output_retract(struct imap_out *o, uint64_t position)
 {
-    format_head(run->out, row->seq);
+    if (o->err != OK || position < o->total) {
+        return false;
+    }
+    o->used = (size_t)(position - o->total);
+    return true;
+}
+
+bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    struct imap_out *o = run->out;
+    const uint64_t begin = o->total + o->used;
+    format_head(o, row->seq);
     for (size_t i = 0; i < f->n; i++) {
         if (i > 0) {
-            imap_out_char(run->out, ' ');
+            imap_out_char(o, ' ');
         }
         f->args[i].item->format(run, &f->args[i], row);
+        if (run->unreadable) {
+            run->unreadable = false;
+            if (output_retract(o, begin)) {
+                return false;
+            }
+            (void)output_retract(o, o->total + o->used - 1); /* the space */
+        }
     }
     if (row->seen_now) {
         format_extra(run, f, row);
     }
-    imap_out_bytes(run->out, ")\r\n", 3);
+    imap_out_bytes(o, ")\r\n", 3);
+    return true;
 }
 
 /* UID alone needs nothing from storage. */
@@ -77,7 +98,7 @@ static void fetch_local(struct imap_fetch_run *run, const struct imap_fetch *f, 
     while ((uid = uidset_next(uids, uid)) != 0 && run->out->err == OK) {
         struct imap_row row = {.uid = uid};
         row.seq = imap_view_walk(run->view, &walk, (struct imap_uid){uid}).v;
-        imap_fetch_format(run, f, &row);
+        (void)imap_fetch_format(run, f, &row);
     }
 }
 
@@ -113,7 +134,7 @@ static enum err set_seen(struct imap_fetch_run *run, const struct imap_fetch *f,
     if (unseen.n == 0) {
         return OK;
     }
-    return imap_store_seen(run->s, &unseen, stored);
+    return imap_store_seen(run->s, PB__OP_STORE__MODE__ADD, &unseen, stored);
 }
 
 /* Without the full record the message gets no response: clients would keep an incomplete one for good. The tagged reply
@@ -132,22 +153,44 @@ static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uin
     return false;
 }
 
-/* A damaged message gets no response, unless a part of it has been sent: at NIL for a body, mbsync and fetchmail give
- * up the messages behind it too. */
-static void format_unless_damaged(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+/* mbsync asks for one whole message by its UID. It takes a NO to mean that the message is gone, and never asks again.
+ * But an attribute that it has not asked for ends its run, and the next run goes on from there. */
+static void interrupt_mbsync(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row,
+                             const struct uidset *wanted)
 {
-    struct imap_out *o = run->out;
-    (void)imap_out_room(o, RESPONSE_HEAD_BYTES);
-    const uint64_t begin = o->total + o->used;
-    run->damaged = false;
-    imap_fetch_format(run, f, row);
-    if (run->damaged && o->err == OK && begin >= o->total) {
-        o->used = (size_t)(begin - o->total);
+    static const struct imap_fetch_arg none = {.item = NULL};
+    const uint32_t whole = FETCH_COL_SIZE | FETCH_COL_CONTENT;
+    if (run->failed == ERR_CORRUPT || (f->columns & whole) != whole || f->sets_seen || !wants(f, &imap_fetch_uid) ||
+        wants(f, &imap_fetch_rfc822_size) || uidset_count(wanted) != 1) {
+        return;
     }
+    format_head(run->out, row->seq);
+    imap_fetch_uid.format(run, &none, row);
+    imap_out_char(run->out, ' ');
+    imap_fetch_rfc822_size.format(run, &none, row);
+    imap_out_str(run->out, ")\r\n");
+}
+
+/* False: the client has not got the message. */
+static bool format_message(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row,
+                           const struct uidset *wanted)
+{
+    if (((f->columns & FETCH_COL_WHOLE) != 0 && !is_whole(run, row, f->columns)) || !items_answer(run, f, row)) {
+        return false;
+    }
+    if (run->failed != OK) { /* more may fail, and only what is in the block can be taken back */
+        imap_out_flush(run->out);
+    }
+    (void)imap_out_room(run->out, RESPONSE_HEAD_BYTES);
+    if (!imap_fetch_format(run, f, row)) {
+        interrupt_mbsync(run, f, row, wanted);
+        return false;
+    }
+    return run->out->err == OK;
 }
 
 static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch *f, struct imap_page *page,
-                            struct page_state *st, const struct imap_stored *stored)
+                            struct page_state *st, const struct imap_stored *stored, struct uidset *out_seen)
 {
     for (uint32_t i = 0; i < page->r->rows && run->out->err == OK; i++) {
         struct imap_row row;
@@ -161,9 +204,11 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
         if (stored->n > 0) {
             imap_stored_patch(stored, &row);
         }
-        bool whole = (page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns);
-        if (whole && items_answer(run, f, &row)) {
-            format_unless_damaged(run, f, &row);
+        if (!format_message(run, f, &row, st->wanted)) {
+            continue;
+        }
+        if (row.seen_now) {
+            TRY(uidset_add(out_seen, row.uid));
         }
         if (f->condstore || row.seen_now) {
             imap_view_tell_modseq(run->s->view, row.modseq);
@@ -172,11 +217,22 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
     return OK;
 }
 
+/* \Seen is set before the page's content is read. It is taken back from the messages that the client has not got. */
+static enum err unset_seen(struct imap_session *s, const struct imap_stored *stored, const struct uidset *seen)
+{
+    SCOPED(imap_stored_fini) struct imap_stored undone = {0};
+    SCOPED_UIDSET(unsent);
+    TRY(uidset_copy(&unsent, &stored->uids));
+    TRY(uidset_subtract(&unsent, seen));
+    return imap_store_seen(s, PB__OP_STORE__MODE__REMOVE, &unsent, &undone);
+}
+
 static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, const Pb__ReadFetchResult *r,
                         struct slice attach, uint32_t columns, struct page_state *st)
 {
     struct imap_page page;
     SCOPED(imap_stored_fini) struct imap_stored stored = {0};
+    SCOPED_UIDSET(seen);
     TRY(imap_page_init(&page, r, attach, columns));
     if ((columns & FETCH_COL_FLAGS) != 0) {
         TRY(imap_announce_keywords(run->s, r->keywords, r->n_keywords));
@@ -185,7 +241,11 @@ static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, 
         /* A refusal (full disk, no quorum) leaves the messages unseen; reading goes on. */
         (void)!set_seen(run, f, page, st, &stored);
     }
-    return format_page(run, f, &page, st, &stored);
+    TRY(format_page(run, f, &page, st, &stored, &seen));
+    if (run->failed != OK && stored.n > 0) {
+        (void)!unset_seen(run->s, &stored, &seen);
+    }
+    return OK;
 }
 
 static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *f, Pb__ReadFetch *req,

@@ -5,8 +5,10 @@
 #include "frontend/imap/content/imap_page.h"
 #include "frontend/imap/session/imap_session.h"
 
-/* "* 12 FETCH (UID 7 FLAGS ())" CRLF */
-void imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row);
+/* "* 12 FETCH (UID 7 FLAGS ())" CRLF. Clients would take NIL for the content, so a message with an item that cannot be
+ * read gets no response, and the result is false. If a part of the response has been sent, only the item is left out.
+ */
+bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row);
 
 /* Fetches the messages (UIDs of the view) and writes the responses. *out_missing: how many of them are gone from
  * storage. */

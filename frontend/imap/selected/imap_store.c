@@ -109,7 +109,8 @@ enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct
     return OK;
 }
 
-enum err imap_store_seen(struct imap_session *s, const struct uidset *uids, struct imap_stored *st)
+enum err imap_store_seen(struct imap_session *s, Pb__OpStore__Mode mode, const struct uidset *uids,
+                         struct imap_stored *st)
 {
     SCOPED_UIDSET(chunk);
     struct imap_chunks chunks = {.set = uids};
@@ -120,7 +121,7 @@ enum err imap_store_seen(struct imap_session *s, const struct uidset *uids, stru
             return OK;
         }
         Pb__OpStore req = PB__OP_STORE__INIT;
-        req.mode = PB__OP_STORE__MODE__ADD;
+        req.mode = mode;
         req.flags = FLAG_SEEN;
         TRY(imap_store_chunk(s, &req, &chunk, st));
     }

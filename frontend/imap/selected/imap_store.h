@@ -22,8 +22,9 @@ void imap_stored_fini(struct imap_stored *st);
  * mailbox's script runs, if it has one: the next sync reports what that changes. */
 MUST_CHECK enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct uidset *chunk,
                                      struct imap_stored *st);
-/* +FLAGS (\Seen) on any number of messages; *st collects all of them. */
-MUST_CHECK enum err imap_store_seen(struct imap_session *s, const struct uidset *uids, struct imap_stored *st);
+/* Adds or removes \Seen on any number of messages; *st collects all of them. */
+MUST_CHECK enum err imap_store_seen(struct imap_session *s, Pb__OpStore__Mode mode, const struct uidset *uids,
+                                    struct imap_stored *st);
 /* Of row i; NULL for none. */
 const uint8_t *imap_stored_overflow(const struct imap_stored *st, size_t i);
 /* Puts the new flags and modseq of a message that the STORE changed into its row. */

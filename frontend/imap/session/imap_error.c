@@ -34,7 +34,6 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
         return (struct imap_error){"EXPUNGEISSUED", "Some of the messages no longer exist"};
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
-    case ERR_COLD:
     case ERR_BACKLOG:
     case ERR_TIMEOUT:
     case ERR_OVERLOAD:
@@ -43,6 +42,8 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
     case ERR_MOVED:
     case ERR_SHUTDOWN:
         return (struct imap_error){"UNAVAILABLE", "Temporarily unavailable, try again later"};
+    case ERR_COLD:
+        return (struct imap_error){"UNAVAILABLE", "An archived attachment cannot be read now, try again later"};
     case ERR_THROTTLED:
         return (struct imap_error){"UNAVAILABLE", "Too many failed logins, try again in a minute"};
     case ERR_FULL:

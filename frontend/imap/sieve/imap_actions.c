@@ -196,7 +196,6 @@ static enum err send_actions(const struct imap_actions *a, struct disposal *disp
     bool sends = result_has(a->result, SIEVE_ACTION_GENERATED);
     bool refused = false;
     if (result_has(a->result, SIEVE_ACTION_REDIRECT)) {
-        TRY(imap_mail_read_all(a->mail));
         whole = &a->mail->spooled;
         sends = true;
     }
@@ -212,11 +211,27 @@ static enum err send_actions(const struct imap_actions *a, struct disposal *disp
     return OK;
 }
 
+/* This comes before the first action, so that none is carried out for a message that cannot be read. */
+static enum err body_read_if_needed(const struct imap_actions *a)
+{
+    for (uint32_t i = 0; i < a->result->n_actions; i++) {
+        const struct sieve_action *action = &a->result->actions[i];
+        const bool rewrites = action->kind == SIEVE_ACTION_STORE &&
+                              !slice_eq(action->header, a->job->message->header) &&
+                              (action->copy.mailbox != NULL || a->job->facts->occasion != SIEVE_AT_IMAP_EVENT);
+        if (rewrites || action->kind == SIEVE_ACTION_REDIRECT) {
+            return imap_mail_read_all(a->mail);
+        }
+    }
+    return OK;
+}
+
 enum err imap_actions_do(const struct imap_actions *a)
 {
     /* A message that is here already cannot be rejected. */
     struct disposal disposal = {.kept = result_has(a->result, SIEVE_ACTION_REJECT), .flags = a->mail->flags};
     ProtobufCBinaryData uid;
+    TRY(body_read_if_needed(a));
     TRY(store_actions(a, &disposal));
     TRY(send_actions(a, &disposal));
     if (!disposal.kept) {

@@ -27,6 +27,8 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
     req.uid = m->uid;
     req.offset = m->read_bytes;
     req.length = u32_min(bytes, m->bytes - m->read_bytes);
+    req.until_hole = m->spooled.state == SPOOLED_HEADER;
+    req.cached_only = m->cached_only;
     TRY(imap_call(m->s, &m->s->account, METHOD_BODY, &req.base, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
         return ERR_CORRUPT;

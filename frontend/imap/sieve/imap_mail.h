@@ -14,6 +14,7 @@ struct imap_mail {
     uint32_t bytes;
     int64_t internal_s;
     struct imap_flags flags;
+    bool cached_only;               /* reads do not wait for the archive's bucket */
     struct spooled_message spooled; /* the first read_bytes of the message */
     uint32_t read_bytes;
 };

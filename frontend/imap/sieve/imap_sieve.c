@@ -119,13 +119,16 @@ static bool storage_is_away(enum err e)
     return e != OK && e != ERR_FULL && strcmp(imap_error_of(e, IMAP_ABOUT_MESSAGE).code, "UNAVAILABLE") == 0;
 }
 
-static enum err row_filter(const struct imap_sieve *run, const Pb__ReadFetchResult *r, const struct imap_row *row)
+/* *io_cold: a message has failed with ERR_COLD. The others go on, but do not wait for the bucket. */
+static enum err row_filter(const struct imap_sieve *run, const Pb__ReadFetchResult *r, const struct imap_row *row,
+                           bool *io_cold)
 {
     struct imap_outcome outcome = {.acted = false};
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     SCOPED(imap_mail_fini)
     struct imap_mail mail = {.s = run->s, .mailbox = run->mailbox, .uid = row->uid, .bytes = row->size};
     spooled_init(&mail.spooled, run->s->cfg->scripts->spool);
+    mail.cached_only = *io_cold;
     mail.internal_s = (int64_t)get_le64(row->values[FETCH_INTERNAL]);
     TRY(imap_flags_of(row->flags, row->overflow, (struct imap_flags){0, r->keywords, r->n_keywords}, &arena,
                       &mail.flags));
@@ -138,7 +141,9 @@ static enum err row_filter(const struct imap_sieve *run, const Pb__ReadFetchResu
         outcome.problem = imap_error_of(e, IMAP_ABOUT_MAILBOX).text;
     }
     run->done(run->user, row->uid, &outcome);
-    if (storage_is_away(e)) {
+    if (e == ERR_COLD) {
+        *io_cold = true;
+    } else if (storage_is_away(e)) {
         return e;
     }
     return OK;
@@ -152,7 +157,7 @@ static bool run_is_given_up(const struct imap_sieve *run)
     return run->cause == NULL && run->s->out.err != OK;
 }
 
-static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req)
+static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req, bool *io_cold)
 {
     struct imap_page page;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
@@ -163,7 +168,7 @@ static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req)
     for (uint32_t i = 0; i < r->rows && !run_is_given_up(run); i++) {
         struct imap_row row;
         TRY(imap_page_row(&page, i, &row));
-        TRY(row_filter(run, r, &row));
+        TRY(row_filter(run, r, &row, io_cold));
     }
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
         return ERR_CORRUPT; /* it would never end */
@@ -172,7 +177,7 @@ static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req)
     return OK;
 }
 
-static enum err chunk_filter(const struct imap_sieve *run, const struct uidset *chunk)
+static enum err chunk_filter(const struct imap_sieve *run, const struct uidset *chunk, bool *io_cold)
 {
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
@@ -181,7 +186,7 @@ static enum err chunk_filter(const struct imap_sieve *run, const struct uidset *
     req.columns = PAGE_COLUMNS;
     TRY(imap_put_uids(chunk, &arena, &req.uids));
     do {
-        TRY(page_filter(run, &req));
+        TRY(page_filter(run, &req, io_cold));
     } while (req.from_uid != 0);
     return OK;
 }
@@ -190,13 +195,17 @@ enum err imap_sieve_run(const struct imap_sieve *run, const struct uidset *uids)
 {
     struct imap_chunks chunks = {.set = uids};
     bool more = true;
+    bool cold = false;
     SCOPED_UIDSET(chunk);
     while (!run_is_given_up(run)) {
         TRY(imap_chunk_next(&chunks, PAGE_MESSAGES, &chunk, &more));
         if (!more) {
             break;
         }
-        TRY(chunk_filter(run, &chunk));
+        TRY(chunk_filter(run, &chunk, &cold));
+    }
+    if (cold) {
+        return ERR_COLD;
     }
     return OK;
 }

@@ -32,7 +32,7 @@ TEST(ImapError, ClientsHearTheRightCode)
 TEST(ImapError, WhatMayPassLaterIsUnavailable)
 {
     for (enum err e : {ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_OVERLOAD, ERR_NOT_LEADER, ERR_FULL, ERR_SHUTDOWN, ERR_EXPIRED,
-                       ERR_THROTTLED}) {
+                       ERR_THROTTLED, ERR_COLD, ERR_BACKLOG}) {
         EXPECT_EQ("UNAVAILABLE", code(e)) << err_name(e);
     }
 }
