@@ -3,12 +3,14 @@
 #include "frontend/pop3/pop3_session.h"
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 
 #define READ_BYTES STAGE_CHUNK_BYTES /* so that storage decodes no frame twice */
 #define READ_BYTES_TOP (16 * 1024)
 #define WRITE_BYTES (16 * 1024)
+#define LINE_BYTES_MAX 1000 /* RFC 5322, 2.1.1 */
 #define CALL_BYTES_MAX 4096
 
 METRIC_COUNTER(metric_octets, "pillarbox_pop3_octets_total", "Octets of messages sent by RETR and TOP");
@@ -24,13 +26,23 @@ struct sender {
     bool started; /* +OK is out: from here on an error can only cut the connection */
 };
 
+static bool is_top(const struct sender *t)
+{
+    return t->stuff.body_lines != POP3_LINES_ALL;
+}
+
+static enum err send_stuffed(struct sender *t)
+{
+    metric_add(&metric_octets, (int64_t)t->out.len);
+    return conn_write_slice(t->s->conn, buf_slice(&t->out));
+}
+
 static enum err send_piece(struct sender *t, struct slice piece)
 {
     for (size_t at = 0; at < piece.n && !t->stuff.done; at += WRITE_BYTES) {
         buf_reset(&t->out);
         TRY(pop3_stuff_feed(&t->stuff, slice_sub(piece, at, at + WRITE_BYTES), &t->out));
-        metric_add(&metric_octets, (int64_t)t->out.len);
-        TRY(conn_write_slice(t->s->conn, buf_slice(&t->out)));
+        TRY(send_stuffed(t));
     }
     return OK;
 }
@@ -39,6 +51,9 @@ static enum err send_start(struct sender *t)
 {
     TRY(conn_printf(t->s->conn, "+OK %u octets\r\n", (unsigned)t->octets));
     t->started = true;
+    if (t->out.len > 0) {
+        return send_stuffed(t);
+    }
     return OK;
 }
 
@@ -57,11 +72,27 @@ static enum err use_reply(struct sender *t, const struct backend_reply *reply)
         return ERR_CORRUPT;
     }
     t->size = r->size;
+    const bool first = t->offset == 0;
+    t->offset += (uint32_t)reply->attach.n;
+    if (first && is_top(t)) { /* +OK waits, since only this piece tells whether an archived part is needed */
+        return pop3_stuff_feed(&t->stuff, reply->attach, &t->out);
+    }
     if (!t->started) {
         TRY(send_start(t));
     }
-    t->offset += (uint32_t)reply->attach.n;
     return send_piece(t, reply->attach);
+}
+
+/* ReadBody.end: how far the message must be readable before +OK. */
+static uint32_t needed_end(const struct sender *t)
+{
+    if (t->started || t->stuff.body_lines == 0 || (is_top(t) && t->offset == 0)) {
+        return 0;
+    }
+    if (!t->stuff.body) {
+        return UINT32_MAX;
+    }
+    return (uint32_t)u64_min(t->offset + u64_min(t->stuff.body_lines, t->size) * LINE_BYTES_MAX, t->size);
 }
 
 static enum err send_next(struct sender *t, uint32_t bytes)
@@ -74,6 +105,8 @@ static enum err send_next(struct sender *t, uint32_t bytes)
     req.uid = t->uid;
     req.offset = t->offset;
     req.length = bytes;
+    req.end = needed_end(t);
+    req.until_hole = is_top(t);
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
     TRY(backend_account_call(s->cfg->backend, &s->account, METHOD_BODY, &req.base, slice_make(NULL, 0), &arena,
                              &reply));
@@ -86,6 +119,9 @@ static enum err send_all(struct sender *t, uint32_t bytes)
         TRY(pop3_session_keep_lock(t->s));
         TRY(send_next(t, bytes));
     } while (t->offset < t->size && !t->stuff.done);
+    if (!t->started) {
+        TRY(send_start(t));
+    }
     return send_end(t);
 }
 
@@ -116,6 +152,21 @@ static enum err send_retr(struct sender *t, uint32_t index)
     return err;
 }
 
+static enum err send_conclude(const struct sender *t, enum err err)
+{
+    struct pop3_session *s = t->s;
+    if (err == OK && !t->stuff.done && s->drop.unsent.n > 0) { /* the client has all of it */
+        return uidset_remove_range(&s->drop.unsent, t->uid, t->uid);
+    }
+    if (err == OK || t->started) {
+        return err;
+    }
+    if (err == ERR_LOCKED || (err != ERR_EXPUNGED && uidset_add(&s->drop.unsent, t->uid) != OK)) {
+        return pop3_reply_close(s, err);
+    }
+    return pop3_reply_err(s, err);
+}
+
 enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_lines)
 {
     struct sender t = {.s = s, .uid = s->drop.uids[index], .octets = s->drop.sizes[index]};
@@ -132,11 +183,5 @@ enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_li
     }
     buf_fini(&t.out);
     conn_release(s->conn);
-    if (err == OK || t.started) {
-        return err;
-    }
-    if (err == ERR_LOCKED) {
-        return pop3_reply_close(s, err);
-    }
-    return pop3_reply_err(s, err);
+    return send_conclude(&t, err);
 }

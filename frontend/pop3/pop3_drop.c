@@ -33,6 +33,7 @@ void pop3_drop_fini(struct pop3_drop *d)
     }
     mem_free(d->origins);
     mem_free(d->retrieved);
+    uidset_fini(&d->unsent);
     mem_free(d->uids);
     mem_free(d->sizes);
     mem_free(d->deleted);

@@ -8,6 +8,7 @@
 #include "frontend/backend/backend.h"
 #include "frontend/pop3/pop3_lock.h"
 #include "proto/base/clock.h"
+#include "proto/base/uidset.h"
 
 #define POP3_OWN_UIDL_BYTES 16
 
@@ -24,6 +25,7 @@ struct pop3_drop { /* zeroed = empty */
     uint32_t n_deleted;
     uint64_t octets;             /* of those not marked */
     uint8_t *retrieved;          /* one byte a message */
+    struct uidset unsent;        /* RETR or TOP has failed for these, so DELE is refused */
     struct pop3_origin *origins; /* one a message; NULL: none is imported */
     struct buf uidls;            /* with `origins`: the imported unique-ids */
 };

@@ -134,8 +134,8 @@ static enum err page_load(struct pop3_session *s, uint32_t index)
     return page_read(s, &uids);
 }
 
-/* Skips the rows before uid. A row without its content (the message was too large) counts as not found. */
-static bool page_take(struct pop3_page *p, uint32_t uid, struct slice *out)
+/* Skips the rows before uid. False: the page has no such row. That of an archived message is not whole. */
+static bool page_take(struct pop3_page *p, uint32_t uid, bool *out_whole, struct slice *out)
 {
     for (; p->row < p->answer->rows; p->row++) {
         uint32_t have = get_le32(fetch_column_value(p->answer, FETCH_UID, p->row));
@@ -146,10 +146,10 @@ static bool page_take(struct pop3_page *p, uint32_t uid, struct slice *out)
         struct slice content = slice_make(p->reply.attach.p + p->at, n);
         p->at += n;
         if (have == uid) {
-            bool whole = n == get_le32(fetch_column_value(p->answer, FETCH_SIZE, p->row));
+            *out_whole = n == get_le32(fetch_column_value(p->answer, FETCH_SIZE, p->row));
             p->row++;
             *out = content;
-            return whole;
+            return true;
         }
     }
     return false;
@@ -176,10 +176,9 @@ enum err pop3_readahead_get(struct pop3_session *s, uint32_t index, bool *out_fo
     *out_found = false;
     if (a->page != NULL) {
         loop_timer_cancel(conn_loop(s->conn), &a->page->expiry);
-        *out_found = goes_on && page_take(a->page, uid, out_message);
-    }
-    if (*out_found) {
-        return OK;
+        if (goes_on && page_take(a->page, uid, out_found, out_message)) {
+            return OK;
+        }
     }
     pop3_readahead_drop(s);
     if (!goes_on) {
@@ -189,6 +188,8 @@ enum err pop3_readahead_get(struct pop3_session *s, uint32_t index, bool *out_fo
     if (ahead_temporary(err)) {
         return err;
     }
-    *out_found = a->page != NULL && page_take(a->page, uid, out_message);
+    if (a->page != NULL) {
+        (void)page_take(a->page, uid, out_found, out_message);
+    }
     return OK;
 }

@@ -27,13 +27,14 @@ struct pop3_status pop3_status_of(enum err e)
         return (struct pop3_status){temporary, "overloaded, try again later"};
     case ERR_THROTTLED:
         return (struct pop3_status){temporary, "too many failed logins, try again in a minute"};
+    case ERR_COLD:
+        return (struct pop3_status){temporary, "an archived attachment cannot be read now, try again later"};
     case ERR_SHUTDOWN:
         return (struct pop3_status){temporary, "shutting down"};
     case ERR_NOMEM:
     case ERR_LIMIT:
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
-    case ERR_COLD:
     case ERR_BACKLOG:
     case ERR_MOVED:
     case ERR_TIMEOUT:

@@ -8,6 +8,9 @@ static enum err dele_run(struct pop3_session *s, struct slice args)
     if (!found) {
         return err;
     }
+    if (uidset_has(&s->drop.unsent, s->drop.uids[i])) { /* a client that pipelines has not seen the failure yet */
+        return conn_write_str(s->conn, "-ERR [SYS/TEMP] the message could not be sent, so it is kept\r\n");
+    }
     pop3_drop_mark(&s->drop, i);
     return pop3_reply_ok(s, "marked for QUIT");
 }

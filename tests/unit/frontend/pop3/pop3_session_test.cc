@@ -685,6 +685,20 @@ TEST_F(Pop3Session, AMessageGoneMeanwhileIsSaidAndOneCutShortCutsTheConnection)
     EXPECT_TRUE(s.c.closed);
 }
 
+TEST_F(Pop3Session, AMessageThatCouldNotBeSentIsDeletedOnlyAfterItWas)
+{
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    errors[METHOD_BODY] = ERR_COLD;
+    for (const char *line : {"RETR 1\r\n", "DELE 1\r\n", "TOP 2 99999999\r\n", "DELE 2\r\n"}) {
+        EXPECT_EQ(s.send(line).substr(0, 15), "-ERR [SYS/TEMP]") << line;
+    }
+    errors.clear();
+    s.talk({"RSET\r\nTOP 1 0\r\nDELE 1\r\nTOP 2 99999999\r\nDELE 2\r\nQUIT\r\n"});
+    EXPECT_EQ(inbox.count(3), 1u) << "only its header was sent";
+    EXPECT_EQ(inbox.count(5), 0u);
+}
+
 TEST_F(Pop3Session, NumbersAreChecked)
 {
     Session s(pop3_proto, &cfg);
