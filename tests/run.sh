@@ -137,7 +137,7 @@ prepare_labels() {
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
     # Without sanitizers and with optimisation a simulator gets six times as far.
-    phase "build simulators" build_release sim_mail sim_queue sim_outcome sim_shares sim_import sim_long_time sim_planted sim_gossip sim_cluster
+    phase "build simulators" build_release sim_mail sim_queue sim_outcome sim_shares sim_import sim_long_time sim_archive sim_planted sim_gossip sim_cluster
     lists+=('build/release=long:^sim_')
     phase "build fuzz" build_fuzz
     lists+=(build/fuzz=long)

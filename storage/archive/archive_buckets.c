@@ -6,6 +6,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 
@@ -35,13 +36,6 @@ void archive_buckets_close(struct archive_buckets *b)
 
 /* --- names --- */
 
-static struct slice word_take(struct slice *io, uint8_t separator)
-{
-    const struct slice word = slice_sub(*io, 0, slice_find(*io, separator));
-    *io = slice_sub(*io, size_min(word.n + 1, io->n), io->n);
-    return word;
-}
-
 struct archive_object archive_object_of(const struct archive_name *pack)
 {
     struct archive_object object;
@@ -54,8 +48,8 @@ struct archive_object archive_object_of(const struct archive_name *pack)
 bool archive_object_parse(const char *key, struct archive_name *out)
 {
     struct slice rest = slice_str(key);
-    word_take(&rest, '/');
-    return slice_u64(word_take(&rest, '/'), &out->account.v) == OK && u128_from_hex(rest, &out->id) == OK &&
+    piece_take(&rest, '/');
+    return slice_u64(piece_take(&rest, '/'), &out->account.v) == OK && u128_from_hex(rest, &out->id) == OK &&
            out->account.v != 0 && out->account.v != UINT64_MAX && strcmp(archive_object_of(out).key, key) == 0;
 }
 
@@ -84,9 +78,9 @@ static enum err owner_get(struct bucket *b, struct owner *out, struct buf *why)
     }
     TRY(e);
     struct slice rest = slice_trim(buf_slice(&text));
-    if (u128_from_hex(word_take(&rest, ' '), &claim.cluster) == OK &&
-        slice_u64(word_take(&rest, ' '), &claim.claimed_ms) == OK &&
-        slice_u64(word_take(&rest, ' '), &out->bucket) == OK && slice_u64(word_take(&rest, ' '), &checksum) == OK &&
+    if (u128_from_hex(piece_take(&rest, ' '), &claim.cluster) == OK &&
+        slice_u64(piece_take(&rest, ' '), &claim.claimed_ms) == OK &&
+        slice_u64(piece_take(&rest, ' '), &out->bucket) == OK && slice_u64(piece_take(&rest, ' '), &checksum) == OK &&
         checksum == claim_checksum(&claim)) {
         claim.promoted = rest.n > 0;
         out->claim = claim;

@@ -6,6 +6,7 @@
 #include "tests/unit/storage/apply/failure_cases.hh"
 #include "tests/unit/storage/apply/failure_cases_cross_copy.hh"
 #include "tests/unit/storage/apply/import_requests.h"
+#include "tests/unit/storage/archive/archive_requests.h"
 #include "tests/unit/storage/queue/source_mail_requests.h"
 
 using namespace failure_cases;
@@ -88,6 +89,19 @@ std::vector<Case> import_cases()
         Entry e = {r.method, r.op, kRemote, r.body};
         e.level = LEVEL_LATE_FILES;
         e.keep = true;
+        all.push_back({e, {}, before});
+        before.push_back(e);
+    }
+    return all;
+}
+
+std::vector<Case> archive_cases()
+{
+    std::vector<Case> all;
+    std::vector<Entry> before;
+    for (const auto &r : archive_requests::story(kAlice, 2, simple_mail(1).raw)) {
+        Entry e = {r.method, r.op, kAlice, r.body};
+        e.level = LEVEL_ARCHIVE;
         all.push_back({e, {}, before});
         before.push_back(e);
     }
@@ -191,6 +205,9 @@ void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
         loop(0, c);
     }
     for (const Case &c : import_cases()) {
+        loop(1, c);
+    }
+    for (const Case &c : archive_cases()) {
         loop(1, c);
     }
     for (const Case &c : source_mail_cases()) {

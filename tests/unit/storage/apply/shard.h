@@ -383,6 +383,8 @@ class Shard
         rc.sums = sums;
         rc.activity = activity;
         rc.processes = processes;
+        rc.archive = archive;
+        rc.archive_orders = archive_orders;
         rc.node = node;
         rc.text = text;
         rc.arena = &arena;
@@ -839,6 +841,8 @@ class Shard
     const struct node_info *node = nullptr;
     struct activity *activity = nullptr;
     struct process_table *processes = nullptr;
+    struct archive_reader *archive = nullptr;
+    struct archive_orders *archive_orders = nullptr;
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */

@@ -13,6 +13,7 @@ extern "C" {
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
+#include "storage/archive/archive_orders.h"
 #include "storage/method/activity.h"
 #include "storage/method/read.h"
 #include "proto/schema/folder_changes.pb-c.h"
@@ -29,6 +30,7 @@ extern "C" {
 #include "tests/unit/storage/apply/rights_requests.h"
 #include "tests/unit/storage/apply/script_requests.h"
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/archive/archive_requests.h"
 #include "tests/unit/storage/directory/report_requests.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
@@ -92,6 +94,8 @@ class MethodFailure : public ::testing::Test
         s.node = &node;
         ASSERT_EQ(OK, activity_new(&s.activity));
         ASSERT_EQ(OK, process_table_new(&s.processes));
+        const archive_orders_config orders = {1, 1000, nullptr, nullptr};
+        ASSERT_EQ(OK, archive_orders_new(&orders, &s.archive_orders));
         node_of_directory = facts_of(&directory);
         directory.node = &node_of_directory;
         ASSERT_EQ(OK, s.create_account(kAlice));
@@ -117,6 +121,8 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, tell_sessions(1).status);
         s.level = LEVEL_NOTIFY;
         ASSERT_EQ(OK, s.rename(kAlice, "Junk", "Spam").status);
+        const auto open = archive_requests::pack_step(kAlice, 'a', PB__OP_ARCHIVE_PACK__STEP__OPEN);
+        ASSERT_EQ(OK, s.apply_head(s.head_of(open.method, kAlice, {}), open.op).status);
         const auto story = import_requests::import_story(kRemote, simple_mail(1).raw, simple_mail(1).record);
         for (size_t i = 0; i < import_requests::kStoryRemoteSteps; i++) {
             ASSERT_EQ(OK, s.apply_head(s.head_of(story[i].method, kRemote, {}), story[i].op, story[i].body).status);
@@ -433,6 +439,16 @@ class MethodFailure : public ::testing::Test
             failover.what = what;
             add(METHOD_FAILOVER, ask(&s, METHOD_FAILOVER, failover));
         }
+        static const std::string pack_id(16, 'a');
+        Pb__ReadArchiveUse use = PB__READ_ARCHIVE_USE__INIT;
+        Pb__ReadArchiveStatus totals = PB__READ_ARCHIVE_STATUS__INIT;
+        use.account = kAlice;
+        use.pack = bin(pack_id);
+        totals.samples = 100;
+        add(METHOD_ARCHIVE_USE, ask(&s, METHOD_ARCHIVE_USE, use));
+        add(METHOD_ARCHIVE_STATUS, ask(&s, METHOD_ARCHIVE_STATUS, totals));
+        add(METHOD_ARCHIVE_PACKS, ask(&s, METHOD_ARCHIVE_PACKS, Pb__ReadArchivePacks(PB__READ_ARCHIVE_PACKS__INIT)));
+        add(METHOD_ARCHIVE_ORDER, ask(&s, METHOD_ARCHIVE_ORDER, Pb__ReadArchiveOrder(PB__READ_ARCHIVE_ORDER__INIT)));
         Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
         removed.name = const_cast<char *>("user77@example.test");
         add(METHOD_REMOVED, ask(&s, METHOD_REMOVED, removed));
@@ -706,8 +722,8 @@ class MethodFailure : public ::testing::Test
             }
             if (got.status == OK && ((memory && c.method == METHOD_SESSIONS) || c.method == METHOD_SESSION_CHANGES)) {
                 EXPECT_EQ(want.bytes, got.bytes) << c.method; /* what is kept for later was left out */
-            } else if (!memory &&
-                       (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS || c.method == METHOD_HEALTH)) {
+            } else if (!memory && (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS ||
+                                   c.method == METHOD_HEALTH || c.method == METHOD_ARCHIVE_STATUS)) {
                 /* These step over what they cannot read. */
                 EXPECT_TRUE(got.status == OK || got.status == ERR_CORRUPT) << "failure " << n;
             } else {
@@ -720,6 +736,7 @@ class MethodFailure : public ::testing::Test
 
     void TearDown() override
     {
+        archive_orders_free(s.archive_orders);
         activity_free(s.activity);
         process_table_free(s.processes);
     }
@@ -753,7 +770,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
                         c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD || c.method == METHOD_SCRUB ||
                         c.method == METHOD_GUARD_COUNT || c.method == METHOD_PROCESS_REPORT ||
-                        c.method == METHOD_HISTORY)
+                        c.method == METHOD_HISTORY || c.method == METHOD_ARCHIVE_ORDER)
                 << "method " << c.method << " read nothing";
         }
     }
