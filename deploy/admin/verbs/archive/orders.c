@@ -16,7 +16,7 @@
 #define SETTLING_QUIET_MS 10000
 #define REASONS_BYTES 16384
 
-static uint64_t now_ms(void)
+static uint64_t mono_ms(void)
 {
     return clock_mono_ms(clock_system());
 }
@@ -24,7 +24,7 @@ static uint64_t now_ms(void)
 /* Long work is asked about less often. */
 static void poll_pause(uint64_t began_ms)
 {
-    backend_pause((uint32_t)u64_min(POLL_MS_MIN + (now_ms() - began_ms) / 10, POLL_MS_MAX));
+    backend_pause((uint32_t)u64_min(POLL_MS_MIN + (mono_ms() - began_ms) / 10, POLL_MS_MAX));
 }
 
 static enum err order_ask(struct verb *v, uint32_t shard, const Pb__ReadArchiveOrder *order,
@@ -47,7 +47,7 @@ enum err verb_archive_order(struct verb *v, struct shard_id shard, Pb__ReadArchi
                             const Pb__ReadArchiveOrderResult **out)
 {
     order.id = rng_u64(rng_system());
-    for (const uint64_t began_ms = now_ms(); wait_ms == 0 || now_ms() < began_ms + wait_ms; poll_pause(began_ms)) {
+    for (const uint64_t began_ms = mono_ms(); wait_ms == 0 || mono_ms() < began_ms + wait_ms; poll_pause(began_ms)) {
         const Pb__ReadArchiveOrderResult *r;
         TRY(order_ask(v, shard.v, &order, &r));
         if (r->done) {
@@ -188,12 +188,12 @@ static enum err shards_poll(struct verb *v, struct watch *w, const struct verb_p
 static enum err shards_await(struct verb *v, struct watch *w)
 {
     const size_t n = w->shards.last + 1 - w->shards.first;
-    const uint64_t began_ms = now_ms();
+    const uint64_t began_ms = mono_ms();
     bool has_advised = false;
     SCOPED(verb_progress_end) struct verb_progress progress = verb_progress_begin(v, "shards", n);
     TRY(shards_poll(v, w, &progress));
     while (w->n_ended < n) {
-        if (w->running.settling && !has_advised && now_ms() >= began_ms + SETTLING_QUIET_MS) {
+        if (w->running.settling && !has_advised && mono_ms() >= began_ms + SETTLING_QUIET_MS) {
             verb_advise(v, "Waiting for archive.settle, after which the packs are read back. The nodes go on if you "
                            "interrupt this command.");
             has_advised = true;
