@@ -509,3 +509,67 @@ tests:
       - {eval_time: 90m, exp_samples: [], expr: *firing}
       - {eval_time: 101m, exp_samples: [{labels: '{alertname="PillarboxMailGivenUp", instance="a"}', value: 1}], expr: *firing}
       - {eval_time: 170m, exp_samples: [], expr: *firing}
+
+  - name: a pack is lost, whichever node leads its shard
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_lost_packs{job="pillarbox", instance="a"}', values: 0 1 0}
+      - {series: 'pillarbox_archive_lost_packs{job="pillarbox", instance="b"}', values: 0 0 1}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxArchivePacksLost"}', value: 1}], expr: *firing}
+
+  - name: a node has no bucket, once mail is archived
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_buckets{job="pillarbox", instance="a"}', values: 0x9}
+      - {series: 'pillarbox_archive_buckets{job="pillarbox", instance="b"}', values: 1x9}
+      - {series: 'pillarbox_archive_messages{job="pillarbox", instance="b"}', values: 0x4 7x4}
+    promql_expr_test:
+      - {eval_time: 5m, exp_samples: [], expr: *firing}
+      - {eval_time: 6m, exp_samples: [{labels: '{alertname="PillarboxArchiveNotConfigured", instance="a"}', value: 1}], expr: *firing}
+
+  - name: reads of the archive fail, and not for a moment
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_read_failures_total{job="pillarbox", instance="a"}', values: 0+1x9}
+      - {series: 'pillarbox_archive_read_failures_total{job="pillarbox", instance="b"}', values: 0 9x8}
+    promql_expr_test:
+      - {eval_time: 6m, exp_samples: [], expr: *firing}
+      - {eval_time: 7m, exp_samples: [{labels: '{alertname="PillarboxArchiveReadsFailing", instance="a"}', value: 1}], expr: *firing}
+
+  - name: a bucket is unreachable, and not for a moment
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_unreachable{job="pillarbox", instance="a"}', values: 1x9}
+      - {series: 'pillarbox_archive_unreachable{job="pillarbox", instance="b"}', values: 1 1 0x7}
+    promql_expr_test:
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxArchiveUnreachable", instance="a"}', value: 1}], expr: *firing}
+
+  - name: the archive is not claimed, once for all nodes
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_unclaimed{job="pillarbox", instance="a"}', values: 1x30}
+      - {series: 'pillarbox_archive_unclaimed{job="pillarbox", instance="b"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 29m, exp_samples: [], expr: *firing}
+      - {eval_time: 30m, exp_samples: [{labels: '{alertname="PillarboxArchiveUnclaimed"}', value: 1}], expr: *firing}
+
+  - name: archiving fails repeatedly, and not once
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_failures_total{job="pillarbox", instance="a"}', values: 0+1x9}
+      - {series: 'pillarbox_archive_failures_total{job="pillarbox", instance="b"}', values: 0 9x8}
+    promql_expr_test:
+      - {eval_time: 7m, exp_samples: [], expr: *firing}
+      - {eval_time: 8m, exp_samples: [{labels: '{alertname="PillarboxArchiveFailing", instance="a"}', value: 1}], expr: *firing}
+
+  - name: packs have one copy, once for all nodes
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_archive_single_packs{job="pillarbox", instance="a"}', values: 3x30}
+      - {series: 'pillarbox_archive_single_packs{job="pillarbox", instance="b"}', values: 4x30}
+    promql_expr_test:
+      - {eval_time: 29m, exp_samples: [], expr: *firing}
+      - {eval_time: 30m, exp_samples: [{labels: '{alertname="PillarboxArchiveOneCopy"}', value: 1}], expr: *firing}

@@ -24,6 +24,7 @@ ONLY_IN_TROUBLE = {"pillarbox_backend_unavailable_total", "pillarbox_handoffs_to
                    "pillarbox_outage_seconds", "pillarbox_backend_unreached_shards", "pillarbox_config_fallback"}
 ONLY_WITH_CLUSTER_TLS = {"pillarbox_cluster_certificate_expiry_timestamp_seconds"}  # renewal_e2e.py looks for it
 ONLY_IN_KUBERNETES = {"pillarbox_kubernetes_api_up", "pillarbox_nodes_scaled_away", "pillarbox_node_stop_delayed"}
+ONLY_WITH_AN_ARCHIVE = {"pillarbox_archive_unreachable", "pillarbox_archive_unclaimed", "pillarbox_archive_failures_total"}
 METRIC = re.compile(r"\b(?:pillarbox|process)_\w+")
 
 
@@ -84,8 +85,9 @@ class Scraped(machine.PageCase):
         self.assertEqual([values(panels[title][0]) for title in ("Processes down", "Peers down", "Shards without a leader")], [[0]] * 3)
         self.assertAlmostEqual(values(panels["Next certificate expires in"][0])[0], 30 * 86400, delta=600)
 
-        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - ONLY_IN_TROUBLE - ONLY_WITH_CLUSTER_TLS - ONLY_IN_KUBERNETES, set())
-        self.assertLessEqual(ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES, set(re.findall(r"^# TYPE (\w+)", sh("pillarbox metrics"), re.M)))
+        absent = ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES | ONLY_WITH_AN_ARCHIVE
+        self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - absent - ONLY_WITH_CLUSTER_TLS, set())
+        self.assertLessEqual(absent, set(re.findall(r"^# TYPE (\w+)", sh("pillarbox metrics"), re.M)))
         eventually(lambda: all(rule["health"] == "ok" for rule in rules()), "an evaluation of each rule")
         self.assertEqual([rule["name"] for rule in rules() if rule["state"] != "inactive"], [])
 

@@ -12,7 +12,7 @@ static const struct verb_cell finding_cells[] = {
     {"id", CELL_TEXT, "names the check, and never changes"},
     {"severity", CELL_TEXT, "critical, warning or note"},
     {"area", CELL_TEXT,
-     "nodes, shards, frontends, disks, damage, zones, backup, certificates, queue, accounts or logins"},
+     "nodes, shards, frontends, disks, damage, zones, backup, archive, certificates, queue, accounts or logins"},
     {"summary", CELL_TEXT, "what is wrong"},
     {"affected", CELL_TEXT, "who notices it"},
     {"action", CELL_TEXT, "what to do"},

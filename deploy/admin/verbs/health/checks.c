@@ -93,6 +93,15 @@ const struct health_check health_checks[CHECKS] = {
          "New mail for the users of these shards is deferred.",
          "Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair SHARD --from NODE`.",
          "pillarbox ctl scrub status"},
+    [CHECK_ARCHIVE_PACKS_LOST] =
+        {"archive_packs_lost", "PillarboxArchivePacksLost", HEALTH_CRITICAL, "archive",
+         "The owners of these packs cannot open their old attachments.",
+         "Bring the objects back from the bucket's earlier versions, and check them again. Backups do not hold them.",
+         "pillarbox ctl archive verify"},
+    [CHECK_ARCHIVE_NOT_CONFIGURED] = {"archive_not_configured", "PillarboxArchiveNotConfigured", HEALTH_CRITICAL,
+                                      "archive", "The users of the shards that it leads cannot open old attachments.",
+                                      "Set archive.url and archive.credentials_file on that node, and restart it.",
+                                      NULL},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES] =
         {"cluster_certificate_expires", "PillarboxClusterCertificateExpires", HEALTH_CRITICAL, "certificates",
          "Once it has expired, processes cannot connect to each other, and mail stops for everybody.",
@@ -178,6 +187,26 @@ const struct health_check health_checks[CHECKS] = {
         {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
          "All users: a promotion would take longer, or lack the mail that has come since.",
          "Look at the output of `restore --follow` here, and of `backup rotate` at the first site.", NULL},
+    [CHECK_ARCHIVE_READS_FAILING] = {"archive_reads_failing", "PillarboxArchiveReadsFailing", HEALTH_WARNING, "archive",
+                                     "Users who open old attachments are told to try again later.",
+                                     "Look for archive.read and archive.damaged in the node's log.", NULL},
+    [CHECK_ARCHIVE_UNREACHABLE] =
+        {"archive_unreachable", "PillarboxArchiveUnreachable", HEALTH_WARNING, "archive",
+         "Users who open old attachments, unless another bucket answers. Nothing is archived meanwhile.",
+         "Look for archive.problem in the node's log, and check the bucket and its credentials.", NULL},
+    [CHECK_ARCHIVE_UNCLAIMED] =
+        {"archive_unclaimed", "PillarboxArchiveUnclaimed", HEALTH_WARNING, "archive",
+         "Nobody yet. Nothing is archived, repaired or deleted.",
+         "Run `pillarbox ctl archive claim`, unless this is a copy of a cluster that still runs.",
+         "pillarbox ctl archive status"},
+    [CHECK_ARCHIVE_FAILING] = {"archive_failing", "PillarboxArchiveFailing", HEALTH_WARNING, "archive",
+                               "Nobody yet. Mail that cannot be archived stays on the nodes' disks.",
+                               "Look for archive.problem in the node's log.", NULL},
+    [CHECK_ARCHIVE_ONE_COPY] =
+        {"archive_one_copy", "PillarboxArchiveOneCopy", HEALTH_WARNING, "archive",
+         "All users, if the bucket is lost: backups do not hold archived attachments.",
+         "Set archive.second_url on all storage nodes, run `pillarbox ctl archive claim`, and have the packs copied.",
+         "pillarbox ctl archive verify"},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES_SOON] =
         {"cluster_certificate_expires_soon", "PillarboxClusterCertificateExpiresSoon", HEALTH_WARNING, "certificates",
          "Nobody yet. Once it has expired, mail stops for everybody.",

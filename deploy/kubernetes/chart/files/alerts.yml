@@ -298,6 +298,64 @@ groups:
           summary: "{{ $labels.instance }} has not checked its whole store for {{ $value | humanizeDuration }}"
           description: Look for scrub.stalled in its log, raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
 
+  - name: pillarbox-archive
+    rules:
+      - alert: PillarboxArchivePacksLost
+        expr: sum without (instance) (pillarbox_archive_lost_packs) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive has no sound copy of {{ $value }} packs"
+          description: "`pillarbox ctl archive verify` names them. Bring them back from the bucket's earlier versions."
+
+      - alert: PillarboxArchiveNotConfigured
+        expr: pillarbox_archive_buckets == 0 and ignoring (instance) sum without (instance) (pillarbox_archive_messages) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no archive.url, but mail is archived"
+          description: "It cannot read old attachments. Give it the keys archive.*, and restart it."
+
+      - alert: PillarboxArchiveReadsFailing
+        expr: increase(pillarbox_archive_read_failures_total[5m]) > 0
+        for: 6m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read archived attachments"
+          description: "Look for archive.read and archive.damaged in its log."
+
+      - alert: PillarboxArchiveUnreachable
+        expr: pillarbox_archive_unreachable > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a bucket of the archive, or is refused"
+          description: "Look for archive.problem in its log, and check the bucket and its credentials."
+
+      - alert: PillarboxArchiveUnclaimed
+        expr: max without (instance) (pillarbox_archive_unclaimed) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "This cluster has not claimed the archive's buckets"
+          description: "Run `pillarbox ctl archive claim`, unless this is a copy of a cluster that still runs."
+
+      - alert: PillarboxArchiveFailing
+        expr: changes(pillarbox_archive_failures_total[1h]) >= 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails repeatedly at archiving"
+          description: "Look for archive.problem in its log."
+
+      - alert: PillarboxArchiveOneCopy
+        expr: sum without (instance) (pillarbox_archive_single_packs) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive has only one copy of {{ $value }} packs"
+          description: "Backups do not hold them. Set archive.second_url, and run `pillarbox ctl archive claim`."
+
   - name: pillarbox-logins
     rules:
       # `for` is longer than the range, so that a server's restart does not fire it.
