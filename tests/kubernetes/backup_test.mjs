@@ -1,9 +1,10 @@
-// Where the chart's CronJob, restore Job and standby site find backups and their key. An argument chooses the tests that have it in their name.
+// Where the chart's CronJob, restore Job and standby site find backups and their key, and which pods get the archive.
+// An argument chooses the tests that have it in their name.
 // Covers: deploy/kubernetes/chart/**
 
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { component, environmentOf, kind, pod, selects } from './documents.mjs';
+import { component, environmentOf, kind, pod, selects, setting } from './documents.mjs';
 import { chart, checked, cluster, ONLINE, refused, rendered, runTests, volume } from './helm.mjs';
 import { from, released, reusing } from './released.mjs';
 import { rules } from './rules.mjs';
@@ -36,6 +37,9 @@ const IN_CLAIM = ['pillarbox-backup', 'my-key/key'];
 const IN_BUCKET = [bucket.url, 'my-key/key', 'my-bucket/credentials'];
 
 const CANNOT_WORK = [
+  [{ archive: { bucket: { url: bucket.url } } }, /archive.bucket.secretName go together/],
+  [{ archive: { bucket: { ...bucket, url: 's3://mail' } } }, /archive.bucket.url must have the form/],
+  ...[{}, { bucket }].map((first) => [{ archive: { ...first, secondBucket: bucket } }, /needs another bucket/]),
   [standbySite({}, { backup: KEY }), /standbySite.enabled needs backup.bucket.url/],
   [standbySite({}, { backup: { bucket } }), /needs backup.keySecretName/],
   [standbySite({}, { restore: { enabled: true } }), /exclude each other/],
@@ -67,6 +71,25 @@ await runTests({
     assert.equal(component(set, 'backup').spec.jobTemplate.spec.podReplacementPolicy, 'Failed');
     const values = { ...both(BUCKET), image: { tag: '1.0' } };
     assert.deepEqual(jobs(await from(reusing, values)), jobs(await rendered(values)));
+  },
+
+  async 'only storage and the pods whose ctl reads the archive get its buckets, also by --reuse-values'() {
+    const archive = { bucket: { url: `${bucket.url}-1`, secretName: 'packs-1' }, secondBucket: { url: `${bucket.url}-2`, secretName: 'packs-2' } };
+    checked(await rendered({ ...both(BUCKET), archive }));
+    const restoring = await rendered({ ...both(BUCKET), archive, tools: { enabled: true } });
+    for (const [set, roles] of [[restoring, ['restore', 'tools']], [await from(reusing, standbySite({}, { archive })), ['promote']]]) {
+      const storage = component(set, 'storage');
+      const docs = [storage, ...roles.map((role) => component(set, role))];
+      assert.deepEqual(new Set(set.entries.map((e) => e.doc).filter((d) => /packs-/.test(JSON.stringify(d)))), new Set(docs));
+      for (const doc of docs) {
+        const variable = (name) => main(doc).env.find((e) => e.name === `PILLARBOX_ARCHIVE_${name.toUpperCase()}`).value;
+        const key = (name) => (doc === storage ? setting(set, doc, `archive.${name}`) : variable(name));
+        const secret = (file) => volume(doc, main(doc).volumeMounts.find((m) => `${m.mountPath}/credentials` === file).name).secret.secretName;
+        assert.deepEqual(['', 'second_'].map((n) => ({ url: key(`${n}url`), secretName: secret(key(`${n}credentials_file`)) })), Object.values(archive));
+        assert.ok(!kind(set, 'NetworkPolicy').some((p) => p.spec.policyTypes.includes('Egress') && selects(p.spec.podSelector.matchLabels, doc)));
+      }
+      assert.equal(main(storage).resources.requests.memory, '1600Mi');
+    }
   },
 
   async 'no other object names the Secrets'() {

@@ -286,6 +286,19 @@ ioUring:
   # Where deploy/kubernetes/seccomp.json lies on every node, below the kubelet's seccomp folder.
   seccompProfile: profiles/pillarbox.json
 
+# Old attachments move to a bucket, once you have run `ctl archive claim`. The other archive.* keys go into storage.config.
+# With the default storage.resources, the request for memory becomes 1600Mi.
+archive:
+  bucket:
+    # https://ENDPOINT/BUCKET/PREFIX
+    url: ""
+    # A Secret of yours with the entry `credentials`, in AWS's format. It is mounted at /etc/pillarbox/archive.
+    secretName: ""
+  # For a second copy, since backups do not hold archived attachments. Its Secret is mounted at /etc/pillarbox/archive-second.
+  secondBucket:
+    url: ""
+    secretName: ""
+
 # A CronJob backs up into a volume of its own, or into a bucket. deploy/docs/operating/backup.md has both this and the restore.
 backup:
   enabled: false

@@ -158,6 +158,7 @@ spec:
         {{- end }}
       env:
         {{- include "pillarbox.backupEnv" (list . $place) | nindent 8 }}
+        {{- with include "pillarbox.archiveEnv" . }}{{ trim . | nindent 8 }}{{ end }}
       resources:
         {{- toYaml .Values.restore.resources | nindent 8 }}
       {{- include "pillarbox.containerSecurity" . | nindent 6 }}
@@ -168,12 +169,14 @@ spec:
           readOnly: true
         {{- end }}
         {{- include "pillarbox.backupSecretMounts" (list . $place) | nindent 8 }}
+        {{- with include "pillarbox.archiveMounts" . }}{{ trim . | nindent 8 }}{{ end }}
         {{- if .Values.restore.account }}
         - name: account
           mountPath: /var/tmp
         {{- end }}
   volumes:
     {{- include "pillarbox.backupVolumes" (list . $place) | nindent 4 }}
+    {{- with include "pillarbox.archiveVolumes" . }}{{ trim . | nindent 4 }}{{ end }}
     {{- if .Values.restore.account }}
     - name: account
       emptyDir: {}

@@ -176,15 +176,21 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{/* (list VALUE URL) */}}
+{{- define "pillarbox.checkBucketUrl" -}}
+{{- if not (regexMatch `^https?://[^/@?#\s]+/[-.\w]+(/[^/?#\s]+)*/?$` (last .)) -}}
+  {{- fail (printf "%s.url must have the form https://ENDPOINT/BUCKET/PREFIX, without credentials. AWS's endpoint is s3.REGION.amazonaws.com." (first .)) -}}
+{{- end -}}
+{{- end }}
+
 {{- define "pillarbox.checkBuckets" -}}
 {{- $backup := .Values.backup -}}
 {{- include "pillarbox.checkSecret" (list . "backup.keySecretName" $backup.keySecretName "key") -}}
 {{- range $which := list "backup" "restore" -}}
   {{- $own := get $.Values $which -}}
   {{- with ($own.bucket).url -}}
-    {{- if not (regexMatch `^https?://[^/@?#\s]+/[-.\w]+(/[^/?#\s]+)*/?$` .) -}}
-      {{- fail (printf "%s.bucket.url must have the form https://ENDPOINT/BUCKET/PREFIX, without credentials. AWS's endpoint is s3.REGION.amazonaws.com." $which) -}}
-    {{- else if $own.existingClaim -}}
+    {{- include "pillarbox.checkBucketUrl" (list (print $which ".bucket") .) -}}
+    {{- if $own.existingClaim -}}
       {{- fail (printf "%s.bucket.url and %[1]s.existingClaim name two places. Empty one of them; the claim stays. To back up to a bucket and restore from a claim, set backup.bucket.url and restore.existingClaim." $which) -}}
     {{- else if not (or $own.bucket.secretName ($backup.bucket).secretName) -}}
       {{- fail (printf "%s.bucket.url needs %[1]s.bucket.secretName, a Secret with the bucket's credentials." $which) -}}

@@ -56,6 +56,7 @@ cluster.api_ca: /etc/pillarbox/cluster/api-ca.crt
 # For the links that `ctl` makes.
 api.url: {{ include "pillarbox.apiUrl" . }}
 {{- end }}
+{{- include "pillarbox.archiveKeys" . }}
 {{- end }}
 
 {{- define "pillarbox.frontendKeys" -}}

@@ -2,6 +2,7 @@
 {{- include "pillarbox.checkServices" . -}}
 {{- include "pillarbox.checkListeners" . -}}
 {{- include "pillarbox.checkBuckets" . -}}
+{{- include "pillarbox.checkArchive" . -}}
 {{- if (.Values.standbySite).enabled }}{{ include "pillarbox.checkStandbySite" . }}{{ end -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print (include "pillarbox.name" .) "-storage") -}}
   {{- include "pillarbox.checkVolumes" (list $ .) -}}

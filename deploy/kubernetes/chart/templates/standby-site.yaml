@@ -1,6 +1,7 @@
 {{/* (list . COMPONENT PLACE): a pod with the rights, the Secrets and the placement of a restore. It ends inside its container. */}}
 {{- define "pillarbox.standbySitePod" -}}
 {{- $ := first . -}}
+{{- $promotes := eq (index . 1) "promote" -}}
 metadata:
   labels:
     {{- include "pillarbox.podLabels" . | nindent 4 }}
@@ -11,16 +12,19 @@ spec:
   terminationGracePeriodSeconds: 1
   volumes:
     {{- include "pillarbox.backupVolumes" (list $ (last .)) | nindent 4 }}
+    {{- with and $promotes (include "pillarbox.archiveVolumes" $) }}{{ trim . | nindent 4 }}{{ end }}
   containers:
     - name: {{ index . 1 }}
       {{- include "pillarbox.image" $ | nindent 6 }}
       env:
         {{- include "pillarbox.backupEnv" (list $ (last .)) | nindent 8 }}
+        {{- with and $promotes (include "pillarbox.archiveEnv" $) }}{{ trim . | nindent 8 }}{{ end }}
       resources:
         {{- toYaml $.Values.restore.resources | nindent 8 }}
       {{- include "pillarbox.containerSecurity" $ | nindent 6 }}
       volumeMounts:
         {{- include "pillarbox.backupSecretMounts" (list $ (last .)) | nindent 8 }}
+        {{- with and $promotes (include "pillarbox.archiveMounts" $) }}{{ trim . | nindent 8 }}{{ end }}
 {{- end }}
 
 {{- define "pillarbox.followerPod" -}}

@@ -122,7 +122,7 @@ spec:
             failureThreshold: 6
             terminationGracePeriodSeconds: 60
           resources:
-            {{- toYaml .Values.storage.resources | nindent 12 }}
+            {{- include "pillarbox.storageResources" . | nindent 12 }}
           {{- include "pillarbox.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - name: data
@@ -137,6 +137,7 @@ spec:
             - name: service-account
               mountPath: /var/run/secrets/kubernetes.io/serviceaccount
               readOnly: true
+            {{- with include "pillarbox.archiveMounts" . }}{{ trim . | nindent 12 }}{{ end }}
       volumes:
         - name: config
           configMap:
@@ -156,6 +157,7 @@ spec:
                     - path: namespace
                       fieldRef:
                         fieldPath: metadata.namespace
+        {{- with include "pillarbox.archiveVolumes" . }}{{ trim . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: data

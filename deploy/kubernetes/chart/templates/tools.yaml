@@ -26,6 +26,7 @@ spec:
           command: [/usr/bin/sleep, infinity]
           env:
             {{- include "pillarbox.operatorEnv" . | nindent 12 }}
+            {{- with include "pillarbox.archiveEnv" . }}{{ trim . | nindent 12 }}{{ end }}
           resources:
             {{- include "pillarbox.resources" (list . "tools") | nindent 12 }}
           {{- include "pillarbox.containerSecurity" . | nindent 10 }}
@@ -33,8 +34,10 @@ spec:
             - name: cluster
               mountPath: /etc/pillarbox/cluster
               readOnly: true
+            {{- with include "pillarbox.archiveMounts" . }}{{ trim . | nindent 12 }}{{ end }}
       volumes:
         {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 8 }}
+        {{- with include "pillarbox.archiveVolumes" . }}{{ trim . | nindent 8 }}{{ end }}
 {{- end }}
 {{- if (.Values.tools).enabled }}
 {{- include "pillarbox.withSettings" (list . "tools" (include "pillarbox.tools" .)) }}
