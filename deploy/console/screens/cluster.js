@@ -1,4 +1,4 @@
-// The cluster: its health, its nodes and other processes, the last hour, what moves, and its certificates.
+// The cluster: its health, its nodes and other processes, the last hour, what moves, its archive and its certificates.
 import { messageOf } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { fill, h, text } from '../lib/dom.js';
@@ -17,6 +17,7 @@ import { drawKey, drawNodes, shardName } from './cluster_nodes.js';
 /** @typedef {Record<string, number>} Sample of /cluster/history */
 
 const REFRESH_S = 10;
+const ARCHIVE_REFRESH_S = 60;
 const STALE_MS = 30000;
 const ROWS_MAX = 6;
 const SOON_S = 14 * 86400;
@@ -148,6 +149,24 @@ async function certificates() {
   ];
 }
 
+async function archive() {
+  const status = await api.get('/archive', { quick: true }, WAIT_MS);
+  if (!status.configured && status.packs === 0) return muted('The archive is off, so all attachments lie on the nodes.');
+  function copies() {
+    if (status.lost > 0) return badge('bad', `None of ${count(status.lost, 'pack')}`);
+    return status.single > 0 ? badge('warn', `Only one of ${count(status.single, 'pack')}`) : 'Two of each pack';
+  }
+  return [
+    status.recalled && notice('info', 'All mail is recalled to the nodes, and nothing is archived.'),
+    facts([
+      ['Archived', `Attachments of ${count(status.messages, 'message')}`],
+      ['In the bucket', `${bytes(status.bytes)} in ${count(status.packs, 'pack')}`],
+      status.messages > 0 && ['Copies', copies()],
+      status.dead > 0 && ['To be deleted', `${bytes(status.dead_bytes)} in ${count(status.dead, 'pack')}`],
+    ]),
+  ];
+}
+
 /** @param {Cluster} cluster @param {Health} health */
 function details(cluster, health) {
   return [
@@ -167,6 +186,7 @@ export default async function () {
   const lead = h('span', {}, '\u00a0');
   const state = h('span', { class: 'verdict', role: 'status' });
   const acme = h('div', {});
+  const packs = h('div', {});
   let answered = 0;
 
   /** @param {import('../lib/ui.js').Tone} tone @param {string} label */
@@ -182,6 +202,9 @@ export default async function () {
       fill(lead, summary(cluster));
       if (!cluster.directoryLed) fill(acme);
       else if (!acme.hasChildNodes()) fill(acme, card({ title: 'Certificates' }, live(certificates)));
+      // The archive's totals need all shards.
+      if (cluster.map.led < cluster.map.shards || cluster.map.restoring) fill(packs);
+      else if (!packs.hasChildNodes()) fill(packs, card({ title: 'Archive' }, live(archive, { every: ARCHIVE_REFRESH_S })));
       return details(cluster, health);
     }, (error) => [failure(error, body.reload), drawProcesses(health)]);
     return [drawFindings(health), ...rest];
@@ -191,6 +214,7 @@ export default async function () {
   function unanswered(error) {
     answered = 0;
     say('bad', 'No answer');
+    fill(packs);
     fill(acme);
     return failure(`Nothing is known of the cluster's health. ${messageOf(error)}`, body.reload);
   }
@@ -202,5 +226,5 @@ export default async function () {
     if (!body.isConnected) clearInterval(watch);
     else if (answered > 0 && Date.now() - answered > STALE_MS) say('plain', 'Not up to date');
   }, 500);
-  return page({ title: 'Cluster', lead, actions: state }, body, acme);
+  return page({ title: 'Cluster', lead, actions: state }, body, acme, packs);
 }

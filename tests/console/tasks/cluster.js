@@ -50,6 +50,7 @@ export function answersOf(size, { down = 0, moving = size > 3 } = {}) {
       })),
     },
     '/cluster/history': { samples: history(size) },
+    '/archive': { configured: true, recalled: false, messages: 4100000, bytes: 6 * TIB, packs: 130000, single: down, lost: 0, dead: 9, dead_bytes: 2 ** 28 },
     '/certificates': {
       items: range(12).map((n) => ({ name: `mail.customer${n}.example`, certificate: 'valid', expires: Date.now() / 1000 + (34 + n) * 86400, error: null })),
     },
@@ -102,11 +103,21 @@ export const short = {
     await tab.sees(/ of 16\sGiB/);
     await tab.sees(/Leads (\d+) of \1 shards/);
     assert.notEqual(await tab.page.locator('.plot-legend dd').first().textContent(), '0');
+    await tab.sees(/The archive is off/);
     await tab.check('cluster-1');
   },
 };
 
 export const long = {
+  async operatorSeesTheArchive(tab, world) {
+    await tab.go(await world.link('operator'));
+    await tab.heading('Cluster');
+    await pretend(tab, 3, { down: 2 });
+    await tab.sees(/6\sTiB in 130,000\spacks/);
+    await tab.sees(/Only one of 2\spacks/);
+    await tab.check('cluster-archive');
+  },
+
   async operatorSeesTheClusterBreak(tab, world) {
     const { url, name, operator, provider } = await world.three_nodes();
     const customer = await Tab.open(tab.page.context().browser(), url);
