@@ -212,7 +212,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
-                   "report list", "report print", "scrub status", "health",
+                   "report list", "report print", "scrub status", "health", "archive status",
                    "claim list", "domain show", "tenant list", "tenant show", "tenant usage",
                    "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
@@ -222,6 +222,7 @@ NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for t
 NEEDS_A_DEAD_RELAY = {"queue reclaim"}  # requeue_e2e.py looks for its line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
 NEEDS_A_STANDBY_SITE = {"cluster promote", "cluster late-mail"}  # standby_site_e2e.py looks for their lines
+NEEDS_A_BUCKET = {"archive claim", "archive run", "archive verify", "archive recall"}  # archive_e2e.py looks for their lines
 
 DISABLE = 21  # proto/rpc/method.h
 
@@ -302,8 +303,8 @@ class Walk(Audited, QueueCase):
     def test_every_verb_is_accounted_for(self):
         known = verbs()
         walked = {verb_of(step.command.split(), known) for step in STEPS if step.lines}
-        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_THE_CONSOLE | NEEDS_A_DEAD_RELAY | NEEDS_AN_AUTHORITY | NEEDS_A_STANDBY_SITE,
-                         set(known))
+        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_THE_CONSOLE | NEEDS_A_DEAD_RELAY | NEEDS_AN_AUTHORITY | NEEDS_A_STANDBY_SITE
+                         | NEEDS_A_BUCKET, set(known))
         self.assertEqual(walked & CHANGES_NOTHING, set())
 
     def test_each_step_writes_its_lines_and_no_secret(self):

@@ -12,10 +12,12 @@ import subprocess
 import time
 from typing import Callable
 
+import archive_rig
 import acme_lab
 import dns_lab
 import pillarbox
 import ports
+import s3_mock
 from ctl_verbs import audit_lines
 from queue_case import send
 from remote import WAIT_S, Remote, Rule
@@ -141,6 +143,11 @@ class Transcript:
 
     def step_set(self, *settings: str) -> None:
         self.server.settings.update(setting.split("=", 1) for setting in settings)
+
+    def step_archive(self) -> None:
+        bucket = s3_mock.Mock()
+        self.stack.callback(bucket.close)
+        self.server.settings.update(archive_rig.keys(self.server.folder, bucket))
 
     def step_remote(self) -> None:
         self.remote = self.stack.enter_context(Remote())
