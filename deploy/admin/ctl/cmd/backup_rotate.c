@@ -4,10 +4,11 @@
 
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/overlap.h"
+#include "deploy/admin/backup/rotation_record.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_place.h"
+#include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/directory/list.h"
-#include "deploy/admin/verbs/directory/setting.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -44,9 +45,12 @@ struct rotation {
     struct backup_chains remains; /* encrypted ones that were never finished, or whose manifests are gone */
     bool resumes;                 /* the newest chain is an unfinished one of this cluster, and next_s is its name */
     bool has_others;
+    bool has_removed;
+    bool is_closed;           /* the cluster takes no writes */
     bool newest_is_long;      /* it will soon have too many files */
     uint64_t newest_reach_ms; /* 0: there is no such chain, or it is damaged */
     uint64_t now_s;
+    uint64_t oldest_s;       /* no chain of any cluster in the folder began earlier, nor will this run's */
     uint64_t next_s;         /* the name for a new chain: later than any in the folder */
     uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
     uint64_t good_s;         /* the newest of those that is not unsure, and lacks nothing; 0: none */
@@ -113,6 +117,14 @@ static enum err newest_clean(struct rotation *r)
     return backup_chain_clean(r->folder, r->own.began_s[0], &r->why);
 }
 
+static uint64_t oldest_of(const struct rotation *r, const struct backup_chains *all)
+{
+    if (all->n == 0) {
+        return r->now_s;
+    }
+    return u64_min(r->now_s, all->began_s[all->n - 1]);
+}
+
 static enum err chains_find(struct rotation *r, struct slice cluster)
 {
     struct backup_chains all;
@@ -121,6 +133,7 @@ static enum err chains_find(struct rotation *r, struct slice cluster)
     }
     TRY(place_chains(r->place, &all, &r->why));
     r->next_s = r->now_s = clock_wall_ms(clock_system()) / 1000;
+    r->oldest_s = oldest_of(r, &all);
     for (size_t i = 0; i < all.n; i++) {
         r->next_s = u64_max(r->next_s, all.began_s[i] + 1);
         TRY(chain_sort(r, all.began_s[i], i == r->remains.n, cluster));
@@ -196,6 +209,7 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
     char path[BACKUP_PATH_BYTES_MAX];
     const uint64_t began_s = r->own.began_s[--r->own.n];
     TRY(place_remove(r->place, began_s, &r->why));
+    r->has_removed = true;
     verb_say(r->verb, "%s: removed, %s", place_path(r->place, began_s, path), reason);
     return OK;
 }
@@ -371,21 +385,23 @@ static enum err rotation_take(struct rotation *r)
 
 /* --- the run --- */
 
+/* A full backup may take days, and needs the packs that die meanwhile. */
+static void place_record(struct rotation *r)
+{
+    if (!r->is_closed && rotation_record_begin(r->place, r->oldest_s) != OK) {
+        verb_warn(r->verb, "the directory has not recorded that a backup begins in %s", r->folder);
+    }
+}
+
 /* Every node exports this time, for the alert on its age. */
 static enum err time_record(struct rotation *r)
 {
-    static char name[] = "*";
-    Pb__BackupTime time = PB__BACKUP_TIME__INIT;
-    Pb__Setting setting = PB__SETTING__INIT;
-    Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
-    time.taken_s = (int64_t)(backup_set_reach_ms(&r->taken) / 1000);
-    setting.kind = PB__SETTING_KIND__SETTING_BACKUP;
-    setting.name = name;
-    setting.backup = &time;
-    op.setting = &setting;
-    enum err e = verb_exchange(
-        r->verb,
-        &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = FEATURE_BACKUP_TIME});
+    struct backup_chains left;
+    SCOPED_BUF(quiet, WHY_BYTES_MAX);
+    if (r->has_removed && place_chains(r->place, &left, &quiet) == OK && left.n > 0) {
+        r->oldest_s = oldest_of(r, &left);
+    }
+    const enum err e = rotation_record_end(r->place, r->oldest_s, backup_set_reach_ms(&r->taken) / 1000);
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
         verb_warn(r->verb, "the backup is good, but its time is not recorded while some node runs an older version");
         return OK;
@@ -417,6 +433,7 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
     TRY(nesting_check(r));
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
+    place_record(r);
     TRY(rotation_take(r));
     TRY(backup_verdict(r->verb, &r->taken));
     const enum err e = old_chains_remove(r);
@@ -433,6 +450,7 @@ static enum err rotate(struct rotation *r)
 {
     const Pb__ReadMapResult *map;
     TRY(verb_map(r->verb, &map));
+    r->is_closed = verb_is_restoring(map);
     TRY(place_key_check(r->place, &r->why));
     TRY(place_lock(r->place, &r->why));
     backup_warn_ephemeral(r->place);
