@@ -31,7 +31,7 @@ static enum err mailbox_list(const struct late_shard *s, const struct cut *cut, 
         struct email_row email;
         if (c.row.email >= cut->next_email && (folder.imported == 0 || c.row.created_modseq != folder.created_modseq)) {
             TRY(email_get(&s->store, a, c.row.email, &email));
-            TRY(late_message_read(s, email_body(&email), &c.message));
+            TRY(late_email_read(s, &email, &c.message));
             TRY(buf_append(copies, &c, sizeof(c)));
         }
     }

@@ -106,17 +106,6 @@ enum err late_cut_find(const struct late_shard *s, struct shard_id shard, struct
 
 /* --- items --- */
 
-enum err late_message_read(const struct late_shard *s, struct body_ref body, struct late_message *out)
-{
-    *out = (struct late_message){.body = body};
-    const enum err e = cut_digest_of(&s->store, body, &out->digest);
-    out->is_damaged = e == ERR_CORRUPT;
-    if (out->is_damaged) {
-        return OK;
-    }
-    return e;
-}
-
 static bool is_inherited(const struct late_search *x, const struct late_message *m, struct account_id a)
 {
     const struct u128 digest = cut_digest_extend(m->digest, slice_make(&a.v, sizeof(a.v)));
@@ -143,14 +132,13 @@ enum err late_item_give(const struct late_shard *s, const struct late_message *m
     } else {
         whole.status = ERR_NOTFOUND;
     }
-    if (m->is_damaged) {
-        whole.status = ERR_CORRUPT;
+    if (m->status != OK) {
+        whole.status = m->status;
     }
     if (whole.op.scheduled != NULL) {
         whole.op.scheduled->recipients[0]->account = whole.op.account;
     }
     whole.op.key = pb_bytes(slice_make(&key, sizeof(key)));
-    whole.store = &s->store;
-    whole.body = m->body;
+    late_message_attach(s, m, &whole);
     return s->cfg->take(s->cfg->ctx, &whole);
 }

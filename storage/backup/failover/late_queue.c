@@ -112,7 +112,7 @@ static enum err queued_give(const struct late_shard *s, struct parcel_id first, 
         return OK;
     }
     TRY(email_get(&s->store, first.account, first.email, &email));
-    TRY(late_message_read(s, email_body(&email), &m));
+    TRY(late_email_read(s, &email, &m));
     if ((row.flags & QUEUE_FLAG_REMOTE) != 0) {
         copy.mailbox = mail.message->mailbox;
         return copies_give(s, &m, item_of(mail.account, name), &(Pb__OutcomeCopy *){&copy}, 1, row.accepted_ms);

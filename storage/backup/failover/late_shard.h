@@ -36,13 +36,22 @@ MUST_CHECK enum err late_matches_read(struct late_search *x, struct u128 followe
 MUST_CHECK enum err late_cut_find(const struct late_shard *s, struct shard_id shard, struct account_id a,
                                   struct cut *out);
 
+/* --- late_message.c --- */
+
 /* A message, once for all its items. */
 struct late_message {
     struct body_ref body;
     struct u128 digest;
-    bool is_damaged;
+    struct email_row archived; /* in the place of `body`; else all zero */
+    enum err status;           /* OK, ERR_CORRUPT or ERR_COLD */
 };
 MUST_CHECK enum err late_message_read(const struct late_shard *s, struct body_ref body, struct late_message *out);
+MUST_CHECK enum err late_email_read(const struct late_shard *s, const struct email_row *email,
+                                    struct late_message *out);
+/* Sets what late_item_read needs. */
+void late_message_attach(const struct late_shard *s, const struct late_message *m, struct late_item *io);
+
+/* --- items (late_match.c) --- */
 
 /* Copies in Sent are numbered apart from the others: mail to oneself may be there while its delivery waits. */
 #define LATE_FIRST_NUMBERS                                                                                             \

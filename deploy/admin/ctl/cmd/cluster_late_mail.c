@@ -4,6 +4,7 @@
 #include "deploy/admin/backup/backup_client.h"
 #include "deploy/admin/backup/offline_store.h"
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_archive.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/upload.h"
@@ -12,10 +13,10 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "storage/archive/archive_window.h"
 #include "storage/backup/backup_parallel.h"
 #include "storage/backup/backup_set.h"
 #include "storage/backup/failover/late.h"
-#include "storage/mailbox/content.h"
 #include "storage/mailbox/secret.h"
 #include "storage/node/local/node_dir.h"
 
@@ -43,6 +44,8 @@ struct transfer {
     struct kv *stores[STORES_MAX];
     struct late_config cfg;
     struct late_found found;
+    struct archive_buckets buckets;
+    struct archive_window archive;
     struct backup_client client;
     struct pack_encoder *encoder;
     struct verb_progress progress;
@@ -57,6 +60,8 @@ static void transfer_fini(struct transfer *t)
         kv_close(t->stores[i]);
     }
     backup_client_close(&t->client);
+    archive_window_fini(&t->archive);
+    archive_buckets_close(&t->buckets);
     pack_encoder_free(t->encoder);
     buf_fini(&t->why);
 }
@@ -97,6 +102,8 @@ static const char *reason_text(enum err e)
         return "the account is remote or frozen; run this again after its switch";
     case ERR_CORRUPT:
         return "they are damaged; try another node's directory";
+    case ERR_COLD:
+        return "their attachments are archived, and archive.url is not set or lacks them";
     case ERR_EXPIRED:
         return "they belong to a scheduled message that is held or not due yet";
     case ERR_INVAL:
@@ -132,7 +139,7 @@ static void left_add(struct transfer *t, const struct late_item *item, enum err 
 static enum err item_send(struct transfer *t, struct late_item *item, bool *out_existed)
 {
     const struct verb_upload_target to = {t->verb, item->shard, {item->op.account}, t->encoder, .over_quota = true};
-    const uint32_t size = item->body.bytes;
+    const uint32_t size = item->bytes;
     const uint32_t step = size <= BODY_INLINE_MAX ? size : STAGE_CHUNK_BYTES;
     Pb__OpAppend message = PB__OP_APPEND__INIT;
     ProtobufCMessage *reply = NULL;
@@ -141,7 +148,7 @@ static enum err item_send(struct transfer *t, struct late_item *item, bool *out_
     TRY(verb_upload_begin(&upload, &to, size));
     for (uint32_t at = 0; at < size; at += step) {
         buf_reset(&octets);
-        TRY(content_body_read(item->store, item->body, at, u32_min(step, size - at), &octets));
+        TRY(late_item_read(item, at, u32_min(step, size - at), &octets, &t->why));
         TRY(verb_upload_write(&upload, buf_slice(&octets)));
     }
     TRY(verb_upload_finish(&upload, &message));
@@ -169,6 +176,9 @@ static enum err item_take(void *ctx, struct late_item *item)
     }
     if (e == OK) {
         e = item_send(t, item, &existed);
+    }
+    if (e == ERR_UNAVAILABLE && t->why.len > 0) {
+        return EXPLAIN(&t->why, e, ". The command can be repeated");
     }
     if (e != OK && reason_text(e) == NULL) {
         return EXPLAIN(&t->why, e, "a message of account %llu: %s. The command can be repeated",
@@ -217,8 +227,11 @@ static enum err cluster_late_mail_run(struct verb *v)
                                  .dedupe_ms = ctl_of(v)->dedupe_ms,
                                  .now_ms = clock_wall_ms(clock_system()),
                                  .only = {verb_number(v, "account")},
+                                 .archive = &t.archive,
                                  .ctx = &t,
                                  .take = item_take};
+    archive_window_init(&t.archive, &t.buckets);
+    TRY(ctl_archive_open(v, &t.buckets));
     if (verb_given(v, "to")) {
         TRY(verb_missing(v, verb_account(v, to, &t.cfg.to_shard, &t.cfg.to), to, VERB_NO_USER));
     }
