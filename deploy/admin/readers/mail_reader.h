@@ -63,6 +63,7 @@ struct reader_message {
     struct slice file;    /* of a Maildir's message: its file's name up to ":" */
     void *own;            /* the reader's */
     uint32_t estimate;    /* of a copy: the size that its source tells instead. 0: none */
+    uint32_t file_bytes;  /* of a Maildir's message: the size of its file, which may be compressed */
 };
 
 /* The messages of one folder. */

@@ -1,4 +1,5 @@
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/migration/import/attachment_share.h"
 #include "deploy/admin/migration/import/customer_notes.h"
 #include "deploy/admin/migration/import/import.h"
 #include "deploy/admin/migration/left_behind.h"
@@ -17,7 +18,14 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {RUN_ACCOUNT_CELLS, RUN_MESSAGE_CELLS, RUN_FINDING_CELLS, {NULL}};
+static const struct verb_cell fields[] = {
+    RUN_ACCOUNT_CELLS,
+    RUN_MESSAGE_CELLS,
+    {"attachment_percent", CELL_NUMBER, "of a dry run's bytes that the archive can take, from a sample",
+     .optional = true, .title = "attach %"},
+    RUN_FINDING_CELLS,
+    {NULL},
+};
 
 static void account_import_changes(struct account_job *j)
 {
@@ -72,6 +80,7 @@ static void mail_import_step(struct run_worker *w, size_t i, void *user)
 static enum err mail_import_run(struct verb *v)
 {
     SCOPED(run_close) struct run r;
+    uint64_t percent;
     TRY(run_open(v, verb_given(v, "late") ? selection_is_switched : selection_is_remote, &r));
     r.dry_run = verb_given(v, "dry_run");
     r.force = r.drops_mail = verb_given(v, "force");
@@ -79,6 +88,9 @@ static enum err mail_import_run(struct verb *v)
     TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, mail_import_step, NULL));
     run_give_accounts(&r);
     run_give_messages(&r);
+    if (attachment_share_percent(&r, &percent)) {
+        VERB_FIELDS(v, {"attachment_percent", .number = percent});
+    }
     return run_give_findings(&r);
 }
 

@@ -1,12 +1,17 @@
 /* Copies bodies. The job's thread reads, parses and compresses them. Several threads then send a batch, so that its
- * requests share the node's commits. */
+ * requests share the node's commits.
+ *
+ * A node refuses them while its disk waits for the archive (ERR_BACKLOG). The job then breaks off its read, since a
+ * source would not keep the connection, repeats the batch until it is stored, and reads on. */
 #include <inttypes.h>
 
+#include "deploy/admin/migration/import/attachment_share.h"
 #include "deploy/admin/migration/import/customer_notes.h"
 #include "deploy/admin/migration/import/import.h"
 #include "deploy/admin/readers/lists.h"
 #include "deploy/admin/verbs/accounts/upload.h"
 #include "deploy/admin/verbs/parallel.h"
+#include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
@@ -15,13 +20,16 @@
 #define BATCH_MESSAGES_MAX 256
 #define BATCH_BYTES_MAX ((size_t)2 << 20)
 #define SENDERS 32
+#define BACKLOG_PAUSE_MS 2000
+#define BACKLOG_HOURS_MAX 6
 
 struct outgoing {
     Pb__OpImportMessage op;
     Pb__BodySource body;
     Pb__Pop3Entry pop3;
     struct slice attach;
-    uint32_t uid; /* in the source's list */
+    struct slice staged; /* the octets of a large message that has to wait */
+    uint32_t uid;        /* in the source's list */
     enum err err;
     Pb__OpImportMessageResult result;
 };
@@ -32,12 +40,14 @@ struct message_batch {
     struct outgoing *list[BATCH_MESSAGES_MAX];
     size_t n;
     struct arena arena;
-    enum err stopped; /* by the cluster */
+    enum err stopped;   /* by the cluster */
+    struct uidset read; /* what the source has given */
 };
 
 static void message_batch_fini(struct message_batch *b)
 {
     arena_fini(&b->arena);
+    uidset_fini(&b->read);
 }
 
 bool import_pop3_entry(const struct reader_message *m, Pb__Pop3Entry *out)
@@ -103,10 +113,12 @@ static void outgoing_count(struct message_batch *b, const struct outgoing *o)
     }
 }
 
+/* After an error the batch keeps the messages that are neither stored nor left out. */
 static enum err message_batch_flush(struct message_batch *b)
 {
     struct account_job *j = b->job;
     enum err e = OK;
+    size_t kept = 0;
     if (b->n == 1) {
         e = outgoing_send(j->verb, 0, b);
     } else if (b->n > 1) {
@@ -114,9 +126,14 @@ static enum err message_batch_flush(struct message_batch *b)
     }
     for (size_t i = 0; i < b->n; i++) {
         outgoing_count(b, b->list[i]);
+        if (b->list[i]->err != OK && !job_error_is_of_item(b->list[i]->err)) {
+            b->list[kept++] = b->list[i];
+        }
     }
-    b->n = 0;
-    arena_reset(&b->arena);
+    b->n = kept;
+    if (kept == 0) {
+        arena_reset(&b->arena);
+    }
     arena_reset(&j->verb->arena);
     run_progress_show(j->run);
     return e;
@@ -191,6 +208,19 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
     return OK;
 }
 
+/* Sends the batch, whose last message has been staged from these octets. */
+static enum err staged_flush(struct message_batch *b, struct slice octets)
+{
+    struct outgoing *o = b->list[b->n - 1];
+    ProtobufCBinaryData copy = {0};
+    const enum err e = message_batch_flush(b);
+    if (e == ERR_BACKLOG) {
+        TRY(batch_bytes_keep(b, octets, &copy));
+        o->staged = pb_slice(copy);
+    }
+    return e;
+}
+
 static enum err body_send(struct message_batch *b, const struct reader_body *body)
 {
     TRY(size_check_body(b->to->sizes, body->message, body->octets));
@@ -205,7 +235,10 @@ static enum err body_send(struct message_batch *b, const struct reader_body *bod
     TRY(e);
     run_rate_wait(b->job->run, body->octets.n);
     /* A shard keeps few staged bodies of an account, and only for a while. */
-    if (body->octets.n > BODY_INLINE_MAX || b->n == BATCH_MESSAGES_MAX || b->arena.used_bytes > BATCH_BYTES_MAX) {
+    if (body->octets.n > BODY_INLINE_MAX) {
+        return staged_flush(b, body->octets);
+    }
+    if (b->n == BATCH_MESSAGES_MAX || b->arena.used_bytes > BATCH_BYTES_MAX) {
         return message_batch_flush(b);
     }
     return OK;
@@ -214,6 +247,7 @@ static enum err body_send(struct message_batch *b, const struct reader_body *bod
 static enum err body_take(void *user, const struct reader_body *body)
 {
     struct message_batch *b = user;
+    TRY(uidset_add(&b->read, body->message->uid));
     if (body->err == ERR_EXPUNGED) {
         return OK;
     }
@@ -231,6 +265,88 @@ static enum err body_take(void *user, const struct reader_body *body)
     return b->stopped;
 }
 
+/* --- waiting for the archive --- */
+
+/* The reservation of a large message may have expired meanwhile. */
+static enum err message_batch_repeat(struct message_batch *b)
+{
+    const enum err e = message_batch_flush(b);
+    if (e != ERR_NOTFOUND || b->list[b->n - 1]->staged.n == 0) {
+        return e;
+    }
+    TRY(outgoing_body_set(b, b->list[b->n - 1]->staged, b->list[b->n - 1]));
+    return message_batch_flush(b);
+}
+
+static void backlog_tell(struct account_job *j)
+{
+    if (!j->backlog_told) {
+        verb_warn_on(j->run->verb, verb_safe(&j->verb->arena, j->account->name),
+                     "less than a quarter of a node's disk is free; waiting up to %d hours until more mail is archived",
+                     BACKLOG_HOURS_MAX);
+    }
+    j->backlog_told = true;
+}
+
+static enum err backlog_await(struct message_batch *b)
+{
+    struct run *run = b->job->run;
+    const uint64_t until_ms = clock_wall_ms(clock_system()) + BACKLOG_HOURS_MAX * UINT64_C(3600000);
+    enum err e = ERR_BACKLOG;
+    while (e == ERR_BACKLOG && !__atomic_load_n(&run->backlog_lasts, __ATOMIC_RELAXED)) {
+        backlog_tell(b->job);
+        backend_pause(BACKLOG_PAUSE_MS);
+        e = message_batch_repeat(b);
+        if (e == ERR_BACKLOG && clock_wall_ms(clock_system()) >= until_ms) {
+            __atomic_store_n(&run->backlog_lasts, true, __ATOMIC_RELAXED);
+        }
+    }
+    return e;
+}
+
+/* --- a folder's messages --- */
+
+/* True: the cluster has stopped the read. */
+static bool bodies_read(struct message_batch *b, const struct reader_message *const *wanted, size_t n)
+{
+    struct account_job *j = b->job;
+    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    b->stopped = OK;
+    const enum err e = j->source->ops->bodies(j->source, b->to->folder, wanted, n, body_take, b, &why);
+    if (b->stopped != OK) {
+        return true;
+    }
+    job_fail_why(j, e, b->to->folder->name, &why); /* the source may still give other folders */
+    b->stopped = message_batch_flush(b);
+    return false;
+}
+
+static size_t unread_keep(const struct message_batch *b, const struct reader_message **io, size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (!uidset_has(&b->read, io[i]->uid)) {
+            io[kept++] = io[i];
+        }
+    }
+    return kept;
+}
+
+static enum err bodies_store(struct message_batch *b, const struct reader_message *const *wanted, size_t n)
+{
+    SCOPED_ARENA(arena, JOB_LIST_BYTES_MAX);
+    const struct reader_message **unread = arena_dup(&arena, wanted, n * sizeof(void *));
+    TRY_ALLOC(unread);
+    for (bool goes_on = true; goes_on && n > 0; n = unread_keep(b, unread, n)) {
+        goes_on = bodies_read(b, unread, n);
+        if (b->stopped != ERR_BACKLOG) {
+            return b->stopped;
+        }
+        TRY(backlog_await(b));
+    }
+    return OK;
+}
+
 static void dry_run_count(struct account_job *j, const struct reader_message *const *wanted, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -245,16 +361,12 @@ enum err import_messages(struct account_job *j, const struct import_target *to,
                          const struct reader_message *const *wanted, size_t n)
 {
     SCOPED(message_batch_fini) struct message_batch b = {.job = j, .to = to};
-    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
     arena_init(&b.arena, JOB_LIST_BYTES_MAX);
+    uidset_init(&b.read);
     if (j->run->dry_run || n == 0) {
         dry_run_count(j, wanted, n);
+        attachment_share_take(j, to->folder, wanted, n);
         return OK;
     }
-    const enum err e = j->source->ops->bodies(j->source, to->folder, wanted, n, body_take, &b, &why);
-    if (b.stopped == OK) {
-        job_fail_why(j, e, to->folder->name, &why); /* the source may still give other folders */
-        b.stopped = message_batch_flush(&b);
-    }
-    return job_fail(j, b.stopped, to->folder->name, "its messages cannot be stored");
+    return job_fail(j, bodies_store(&b, wanted, n), to->folder->name, "its messages cannot be stored");
 }

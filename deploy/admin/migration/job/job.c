@@ -119,6 +119,8 @@ static const char *job_error_text(enum err e)
         {ERR_PERM, "the account is not remote any more"},
         {ERR_LOCKED, "the account is held (see `pillarbox ctl account switch --status`)"},
         {ERR_STALE, "the hold has ended, or another command has taken it over"},
+        {ERR_BACKLOG, "less than a quarter of a node's disk is free, and the archive has made no room for hours (see "
+                      "`pillarbox ctl archive status`); a later run goes on from here"},
     };
     for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++) {
         if (meanings[i].err == e) {

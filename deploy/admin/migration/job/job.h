@@ -30,6 +30,7 @@ struct account_job {
     size_t notes;
     char first_problem[REMOTE_ERROR_BYTES_MAX + 1];
     uint64_t bytes;         /* copied */
+    bool backlog_told;      /* it has said that it waits for the archive */
     bool scripts_announced; /* the directory has learnt from this job that the account has scripts */
 
     struct reader_sizes size_sample; /* for size_check.h */

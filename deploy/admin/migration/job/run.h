@@ -52,6 +52,15 @@ struct run_pace {
     uint64_t added_before;
 };
 
+/* For import/attachment_share.h. Messages that may have an attachment are *large*. */
+struct run_share {
+    uint64_t bytes;
+    uint64_t large_bytes;
+    double strides;          /* how many the large messages have filled so far */
+    double sampled_bytes;    /* for which the samples stand, */
+    double attachment_bytes; /* and the attachments among these */
+};
+
 struct run {
     struct verb *verb;
     struct selection selection;
@@ -63,6 +72,7 @@ struct run {
     uint64_t wait_ms;
     struct passwords passwords;
     struct run_counts counts;
+    bool backlog_lasts; /* atomic: an account has waited for the archive in vain, so no other does */
 
     struct verb_sources sources;
     struct buf settings; /* the sources that the accounts have, as pointers to Pb__Setting */
@@ -74,6 +84,7 @@ struct run {
     struct buf findings;
     struct arena arena;
     uint64_t rate_free_us;
+    struct run_share share;
 };
 
 /* Selects the accounts and reads their sources. Reports its failure. Close it in either case. */

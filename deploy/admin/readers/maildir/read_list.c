@@ -182,6 +182,7 @@ static enum err list_file(struct folder_listing *l, struct listed_file *f, uint3
     if (f->regular) {
         m.internal_s = f->modified.tv_sec;
         m.saved_s = f->changed_s;
+        m.file_bytes = f->bytes;
     }
     if (letters.keywords != 0 && m.keywords == NULL) {
         TRY(name_letters(l, letters.keywords, &m.keywords));

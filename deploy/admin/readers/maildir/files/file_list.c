@@ -123,6 +123,7 @@ static enum err examine_file(struct scan_round *r, const struct tree_dir *dir, c
     }
     f->regular = S_ISREG(st.st_mode);
     f->empty = f->regular && st.st_size == 0;
+    f->bytes = (uint32_t)st.st_size;
     f->inode = st.st_ino;
     f->modified = st.st_mtim;
     f->changed_s = st.st_ctim.tv_sec;

@@ -22,6 +22,7 @@ struct listed_file {
     bool in_new;
     bool regular;
     bool empty;
+    uint32_t bytes;
     unsigned round; /* in which it was seen last */
     ino_t inode;
     struct timespec modified;
