@@ -15,17 +15,34 @@ static bool never_repairs(void *ctx, struct shard_id shard)
     return false;
 }
 
-static enum err saved_call(const struct mail_side *s, enum method method, struct slice packed,
-                           ProtobufCMessage **out_reply, struct buf *attach)
+static enum err saved_run(const struct mail_side *s, enum method method, struct slice packed,
+                          ProtobufCMessage **out_reply, struct buf *attach)
 {
     static const struct node_info node = {.is_repairing = never_repairs};
     struct read_context rc = {
         .txn = s->saved, .node = &node, .shard = s->shard, .deadline_ms = UINT64_MAX, .arena = s->arena};
+    rc.archive = &s->archive->reader;
     memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
     SCOPED_BUF(meta, REPLY_BYTES_MAX);
     SCOPED_BUF(ignored, REPLY_BYTES_MAX);
     TRY(storage_method_run(&rc, method, packed, &meta, attach == NULL ? &ignored : attach));
     return pb_unpack(method_info(method)->reply, buf_slice(&meta), s->arena, out_reply);
+}
+
+/* A bucket's error must not pass for damage of the backup. */
+static enum err saved_call(const struct mail_side *s, enum method method, struct slice packed,
+                           ProtobufCMessage **out_reply, struct buf *attach)
+{
+    enum err e;
+    buf_reset(s->archive_why);
+    while ((e = saved_run(s, method, packed, out_reply, attach)) == ERR_COLD) {
+        e = archive_window_fetch(s->archive, s->archive_why);
+        if (e != OK && e != ERR_COLD) {
+            return ERR_UNAVAILABLE;
+        }
+        TRY(e);
+    }
+    return e;
 }
 
 enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,

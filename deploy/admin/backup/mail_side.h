@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/kv.h"
 #include "proto/pack/encoder.h"
+#include "storage/archive/archive_window.h"
 
 struct mail_side {
     struct verb *verb;
@@ -11,11 +12,14 @@ struct mail_side {
     struct kv_txn *saved; /* NULL: it is in the cluster */
     struct arena *arena;  /* for replies from a backup. Replies of the cluster lie in ctl's arena until the next call */
     uint8_t prefix[5];    /* of the saved state */
+    struct archive_window *archive; /* for the attachments of the saved state, */
+    struct buf *archive_why;        /* and why the last call could not read them */
     struct shard_id shard;
     struct account_id account;
     struct pack_encoder *encoder; /* for mail that goes into the cluster; NULL without FEATURE_PACKED */
 };
 
-/* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. */
+/* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. For the backup it waits for
+ * the archive. ERR_COLD: no bucket has the attachment. ERR_UNAVAILABLE: one does not answer. */
 MUST_CHECK enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
                                    struct slice body, ProtobufCMessage **out_reply, struct buf *attach);

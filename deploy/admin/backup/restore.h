@@ -10,14 +10,17 @@ struct restore_asked {
     struct place *place;
     const char *from; /* the path or URL of the backup in it */
     uint64_t until_ms;
-    const char *account;  /* NULL: the cluster */
-    const char *mailbox;  /* NULL: all of them */
-    const char *to;       /* the account that gets it; NULL: the same name */
-    const char *prefix;   /* the folder below which the mail is restored; empty: none */
-    const char *tmp;      /* where an account or a shard is put together */
-    const char *data_dir; /* ctl's: it is filled, or has the node's socket */
-    uint64_t dedupe_ms;   /* storage.dedupe_window */
-    uint64_t map_bytes;   /* storage.map_size, for the stores that are made */
+    const char *account;                   /* NULL: the cluster */
+    const char *mailbox;                   /* NULL: all of them */
+    const char *to;                        /* the account that gets it; NULL: the same name */
+    const char *prefix;                    /* the folder below which the mail is restored; empty: none */
+    const char *tmp;                       /* where an account or a shard is put together */
+    const char *data_dir;                  /* ctl's: it is filled, or has the node's socket */
+    uint64_t dedupe_ms;                    /* storage.dedupe_window */
+    uint64_t map_bytes;                    /* storage.map_size, for the stores that are made */
+    uint64_t keep_ms;                      /* archive.keep */
+    bool has_archive;                      /* archive.url is set */
+    const struct archive_buckets *archive; /* for one account */
     /* Into a running cluster: */
     bool has_damaged_rows; /* backup_lacks_state */
     bool afresh;           /* an unfinished restore of another backup or time is thrown away */
@@ -38,6 +41,9 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
 /* Says what became of the queue of a restored or recovered cluster. */
 void restore_say_queue(struct verb *v, const struct backup_restored *totals);
 
+/* Says what the archive means for a restored cluster, if it has one. */
+void restore_say_archive(struct verb *v, const struct backup_set *set, const struct restore_asked *a, bool has_packs);
+
 /* --- the steps of one account --- */
 
 /* Sets those entries of METADATA that a folder has in the backup and lacks in the account. The name "" is the server's.
@@ -49,6 +55,7 @@ struct mail_counts {
     uint64_t messages; /* restored */
     uint64_t there;    /* already */
     uint64_t bytes;
+    uint64_t cold; /* not restored, since no bucket has their attachments */
 };
 /* Appends the messages of one mailbox that another one does not have. Messages are the same if octets and internal date
  * are. Both mailboxes exist. why gets the reason of a refusal. */

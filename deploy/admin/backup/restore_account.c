@@ -3,12 +3,15 @@
 #include <string.h>
 #include <strings.h>
 
+#include "deploy/admin/backup/archive_use.h"
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/offline_store.h"
 #include "deploy/admin/backup/restore.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/backup/restore/backup_account.h"
 
@@ -23,6 +26,9 @@ struct account_run {
     struct arena names;
     struct mail_side from;
     struct mail_side to;
+    struct archive_window archive;
+    struct buf archive_why;
+    uint64_t cold;   /* as in mail_counts */
     bool has_shares; /* the cluster has FEATURE_SHARES */
     struct buf why;
 };
@@ -181,6 +187,7 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
         return restore_account_explain(r, e, "the folder cannot be made:", name);
     }
     e = restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
+    r->cold += counts.cold;
     verb_say(r->verb, "%s\t%llu restored\t%llu already there\t%llu bytes", verb_safe(&r->names, name),
              (unsigned long long)counts.messages, (unsigned long long)counts.there, (unsigned long long)counts.bytes);
     verb_flush(r->verb);
@@ -262,6 +269,18 @@ static enum err restore_account_run(struct account_run *r)
     return OK;
 }
 
+/* All attachments have been read, so the backup's age matters only if some were not there. */
+static enum err cold_check(struct account_run *r)
+{
+    uint64_t keep_ms = r->asked->keep_ms;
+    if (r->cold == 0) {
+        return OK;
+    }
+    (void)!archive_use_keep(r->verb, &keep_ms); /* else ctl's own counts */
+    archive_use_warn_age(r->verb, u64_min(r->asked->until_ms, backup_set_reach_ms(r->set)), keep_ms);
+    return EXPLAIN(&r->why, ERR_COLD, "all is restored but %llu of the messages", (unsigned long long)r->cold);
+}
+
 enum err restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct account_run r = {.verb = v, .set = set, .asked = a};
@@ -269,10 +288,17 @@ enum err restore_account(struct verb *v, const struct backup_set *set, const str
     r.from.user = a->account;
     r.to.user = a->to;
     r.from.arena = &r.arena;
+    r.from.archive = &r.archive;
+    r.from.archive_why = &r.archive_why;
+    archive_window_init(&r.archive, a->archive);
+    buf_init(&r.archive_why, 4096);
     buf_init(&r.why, 8192);
     arena_init(&r.arena, ARENA_BYTES);
     arena_init(&r.names, ARENA_BYTES);
     enum err e = restore_account_run(&r);
+    if (e == OK) {
+        e = cold_check(&r);
+    }
     if (e != OK) {
         backup_fail(v, e, &r.why);
     }
@@ -280,6 +306,8 @@ enum err restore_account(struct verb *v, const struct backup_set *set, const str
     pack_encoder_free(r.to.encoder);
     arena_fini(&r.arena);
     arena_fini(&r.names);
+    archive_window_fini(&r.archive);
+    buf_fini(&r.archive_why);
     buf_fini(&r.why);
     return e;
 }

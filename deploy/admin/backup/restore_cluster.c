@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "deploy/admin/backup/archive_use.h"
 #include "deploy/admin/backup/data_owner.h"
 #include "deploy/admin/backup/offline_store.h"
 #include "deploy/admin/backup/restore.h"
@@ -12,6 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "replication/log/kv_checked.h"
@@ -187,6 +189,16 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
     }
 }
 
+void restore_say_archive(struct verb *v, const struct backup_set *set, const struct restore_asked *a, bool has_packs)
+{
+    if (has_packs || a->has_archive) {
+        archive_use_say_unclaimed(v);
+    }
+    if (has_packs) {
+        archive_use_warn_age(v, u64_min(a->until_ms, backup_set_reach_ms(set)), a->keep_ms);
+    }
+}
+
 static enum err restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                        struct buf *why)
 {
@@ -206,6 +218,7 @@ static enum err restore_cluster_locked(struct verb *v, const struct backup_set *
     u128_hex(&id.cluster, hex);
     snprintf(what, sizeof(what), "%s: cluster %s, node 1, %u shards", dir, hex, id.shards);
     restore_say(v, what, &totals, began_us);
+    restore_say_archive(v, set, a, totals.packs > 0);
     return OK;
 }
 

@@ -45,6 +45,10 @@ static enum err restore_mail_explain(struct mail_run *r, enum err e, const struc
 {
     enum err ignored =
         buf_printf(r->why, "%s: the message of %u bytes with UID %u of the backup", r->to_name, m->size, m->uid);
+    if (r->from->archive_why->len > 0) {
+        const struct slice reason = buf_slice(r->from->archive_why);
+        (void)!buf_printf(r->why, ": the archive: %.*s", (int)reason.n, (const char *)reason.p);
+    }
     (void)ignored; /* the error is enough */
     return e;
 }
@@ -211,7 +215,11 @@ static enum err restore_mail_write(struct mail_run *r, const struct fetch_row *m
         return verb_upload_write(upload, m->content);
     }
     for (uint32_t off = 0; off < m->size; off += STAGE_CHUNK_BYTES) {
-        TRY(saved_read(r, m, off));
+        const enum err e = saved_read(r, m, off);
+        if (e != OK) {
+            verb_upload_abort(upload);
+            return e;
+        }
         TRY(verb_upload_write(upload, buf_slice(&r->a)));
     }
     return OK;
@@ -257,10 +265,24 @@ static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page,
     return OK;
 }
 
+/* One lost pack does not keep the other mail away. The command fails in the end. */
+static void cold_tell(struct mail_run *r, const struct fetch_row *m)
+{
+    const struct slice reason = buf_slice(r->from->archive_why);
+    verb_warn(r->to->verb, "%s: the message with UID %u is not restored: %.*s", verb_safe(r->from->arena, r->to_name),
+              m->uid, (int)reason.n, (const char *)reason.p);
+    buf_reset(r->from->archive_why);
+    r->counts->cold++;
+}
+
 static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *page, const struct fetch_row *m)
 {
     r->lacking = false;
     enum err e = add_missing(r, page, m);
+    if (e == ERR_COLD && r->from->archive_why->len > 0) {
+        cold_tell(r, m);
+        return OK;
+    }
     if (r->lacking) {
         verb_warn(r->to->verb, "%s: the message with UID %u is damaged or missing in the backup, and is not restored",
                   verb_safe(r->from->arena, r->to_name), m->uid);

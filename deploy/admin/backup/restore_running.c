@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "deploy/admin/backup/archive_use.h"
 #include "deploy/admin/backup/restore_fit.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
@@ -177,6 +178,14 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     return OK;
 }
 
+/* The nodes' keys count, since ctl may run on another host. */
+static void archive_say(struct verb *v, const struct backup_set *set, struct restore_asked a)
+{
+    bool has_packs;
+    a.has_archive = archive_use_keep(v, &a.keep_ms) == OK;
+    restore_say_archive(v, set, &a, archive_use_has_packs(v, &has_packs) == OK && has_packs);
+}
+
 enum err restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct running r = {.verb = v, .set = set, .asked = a};
@@ -193,5 +202,6 @@ enum err restore_running(struct verb *v, const struct backup_set *set, const str
     char what[64];
     snprintf(what, sizeof(what), "the cluster is restored and serves, %u shards", loaded.shards);
     restore_say(v, what, &loaded.totals, began_us);
+    archive_say(v, set, *a);
     return OK;
 }

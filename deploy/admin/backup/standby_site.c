@@ -1,5 +1,6 @@
 #include "deploy/admin/backup/standby_site.h"
 
+#include "deploy/admin/backup/archive_use.h"
 #include "deploy/admin/backup/backup.h"
 #include "deploy/admin/backup/restore_running.h"
 #include "deploy/admin/verbs/access/audit.h"
@@ -20,6 +21,8 @@
 #define WATCH_MS_MAX 30000 /* that a promotion waits to see whether another run comes */
 #define WATCH_POLL_MS 1000
 #define TRIES_MAX 100 /* of a promotion, whose pass a follower may take over every ten minutes */
+#define LAG_CHECK_MS 60000
+#define LAG_TEXT "the site lags by more than archive.keep, so the first site may have deleted attachments that it needs"
 #define NO_CHAIN_ADVICE ". Check the URL. Only if the bucket is lost too, give --as-is and --force"
 
 struct site {
@@ -61,6 +64,27 @@ static enum err site_open(struct site *s, const struct restore_asked *a, const c
     return status_read(s);
 }
 
+/* ERR_EXPIRED: the site uses the archive, and lags by more than archive.keep. */
+static enum err lag_check(struct site *s)
+{
+    uint64_t keep_ms = s->running.asked->keep_ms;
+    const enum err e = archive_use_keep(s->verb, &keep_ms);
+    bool is_used = e == OK;
+    if (e != ERR_UNSUPPORTED) {
+        TRY(e);
+    }
+    if (u64_minus(clock_wall_ms(clock_system()), s->status.row.reach_ms) <= keep_ms) {
+        return OK;
+    }
+    if (!is_used) {
+        TRY(archive_use_has_packs(s->verb, &is_used));
+    }
+    if (is_used) {
+        return ERR_EXPIRED;
+    }
+    return OK;
+}
+
 /* --- a pass --- */
 
 static void reload_tell(void *ctx, struct shard_id shard)
@@ -97,6 +121,8 @@ struct follower {
     uint64_t warned; /* a hash of the last failure; 0: the last round had none */
     bool has_read;   /* the bucket's chains, with these keys and credentials */
     bool is_over;
+    bool lags;             /* by more than archive.keep */
+    uint64_t lag_check_ms; /* when that is asked next */
 };
 
 static enum err news_load(struct follower *f)
@@ -123,6 +149,21 @@ static enum err news_load(struct follower *f)
     return OK;
 }
 
+static void lag_tell(struct follower *f)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    const struct failover_row *row = &f->site->status.row;
+    if (now_ms < f->lag_check_ms || row->state != FAILOVER_STANDBY_SITE || row->reach_ms == 0) {
+        return;
+    }
+    const bool lags = lag_check(f->site) == ERR_EXPIRED;
+    if (lags && !f->lags) {
+        verb_warn(f->site->verb, LAG_TEXT ". Until it catches up, a promotion needs --force");
+    }
+    f->lags = lags;
+    f->lag_check_ms = now_ms + LAG_CHECK_MS;
+}
+
 static enum err follower_round(struct follower *f)
 {
     struct site *s = f->site;
@@ -138,7 +179,9 @@ static enum err follower_round(struct follower *f)
         }
         return OK;
     }
-    return news_load(f);
+    const enum err e = news_load(f);
+    lag_tell(f);
+    return e;
 }
 
 /* A key or credentials that stop working may be about to be replaced. Those that never worked are a mistake. */
@@ -189,6 +232,17 @@ enum err standby_site_follow(struct verb *v, const struct restore_asked *a, cons
 }
 
 /* --- the promotion --- */
+
+static enum err own_id_read(struct site *s, struct u128 *out)
+{
+    const Pb__ReadMapResult *map;
+    TRY(backup_client_map(&s->running.connection, &map));
+    if (map->cluster_id.len != sizeof(out->b)) {
+        return ERR_PROTOCOL;
+    }
+    memcpy(out->b, map->cluster_id.data, sizeof(out->b));
+    return OK;
+}
 
 static enum err silence_check(struct site *s)
 {
@@ -273,23 +327,34 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
     return promote_stop_pass(s->connection, &s->why);
 }
 
+static enum err lag_admit(struct site *s, const struct promote_asked *asked)
+{
+    const enum err e = lag_check(s);
+    if (e == ERR_EXPIRED && !asked->force) {
+        return EXPLAIN(&s->why, e, LAG_TEXT ". --force promotes it all the same");
+    }
+    if (e == ERR_EXPIRED) {
+        verb_warn(s->verb, LAG_TEXT ". `pillarbox ctl archive verify` finds out");
+    }
+    if (asked->force) {
+        return OK;
+    }
+    return e;
+}
+
 /* The record is written only when the site is sure to be promoted, since it closes the old site. */
 static enum err promotion_begin(struct site *s, const struct promote_asked *asked, uint32_t *io_ranges)
 {
-    const Pb__ReadMapResult *map;
     struct u128 own;
     if (asked->drill) {
         return following_end(s, asked);
     }
-    TRY(backup_client_map(&s->running.connection, &map));
-    if (map->cluster_id.len != sizeof(own.b)) {
-        return ERR_PROTOCOL;
-    }
-    memcpy(own.b, map->cluster_id.data, sizeof(own.b));
+    TRY(own_id_read(s, &own));
     if (!asked->force) {
         TRY(rivals_check(s, &own));
     }
     TRY(following_end(s, asked));
+    TRY(lag_admit(s, asked));
     return promotions_add(&s->followed.root, &own, &s->status.row.cluster, io_ranges, &s->why);
 }
 
@@ -336,17 +401,46 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
     }
 }
 
+/* A promotion that is repeated must not take the archive from the site's own successor. */
+static enum err successor_check(struct site *s)
+{
+    struct u128 own;
+    struct u128 successor;
+    bool is_replaced;
+    TRY(own_id_read(s, &own));
+    TRY(promotions_find_successor(&s->followed.root, &own, &successor, &is_replaced, &s->why));
+    if (is_replaced) {
+        return EXPLAIN(&s->why, ERR_LOCKED, "another site has been promoted since");
+    }
+    return OK;
+}
+
+static void archive_take(struct site *s, bool again)
+{
+    verb_flush(s->verb);
+    buf_reset(&s->why);
+    if (again && archive_use_keep(s->verb, &(uint64_t){0}) != ERR_UNSUPPORTED && successor_check(s) != OK) {
+        verb_warn(s->verb, "the archive is not claimed: %.*s", (int)s->why.len, (const char *)buf_slice(&s->why).p);
+    } else {
+        archive_use_claim(s->verb, again);
+    }
+}
+
 enum err standby_site_promote(struct verb *v, const struct restore_asked *a, const struct promote_asked *promote)
 {
     SCOPED(site_close) struct site s = {.verb = v};
     struct backup_loaded loaded = {.before = false};
     enum err e = ERR_STALE;
     TRY(verb_fail_why(v, site_open(&s, a, promote->drill ? "promote=drill" : "promote=yes"), &s.why));
+    const bool again = s.status.row.state == FAILOVER_PROMOTED;
     for (int tries = 0; e == ERR_STALE && tries < TRIES_MAX; tries++) {
         e = promotion_try(&s, promote, &loaded);
     }
     TRY(verb_fail_why(v, e, &s.why));
     promotion_say(&s, promote, &loaded);
+    if (!promote->drill) {
+        archive_take(&s, again);
+    }
     if (loaded.before) {
         return OK;
     }

@@ -7,6 +7,7 @@
 #include "storage/apply/restoring_settle.h"
 #include "storage/backup/restore/backup_cuts.h"
 #include "storage/backup/restore/backup_settle.h"
+#include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/pb.h"
 #include "storage/queue/queue_totals.h"
 
@@ -38,16 +39,20 @@ static enum err store_call(const struct backup_connection *l, struct shard_id sh
     return restore_commit(c->shards[shard.v].r);
 }
 
-static enum err count_queued(struct cluster *c)
+static enum err totals_count(struct cluster *c)
 {
     SCOPED_TXN(t);
     TRY(kv_begin(c->cfg.kv, false, &t));
     for (uint32_t i = 1; i < c->n; i++) {
         struct store s = {.t = t};
         struct queue_totals queue;
+        struct archive_totals archive;
         memcpy(s.prefix, c->restored[i].prefix, sizeof(s.prefix));
         TRY(queue_totals_get(&s, &queue));
         c->totals->queued += queue.messages;
+        if (archive_totals_get(&s, &archive) == OK) { /* the number serves only a hint */
+            c->totals->packs += archive.packs;
+        }
     }
     return OK;
 }
@@ -61,7 +66,7 @@ static enum err stop_queues(struct cluster *c)
     Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;
     op.stop = true;
     op.reason = c->cfg.set != NULL ? restored : recovered;
-    TRY(count_queued(c));
+    TRY(totals_count(c));
     c->totals->queue_stopped = c->totals->level >= LEVEL_QUEUE || c->totals->queued > 0;
     for (uint32_t i = 1; c->totals->queue_stopped && i < c->n; i++) {
         TRY(backup_shard_apply(&c->shards[i], METHOD_QUEUE_SWITCH, LEVEL_QUEUE, &op.base));

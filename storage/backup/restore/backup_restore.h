@@ -32,6 +32,7 @@ struct backup_restored {
     uint32_t first_shards; /* that the cluster began with; of shard 0 */
     uint64_t settled;      /* of a cluster: handoffs that were delivered before the other shard was saved */
     uint64_t queued;       /* of a cluster: messages in its queue */
+    uint64_t packs;        /* of a cluster in one store: those of its archive that are not dead */
     bool queue_stopped;
     /* Of a cluster: names whose account has left one shard's files and is in no other's, and one of them. Older
      * programs did not follow an account while they took a backup. */

@@ -1,13 +1,14 @@
 #include "deploy/admin/backup/standby_site.h"
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_place.h"
+#include "deploy/config/config.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
     {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the bucket that the site follows", .label = "URL",
      .excludes = "drill"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "although backups still arrive, or another site has been promoted",
-     .needs = "from"},
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "although backups still arrive, another site is promoted, or the lag exceeds archive.keep", .needs = "from"},
     {"drill", PARAM_FLAG, PARAM_OPTION, "serve for a test: the site sends no mail, and does not use the bucket"},
     {"as_is", PARAM_FLAG, PARAM_OPTION, "load nothing more, as when the bucket is lost or damaged"},
     {NULL},
@@ -22,6 +23,7 @@ static enum err cluster_promote_run(struct verb *v)
                               .until_ms = BACKUP_NOW,
                               .data_dir = ctl_of(v)->data_dir,
                               .dedupe_ms = ctl_of(v)->dedupe_ms,
+                              .keep_ms = ctl_of(v)->config->archive_keep_ms,
                               .force = true};
     if (!promote.drill) {
         a.place = &place;

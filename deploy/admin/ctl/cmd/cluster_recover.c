@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "deploy/admin/backup/archive_use.h"
 #include "deploy/admin/backup/restore.h"
 #include "deploy/admin/backup/offline_store.h"
 #include "proto/base/explain.h"
@@ -202,6 +203,9 @@ static enum err cluster_recover_run(struct verb *v)
              "come back into this cluster.",
              ctl_of(v)->data_dir, hex, (unsigned long long)totals.entries);
     restore_say_queue(v, &totals);
+    if (totals.packs > 0) {
+        archive_use_say_unclaimed(v);
+    }
     return OK;
 }
 

@@ -6,7 +6,9 @@
 #include "deploy/admin/backup/restore.h"
 #include "deploy/admin/backup/standby_site.h"
 #include "deploy/admin/ctl/ctl.h"
+#include "deploy/admin/ctl/ctl_archive.h"
 #include "deploy/admin/ctl/ctl_place.h"
+#include "deploy/config/config.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -130,13 +132,21 @@ static bool is_into_running(const struct verb *v, const struct restore_asked *a)
     return node_runs_in(ctl_of(v)->data_dir);
 }
 
+static enum err account_restore(struct verb *v, const struct backup_set *set, struct restore_asked a)
+{
+    SCOPED(archive_buckets_close) struct archive_buckets buckets = {.n = 0};
+    TRY(ctl_archive_open(v, &buckets));
+    a.archive = &buckets;
+    return restore_account(v, set, &a);
+}
+
 static enum err restore_from(struct verb *v, struct backup_set *set, struct restore_asked *a)
 {
     const struct backup_input in = {.set = set, .dir = a->from, .until_ms = a->until_ms};
     SCOPED_BUF(why, 8192);
     place_progress_begin(a->place, set, "MiB read");
     if (a->account != NULL) {
-        return restore_account(v, set, a);
+        return account_restore(v, set, *a);
     }
     lacks_tell(v, set, a->until_ms);
     TRY(verb_fail_why(v, backup_lacks_state(&in, &a->has_damaged_rows, &why), &why));
@@ -167,6 +177,8 @@ static enum err restore_run(struct verb *v)
                               .data_dir = ctl_of(v)->data_dir,
                               .dedupe_ms = ctl_of(v)->dedupe_ms,
                               .map_bytes = ctl_of(v)->map_bytes,
+                              .keep_ms = ctl_of(v)->config->archive_keep_ms,
+                              .has_archive = ctl_of(v)->config->archive_url[0] != '\0',
                               .afresh = verb_given(v, "afresh"),
                               .force = verb_given(v, "force"),
                               .nodes = (uint32_t)verb_number(v, "nodes")};

@@ -56,6 +56,16 @@ void verb_upload_fini(struct verb_upload *u)
     buf_fini(&u->threading);
 }
 
+void verb_upload_abort(struct verb_upload *u)
+{
+    Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
+    op.account = u->to.account.v;
+    op.staged_index = u->source.staged_index;
+    if (op.staged_index != 0) {
+        (void)!verb_call(u->to.verb, u->to.shard, u->to.account, METHOD_STAGE_ABORT, &op.base, NULL);
+    }
+}
+
 static enum err upload_chunk_send(struct verb_upload *u, uint32_t octets)
 {
     Pb__OpStageChunk chunk = PB__OP_STAGE_CHUNK__INIT;

@@ -32,6 +32,8 @@ void verb_upload_fini(struct verb_upload *u);
 /* octets: a whole message of up to BODY_INLINE_MAX, which must stay until it is sent. Of a larger one the next
  * STAGE_CHUNK_BYTES, or the rest. */
 MUST_CHECK enum err verb_upload_write(struct verb_upload *u, struct slice octets);
+/* Gives back the reservation of a large message that will not be sent. Otherwise it counts until it expires. */
+void verb_upload_abort(struct verb_upload *u);
 /* Sets the fields that describe the message. They point into the upload. */
 MUST_CHECK enum err verb_upload_finish(struct verb_upload *u, Pb__OpAppend *io_op);
 /* Sends a write that stores the finished message. out_reply as for verb_call. */
