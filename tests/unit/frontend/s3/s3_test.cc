@@ -341,7 +341,7 @@ TEST_F(S3, the_virtual_style_has_the_bucket_in_the_host)
     strcpy(client.session->host, "127.0.0.1"); /* in the place of DNS */
     server.says({answer(403)});
     for (const char *query : {"", "a=b"}) {
-        const s3_request r = {"GET", "k", slice_str(query), {}, {}, &object};
+        const s3_request r = {"GET", "k", slice_str(query), {}, {}, {}, &object};
         EXPECT_EQ(s3_retry(&client, &r, &why), ERR_PERM);
     }
     EXPECT_PRED2(has, server.requests().at(0), "GET /k HTTP/1.1\r\nHost: mail.s3.test:");
