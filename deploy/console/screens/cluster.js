@@ -153,8 +153,8 @@ async function archive() {
   const status = await api.get('/archive', { quick: true }, WAIT_MS);
   if (!status.configured && status.packs === 0) return muted('The archive is off, so all attachments lie on the nodes.');
   function copies() {
-    if (status.lost > 0) return badge('bad', `None of ${count(status.lost, 'pack')}`);
-    return status.single > 0 ? badge('warn', `Only one of ${count(status.single, 'pack')}`) : 'Two of each pack';
+    if (status.lost > 0) return badge('bad', `${count(status.lost, 'pack')} lost`);
+    return status.single > 0 ? badge('warn', `${count(status.single, 'pack')} with one copy`) : 'Two of each pack';
   }
   return [
     status.recalled && notice('info', 'All mail is recalled to the nodes, and nothing is archived.'),

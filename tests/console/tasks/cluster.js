@@ -114,7 +114,7 @@ export const long = {
     await tab.heading('Cluster');
     await pretend(tab, 3, { down: 2 });
     await tab.sees(/6\sTiB in 130,000\spacks/);
-    await tab.sees(/Only one of 2\spacks/);
+    await tab.sees(/2\spacks with one copy/);
     await tab.check('cluster-archive');
   },
 
