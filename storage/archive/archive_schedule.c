@@ -14,7 +14,7 @@
     (ARCHIVE_WORK_RECALL | ARCHIVE_WORK_REPACK | ARCHIVE_WORK_PACK | ARCHIVE_WORK_KILL | ARCHIVE_WORK_DELETE)
 #define WORK_OF_VERIFY (ARCHIVE_WORK_VERIFY | ARCHIVE_WORK_VERIFY_DEAD)
 
-static uint64_t schedule_now_ms(const struct archive_schedule *s)
+static uint64_t schedule_mono_ms(const struct archive_schedule *s)
 {
     return clock_mono_ms(s->archiver->host.clock);
 }
@@ -48,13 +48,13 @@ static void claim_turn(struct archive_schedule *s)
     struct archiver *x = s->archiver;
     const enum err before = x->claim_status;
     const uint64_t pause_ms = before == OK ? CLAIMED_CHECK_MS : RETRY_MS;
-    if (s->claim_read_ms != 0 && schedule_now_ms(s) < s->claim_read_ms + pause_ms) {
+    if (s->claim_read_ms != 0 && schedule_mono_ms(s) < s->claim_read_ms + pause_ms) {
         return;
     }
     if (archiver_claim_check(x) != before || s->claim_read_ms == 0) {
         archiver_note(x);
     }
-    s->claim_read_ms = schedule_now_ms(s);
+    s->claim_read_ms = schedule_mono_ms(s);
     step_end(s);
 }
 
@@ -92,7 +92,7 @@ static bool close_turn(struct archive_schedule *s)
 {
     struct archiver *x = s->archiver;
     size_t closed = 0;
-    if (schedule_now_ms(s) < s->close_ms) {
+    if (schedule_mono_ms(s) < s->close_ms) {
         return false;
     }
     for (uint32_t idle = 0; idle < shards_of(x) && closed < CLOSES_A_TURN;) {
@@ -103,13 +103,13 @@ static bool close_turn(struct archive_schedule *s)
             continue;
         }
         if (pack_close(s, &pack) != OK) {
-            s->close_ms = schedule_now_ms(s) + u64_min(x->cfg.settle_ms, RETRY_MS);
+            s->close_ms = schedule_mono_ms(s) + u64_min(x->cfg.settle_ms, RETRY_MS);
             return false;
         }
         closed++;
         idle = 0;
     }
-    s->close_ms = schedule_now_ms(s) + (closed < CLOSES_A_TURN) * (uint64_t)TICK_MS;
+    s->close_ms = schedule_mono_ms(s) + (closed < CLOSES_A_TURN) * (uint64_t)TICK_MS;
     return closed > 0;
 }
 
@@ -195,7 +195,7 @@ static bool order_turn(struct archive_schedule *s, bool any)
 {
     struct archiver *x = s->archiver;
     struct archive_order o;
-    if (!archive_orders_next(s->orders, schedule_now_ms(s), any, &o)) {
+    if (!archive_orders_next(s->orders, schedule_mono_ms(s), any, &o)) {
         return false;
     }
     const bool was_settling = o.state == ARCHIVE_ORDER_SETTLING;
@@ -204,7 +204,7 @@ static bool order_turn(struct archive_schedule *s, bool any)
         archiver_fail(x, e);
         o.state = ARCHIVE_ORDER_DONE;
     }
-    o.due_ms = schedule_now_ms(s) + was_settling * (uint64_t)TICK_MS;
+    o.due_ms = schedule_mono_ms(s) + was_settling * (uint64_t)TICK_MS;
     archive_report_add(&o.report, &x->report);
     archive_orders_save(s->orders, &o);
     step_end(s);
@@ -222,7 +222,7 @@ static enum err task_turn(struct archive_schedule *s, struct archive_task *t, ui
     } else if (e != OK) {
         archiver_fail(s->archiver, e);
         s->claim_read_ms = 0;
-        *out_due_ms = schedule_now_ms(s) + RETRY_MS;
+        *out_due_ms = schedule_mono_ms(s) + RETRY_MS;
     }
     step_end(s);
     return e;
@@ -233,13 +233,13 @@ static bool urgent_find(struct archive_schedule *s)
 {
     const struct archiver *x = s->archiver;
     struct archive_task t = {.work = ARCHIVE_WORK_PACK, .packs_all = !x->host.has_room(x->host.cluster.ctx)};
-    if (!archive_orders_take_import(s->orders, schedule_now_ms(s), &t)) {
-        if (!t.packs_all || schedule_now_ms(s) < s->pressure_ms) {
+    if (!archive_orders_take_import(s->orders, schedule_mono_ms(s), &t)) {
+        if (!t.packs_all || schedule_mono_ms(s) < s->pressure_ms) {
             return false;
         }
         t.shard.v = s->pressure_shard = s->pressure_shard % shards_of(x) + 1;
         if (t.shard.v == shards_of(x)) {
-            s->pressure_ms = schedule_now_ms(s) + x->cfg.settle_ms;
+            s->pressure_ms = schedule_mono_ms(s) + x->cfg.settle_ms;
         }
     }
     s->urgent = t;
@@ -248,7 +248,7 @@ static bool urgent_find(struct archive_schedule *s)
 
 static bool urgent_turn(struct archive_schedule *s)
 {
-    if (schedule_now_ms(s) < s->urgent_ms || (s->urgent.work == 0 && !urgent_find(s))) {
+    if (schedule_mono_ms(s) < s->urgent_ms || (s->urgent.work == 0 && !urgent_find(s))) {
         return false;
     }
     task_turn(s, &s->urgent, &s->urgent_ms);
@@ -276,7 +276,7 @@ static enum err pass_begin(struct archive_schedule *s)
         s->pass.read_every = u64_max(x->cfg.scrub_interval_ms / x->cfg.interval_ms, 1);
     }
     s->pass_began_ms = row.began_ms;
-    s->save_ms = schedule_now_ms(s) + SAVE_MS;
+    s->save_ms = schedule_mono_ms(s) + SAVE_MS;
     return OK;
 }
 
@@ -289,7 +289,7 @@ static bool pass_find(struct archive_schedule *s)
             return true;
         }
     }
-    s->pass_ms = schedule_now_ms(s) + SEARCH_MS;
+    s->pass_ms = schedule_mono_ms(s) + SEARCH_MS;
     return false;
 }
 
@@ -302,17 +302,17 @@ static void pass_save(struct archive_schedule *s)
         op.next_account = u64_max(s->pass.next_account, 2) - 1;
     }
     if (archiver_write(s->archiver, (struct archive_write){.method = METHOD_ARCHIVE_PASS}, &op.base, NULL) != OK) {
-        s->pass_ms = schedule_now_ms(s) + RETRY_MS;
+        s->pass_ms = schedule_mono_ms(s) + RETRY_MS;
     }
-    s->save_ms = schedule_now_ms(s) + SAVE_MS;
+    s->save_ms = schedule_mono_ms(s) + SAVE_MS;
 }
 
 static bool pass_turn(struct archive_schedule *s)
 {
-    if (schedule_now_ms(s) < s->pass_ms || (s->pass.work == 0 && !pass_find(s))) {
+    if (schedule_mono_ms(s) < s->pass_ms || (s->pass.work == 0 && !pass_find(s))) {
         return false;
     }
-    if (task_turn(s, &s->pass, &s->pass_ms) == OK && (s->pass.work == 0 || schedule_now_ms(s) >= s->save_ms)) {
+    if (task_turn(s, &s->pass, &s->pass_ms) == OK && (s->pass.work == 0 || schedule_mono_ms(s) >= s->save_ms)) {
         pass_save(s);
     }
     return true;
@@ -320,7 +320,7 @@ static bool pass_turn(struct archive_schedule *s)
 
 uint64_t archive_schedule_turn(struct archive_schedule *s)
 {
-    const uint64_t began_ms = schedule_now_ms(s);
+    const uint64_t began_ms = schedule_mono_ms(s);
     const bool is_rested = began_ms >= s->rest_ms;
     s->rest_ms = u64_max(s->rest_ms, began_ms);
     bool busy = order_turn(s, is_rested);

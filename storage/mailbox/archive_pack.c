@@ -3,7 +3,6 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
-#include "storage/mailbox/moving.h"
 
 /* --- keys --- */
 
@@ -222,7 +221,8 @@ enum err archive_row_arrived(const struct store *s, struct account_id a, struct 
 enum err archive_account_check(const struct store *s, struct account_id a)
 {
     struct account_row row;
-    struct move_row move;
+    struct slice move;
+    struct key k;
     TRY(account_get(s, a, &row));
     if (row.state == ACCOUNT_FENCED || row.state == ACCOUNT_ARRIVED) {
         return ERR_LOCKED;
@@ -230,7 +230,9 @@ enum err archive_account_check(const struct store *s, struct account_id a)
     if (row.state != ACCOUNT_LIVE && row.state != ACCOUNT_RESTORABLE) {
         return ERR_NOTFOUND;
     }
-    const enum err e = move_get(s, a, &move);
+    key_shard(&k, s, SHARD_MOVES);
+    key_u64(&k, a.v);
+    const enum err e = store_get(s, &k, &move);
     if (e == OK && !planted(PLANT_ARCHIVE_MOVING)) {
         return ERR_LOCKED;
     }

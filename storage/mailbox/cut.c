@@ -5,8 +5,6 @@
 #include "proto/base/scope.h"
 #include "storage/mailbox/content.h"
 
-#define DIGEST_STEP_BYTES 65536u /* stored digests depend on it */
-
 static const struct account_id shard_account = {0};
 
 static void cut_key(struct key *k, const struct store *s, struct account_id a, uint8_t kind, const struct u128 *id)
@@ -90,9 +88,9 @@ enum err cut_digest_of(const struct store *s, struct body_ref body, struct u128 
 {
     struct u128 digest = {{0}};
     SCOPED_BUF(octets, SIZE_MAX / 2);
-    for (uint64_t at = 0; at < body.bytes; at += DIGEST_STEP_BYTES) {
+    for (uint64_t at = 0; at < body.bytes; at += CUT_DIGEST_STEP_BYTES) {
         buf_reset(&octets);
-        TRY(store_required(content_body_read(s, body, at, u64_min(body.bytes - at, DIGEST_STEP_BYTES), &octets)));
+        TRY(store_required(content_body_read(s, body, at, u64_min(body.bytes - at, CUT_DIGEST_STEP_BYTES), &octets)));
         digest = cut_digest_extend(digest, buf_slice(&octets));
     }
     *out = digest;

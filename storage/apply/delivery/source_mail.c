@@ -35,10 +35,10 @@ static enum err parcel_make(struct queue_mail *m, const Pb__Recipient *r)
     Pb__QueueRcpt rcpt = PB__QUEUE_RCPT__INIT;
     Pb__QueueParcel content = PB__QUEUE_PARCEL__INIT;
     struct parcel_row row = {.state = PARCEL_WAITING,
-                                   .priority = PARCEL_PRIORITY_ORDINARY,
-                                   .site = queue_site_of(slice_str(QUEUE_SITE_REMOTE_NAME)),
-                                   .due_ms = QUEUE_DUE_NEVER,
-                                   .expires_ms = m->q->now_ms + SOURCE_MAIL_UNDATED_MS};
+                             .priority = PARCEL_PRIORITY_ORDINARY,
+                             .site = queue_site_of(slice_str(QUEUE_SITE_REMOTE_NAME)),
+                             .due_ms = QUEUE_DUE_NEVER,
+                             .expires_ms = m->q->now_ms + SOURCE_MAIL_UNDATED_MS};
     TRY(queue_text(ox, r->address, TEXT_BYTES_MAX, &rcpt.address));
     TRY(queue_text(ox, r->orcpt, TEXT_BYTES_MAX, &rcpt.orcpt));
     rcpt.notify = r->notify;

@@ -5,8 +5,6 @@
 #include "storage/backup/failover/late_shard.h"
 #include "storage/mailbox/content.h"
 
-#define DIGEST_STEP_BYTES 65536u /* as in cut_digest_of */
-
 /* A bucket's error must not pass for one about the message. */
 static enum err missed_fetch(struct archive_window *w, struct buf *why)
 {
@@ -53,9 +51,9 @@ static enum err archived_digest(const struct late_shard *s, struct late_message 
     struct u128 digest = {{0}};
     SCOPED_BUF(octets, SIZE_MAX / 2);
     late_message_attach(s, io, &item);
-    for (uint32_t at = 0; at < item.bytes; at += DIGEST_STEP_BYTES) {
+    for (uint32_t at = 0; at < item.bytes; at += CUT_DIGEST_STEP_BYTES) {
         buf_reset(&octets);
-        TRY(late_item_read(&item, at, u32_min(item.bytes - at, DIGEST_STEP_BYTES), &octets, s->search->why));
+        TRY(late_item_read(&item, at, u32_min(item.bytes - at, CUT_DIGEST_STEP_BYTES), &octets, s->search->why));
         digest = cut_digest_extend(digest, buf_slice(&octets));
     }
     io->digest = digest;
