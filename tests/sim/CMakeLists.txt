@@ -18,7 +18,7 @@ foreach(l ${sim_links})
   set(LINK "")
   set(LABEL quick)
   include(${l})
-  if(NOT PB_SANITIZE AND name MATCHES "^(queue|outcome|shares|import|long_time|planted)$") # the same as with sanitizers, on more seeds
+  if(NOT PB_SANITIZE AND name MATCHES "^(queue|outcome|shares|import|long_time|archive|planted)$") # the same as with sanitizers, on more seeds
     set(LABEL long)
   endif()
   set(lib "")

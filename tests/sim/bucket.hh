@@ -59,6 +59,7 @@ class Bucket : public bucket
     uint64_t requests = 0, bytes_read = 0;
     uint64_t down_from = UINT64_MAX; /* this request and all later ones fail */
     Faults faults = NONE;
+    bool overwrites = false; /* a put may replace an object */
     std::function<void()> stall = [] {};
     std::map<std::string, uint64_t> happened;
 
@@ -67,9 +68,6 @@ class Bucket : public bucket
     {
         return rng_below(&dice, 1000) < per_mille;
     }
-    struct rng dice;
-
-  private:
     static Bucket *of(bucket *b)
     {
         return static_cast<Bucket *>(b);
@@ -97,7 +95,7 @@ class Bucket : public bucket
     {
         std::string copy(reinterpret_cast<const char *>(bytes.p), bytes.n);
         const enum err e = request(why);
-        EXPECT_EQ(0u, objects.count(key)) << key << " is overwritten";
+        EXPECT_TRUE(overwrites || objects.count(key) == 0) << key << " is overwritten";
         if (happens(faults.flips_at_rest)) {
             flip(&copy);
         }
@@ -143,6 +141,7 @@ class Bucket : public bucket
         }
         return OK;
     }
+    struct rng dice;
     std::map<std::string, std::string> late_;
     bool flipped_ = false;
 };

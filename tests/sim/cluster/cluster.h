@@ -272,6 +272,8 @@ class World
     /* All disks are lost. Days later `restore` fills a new one for node 1, and the other nodes join it. The faults have
      * stopped then, until resume_faults(). */
     void replace_cluster(const std::function<void(struct kv *)> &restore);
+    void leap(uint64_t ms);
+    void converge();
     void stop_faults();
     void resume_faults()
     {
@@ -350,8 +352,6 @@ class World
     void add_servers_in_turn();
     bool add_servers_at_once();
     bool wait_for_leaders(uint64_t ms);
-    void converge();
-    void leap(uint64_t ms);
     void set_clocks_wrong();
     void hand_over_if_ailing();
     std::vector<Node *> majority_of(uint32_t shard);

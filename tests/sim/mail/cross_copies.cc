@@ -194,7 +194,13 @@ void Post::cross_drive(cluster::Node *n, uint32_t shard, const struct store *s)
             crossing_ = true;
             continue;
         }
+        d->driver.archive = archive_;
         const enum err e = cross_driver_next(&d->driver, s, options.shards - 1, n->clock.wall_ms);
+        if (e == ERR_COLD && archive_ != nullptr) {
+            happened["cross copies that waited for a bucket"]++;
+            crossing_ = true;
+            continue;
+        }
         EXPECT_EQ(store_optional(e), OK);
         crossing_ = crossing_ || e == OK; /* else the account has moved, and its rows wait for their purge */
         d->batch++;

@@ -21,6 +21,7 @@ extern "C" {
 #include "tests/support/packed_mail.hh"
 
 struct ProtobufCMessage;
+struct archive_reader;
 
 namespace post
 {
@@ -88,6 +89,7 @@ struct Call {
     uint64_t staged_offset = 0;
     uint32_t staged_raw_bytes = 0;
     bool stays = false; /* it names something in that shard, so it does not follow an account that moved */
+    bool keep = false;  /* as in the entry's head; half of the expunges have it anyway */
 
     uint64_t begun = 0; /* stamp */
     uint64_t deadline = 0;
@@ -366,6 +368,7 @@ class Post : public cluster::World
     bool growing_ = false;
     bool crossing_ = false;
     uint32_t asked_shards_ = 0;
+    struct archive_reader *archive_ = nullptr; /* for reads and cross copies; it fetches what it misses */
 };
 
 } // namespace post

@@ -55,7 +55,7 @@ static struct entry_head head_of(const Call &c, uint8_t level, uint64_t entry_ms
     h.entry_ms = entry_ms;
     h.issue_ms = c.issue_ms;
     memcpy(h.request_id.b, c.id.data(), sizeof(h.request_id.b));
-    h.keep = c.method == METHOD_EXPUNGE && h.request_id.b[0] % 2 != 0;
+    h.keep = c.keep || (c.method == METHOD_EXPUNGE && h.request_id.b[0] % 2 != 0);
     return h;
 }
 
@@ -206,6 +206,7 @@ enum err Post::read(cluster::Node *n, const Call &c, Answer *out)
     rc.deadline_ms = UINT64_MAX;
     rc.wall_ms = n->clock.wall_ms;
     rc.arena = &arena;
+    rc.archive = archive_;
     e = storage_method_run(&rc, c.method, slice_make(op.data(), op.size()), &meta_buf, &attach_buf);
     if (e == ERR_MOVED) {
         struct store s = {};

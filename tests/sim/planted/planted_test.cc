@@ -11,6 +11,7 @@ extern "C" {
 #include "proto/base/plant.h"
 }
 
+#include "../archive/run.h"
 #include "../cluster/toy.h"
 #include "../directory/names.h"
 #include "../long_time/combined.h"
@@ -110,6 +111,15 @@ void simulate(uint64_t seed, const LongTimeFaults &)
     sending::Options o = long_time::swarm(seed);
     o.wrong_clock_percent = 0;
     long_time::Combined(seed, o).run_with_restore();
+}
+
+struct ArchiveFaults {
+};
+
+void simulate(uint64_t seed, const ArchiveFaults &)
+{
+    alarm(6 * SECONDS_MAX); /* on a busy machine a slow seed must not pass for a find */
+    archiving::run(seed);
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -555,6 +565,51 @@ TEST(PlantedInLongTime, AnOutageThatDoublesAHandoffIsFound)
 TEST(PlantedInLongTime, ScheduledMailThatBouncesAfterAMoveIsFound)
 {
     must_be_the_cause(PLANT_FORWARDING_EXPIRES, LongTimeFaults{});
+}
+
+TEST(PlantedInTheArchive, APackThatIsNotReadBackIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_UNREAD, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, AnEmailThatIsArchivedDuringAMoveIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_MOVING, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, APurgeThatKillsAMovedAccountsPacksIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_PURGE_KILLS, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, AWalkThatIgnoresKeptMessagesIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_KEPT_UNSEEN, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, AFailedPackThatDiesWithItsEmailsIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_FAILED_DIES, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, AnEmailThatLandsInAClosedPackIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_LATE_EMAIL, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, ADeletionThatIgnoresTheOldestChainIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_NO_BACKUPS, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, ACloneThatChangesTheBucketIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_ANY_OWNER, ArchiveFaults{});
+}
+
+TEST(PlantedInTheArchive, ACrossCopyOfAStubIsFound)
+{
+    must_be_the_cause(PLANT_ARCHIVE_STUB_COPIED, ArchiveFaults{});
 }
 
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)
