@@ -100,6 +100,9 @@ static enum err findings_record(struct archiver *x, struct archive_pack pack, co
                        found[i] == ERR_CORRUPT ? "damaged" : "missing"));
         archiver_note(x);
     }
+    if (x->claim_status != OK && pack.copies > 1 && before < 2) { /* only the claim shows that the buckets are two */
+        pack.copies = 1;
+    }
     if (pack.copies == before) {
         return OK;
     }

@@ -10,7 +10,7 @@
 
 #define CUT_KEY_BYTES 17 /* behind the table's letter */
 #define CUT_VALUE_BYTES 16
-#define CUT_DIGEST_STEP_BYTES 65536u /* a message is hashed in pieces of this size */
+#define CUT_DIGEST_STEP_BYTES 65536u /* stored digests depend on it */
 
 /* Little-endian, also on the wire. */
 struct cut {

@@ -110,8 +110,8 @@ static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
         verb_warn(v, "some packs have no sound copy; `pillarbox ctl archive verify` names them");
     }
     if (t->single > 0) {
-        verb_warn(v, "some packs have only one copy, and backups do not hold their attachments: set "
-                     "archive.second_url, and run `pillarbox ctl archive claim`");
+        verb_warn(v, "some packs have only one copy, and backups do not hold their attachments. With a claimed "
+                     "bucket in archive.second_url, `pillarbox ctl archive verify` copies them");
     }
 }
 

@@ -2,6 +2,7 @@
 extern "C" {
 #include "proto/message/attachments.h"
 #include "storage/archive/archive_schedule.h"
+#include "storage/archive/archive_steps.h"
 #include "storage/node/archive/cold_cache.h"
 }
 
@@ -166,7 +167,13 @@ class Archiver : public ::testing::Test
         };
         store.put = [](bucket *, const char *key, slice bytes, buf *) { return self->objects[key] = text(bytes), OK; };
         store.remove = [](bucket *, const char *key, buf *) { return self->objects.erase(key), OK; };
-        store.list = [](bucket *, const bucket_listing *, buf *) { return OK; };
+        store.list = [](bucket *, const bucket_listing *l, buf *) {
+            for (auto it = self->objects.lower_bound(l->prefix); it != self->objects.end(); ++it) {
+                const bucket_item item = {it->first.c_str(), it->second.size()};
+                TRY(l->visit(l->ctx, &item));
+            }
+            return OK;
+        };
         time.wall_ms = time.mono_ms = [](struct clock *) { return self->s.now_ms; };
         x.host.cluster = {nullptr, [](void *) { return 1u; }, read};
         x.host.cluster_id.b[0] = 1;
@@ -320,9 +327,31 @@ TEST_F(Archiver, an_upload_that_has_changed_takes_no_mail_and_is_deleted_in_the_
 TEST_F(Archiver, one_bucket_under_two_urls_is_no_second_copy)
 {
     const Pb__ReadArchiveOrder claim = PB__READ_ARCHIVE_ORDER__INIT;
+    archive_name from = {{kAnna}, {}};
+    archive_pack row;
+    ASSERT_EQ(OK, s.append(kAnna, "INBOX", mail).status);
+    pass_days(53);
     x.buckets = {2, {&store, &store}};
+    x.account = {kAnna};
     EXPECT_EQ(ERR_INVAL, archiver_claim(&x, &claim));
     EXPECT_EQ(ERR_AUTHZ, archiver_claim_check(&x));
+    ASSERT_EQ(OK, archive_verify(&x, {ARCHIVE_PACKS, 1, 0}, &from));
+    ASSERT_EQ(OK, archiver_pack_next(&x, ARCHIVE_PACKS, {{kAnna}, {}}, &row));
+    EXPECT_EQ(1, row.copies);
+}
+
+TEST_F(Archiver, a_bucket_without_the_clusters_packs_is_claimed_only_by_force)
+{
+    Pb__ReadArchiveOrder claim = PB__READ_ARCHIVE_ORDER__INIT;
+    ASSERT_EQ(OK, s.append(kAnna, "INBOX", mail).status);
+    pass_days(53);
+    objects.erase("owner");
+    EXPECT_EQ(OK, archiver_claim(&x, &claim));
+    objects.clear();
+    EXPECT_EQ(ERR_INVAL, archiver_claim(&x, &claim));
+    EXPECT_TRUE(objects.empty());
+    claim.force = true;
+    EXPECT_EQ(OK, archiver_claim(&x, &claim));
 }
 
 TEST_F(Archiver, loses_nothing_whichever_allocation_fails)
