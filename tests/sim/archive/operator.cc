@@ -425,6 +425,7 @@ void Site::rest(uint64_t ms)
 /* The periodic passes alone must archive, repair and delete all that is left. */
 void Site::check_end()
 {
+    archivers_.clear(); /* and with them their orders */
     has_room_ = true;
     for (Bucket &b : outside_->buckets) {
         b.stop_faults();

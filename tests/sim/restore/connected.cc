@@ -48,7 +48,7 @@ struct Pull {
 bool is_temporary(enum err e)
 {
     return e == ERR_TIMEOUT || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_LOCKED || e == ERR_CLOSED ||
-           e == ERR_FULL || e == ERR_OVERLOAD || e == ERR_IO || e == ERR_EXPIRED;
+           e == ERR_FULL || e == ERR_OVERLOAD || e == ERR_IO || e == ERR_EXPIRED || e == ERR_SHUTDOWN;
 }
 
 } // namespace
