@@ -3,7 +3,9 @@
 import pathlib
 import subprocess
 
-CONFIG = """IMAPStore far
+CONFIG = """FSync {flushes}
+
+IMAPStore far
 Host 127.0.0.1
 Port {port}
 User {user}
@@ -26,12 +28,12 @@ SyncState *
 """
 
 
-def sync(folder: str, port: int, user: str, password: str) -> list[bytes]:
+def sync(folder: str, port: int, user: str, password: str, flushes: bool = True) -> list[bytes]:
     """The messages of the device's INBOX afterwards. Anything that mbsync complains of is a failure."""
     store = pathlib.Path(folder)
     store.mkdir(exist_ok=True)
     config = store / ".mbsyncrc"
-    config.write_text(CONFIG.format(port=port, user=user, password=password, folder=folder))
+    config.write_text(CONFIG.format(port=port, user=user, password=password, folder=folder, flushes=flushes))
     r = subprocess.run(["mbsync", "-q", "-c", str(config), "all"], capture_output=True, text=True, timeout=600, check=False)
     complaints = [line for line in r.stderr.splitlines() if "in the clear" not in line]
     if r.returncode != 0 or complaints:
