@@ -244,7 +244,7 @@ static enum err email_recall(struct archiver *x, uint64_t number)
     return OK;
 }
 
-enum err archive_recall(struct archiver *x, const struct archive_selection *emails)
+enum err archive_emails_recall(struct archiver *x, const struct archive_selection *emails)
 {
     for (size_t i = 0; i < emails->n; i++) {
         TRY(archiver_tolerate(x, email_recall(x, emails->at[i].email)));

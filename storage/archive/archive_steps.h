@@ -43,7 +43,7 @@ uint64_t archive_close_due_ms(const struct archiver *x, const struct archive_pac
  * reported, and closed too. */
 MUST_CHECK enum err archive_close(struct archiver *x, struct archive_pack pack);
 /* Stores the emails whole again. ERR_FULL: less than a quarter of the disk is free. */
-MUST_CHECK enum err archive_recall(struct archiver *x, const struct archive_selection *emails);
+MUST_CHECK enum err archive_emails_recall(struct archiver *x, const struct archive_selection *emails);
 
 /* --- archive_delete.c --- */
 

@@ -26,7 +26,7 @@ static enum err account_check(struct archiver *x)
     return archive_account_check(&s, x->account);
 }
 
-/* move: archive_recall, which is only for recalled accounts, or archive_upload, which is only for others. */
+/* move: archive_emails_recall, which is only for recalled accounts, or archive_upload, which is only for others. */
 static enum err selection_move(struct archiver *x, const struct archive_selection *emails,
                                enum err (*move)(struct archiver *x, const struct archive_selection *emails))
 {
@@ -35,7 +35,7 @@ static enum err selection_move(struct archiver *x, const struct archive_selectio
         return ERR_NOTFOUND;
     }
     TRY(recalled_read(x, &recalled));
-    if (recalled != (move == archive_recall)) {
+    if (recalled != (move == archive_emails_recall)) {
         return ERR_NOTFOUND;
     }
     enum err e = account_check(x);
@@ -58,7 +58,7 @@ static enum err work_recall(struct archiver *x, struct archive_task *t)
 {
     struct archive_selection emails = {.n = 0};
     TRY(archive_select_archived(x, &t->cursor, &emails));
-    return selection_move(x, &emails, archive_recall);
+    return selection_move(x, &emails, archive_emails_recall);
 }
 
 static enum err work_repack(struct archiver *x, struct archive_task *t)

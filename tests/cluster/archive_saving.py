@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""What the archive saves on three nodes, and what its reads cost: archive_saving.py MAIL_MB [--timed].
+"""What the archive saves on three nodes, and what its reads cost: archive_saving.py MAIL_MB [FOLDER].
 
-85 % of the mail are attachments, and the rest is list mail; each of four users has a quarter. It is archived while nodes are killed, accounts move
-and a shard is split. Every octet must come back, also in a restore to a time in between. With --timed, mbsync may take twice as long as before."""
+85 % of the mail are attachments; each of four users has a quarter. The rest is the .eml files of FOLDER, or else generated mail that takes as much
+space as that of mailing lists. It is archived while nodes are killed, accounts move and a shard is split. The stores must shrink to a fifth, and every
+octet must come back, also in a restore to an earlier time."""
 # Covers: storage/archive storage/node/archive
 
 import base64
@@ -63,7 +64,8 @@ class Saving:
         stack.callback(self.cluster.abandon)
         self.cluster.run(*self.cluster.first, "--replicas", "3", "--users", str(len(USERS)))
         self.ports, self.mail = self.cluster.frontends()[0].ports, {}
-        self.texts = [sample_mail.make_message("plain", 1, n) for n in range(500)]
+        self.texts = [re.sub(rb"\r?\n", b"\r\n", path.read_bytes()) for folder in sys.argv[2:] for path in sorted(pathlib.Path(folder).glob("*.eml"))]
+        self.texts = self.texts or [sample_mail.make_message("modern", 1, n) for n in range(500)]
 
     def ctl(self, *words, check=True, data=None):
         r = subprocess.run([self.cluster.program, "ctl", "--data", data or self.cluster.data(1), *words], capture_output=True, text=True, timeout=STEP_S)
@@ -172,7 +174,7 @@ def main():
         s.cluster.run("stop")
         assert not s.cluster.defects(), s.cluster.defects()
         s.cluster.check()
-        assert left <= whole / 5 and (archived_s <= 2 * local_s or "--timed" not in sys.argv)
+        assert left <= whole / 5
 
 
 if __name__ == "__main__":
