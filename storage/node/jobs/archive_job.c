@@ -45,12 +45,26 @@ static uint32_t host_shards(void *ctx)
     return node_n_shards(j->worker.node) - 1;
 }
 
+/* worker_read does not ask a majority whether this node still leads. An entry about no account does, and changes
+ * nothing. */
+static enum err leadership_confirm(const struct worker *w, struct shard_id shard)
+{
+    struct proposal_spec spec = {.shard = shard, .method = METHOD_ARCHIVE_EMAIL, .op = slice_str("")};
+    if (shard.v >= node_n_shards(w->node) || worker_term(w, shard) == 0) {
+        return OK;
+    }
+    return store_optional(propose_and_wait(w, &spec, NULL));
+}
+
 static enum err host_read(void *ctx, struct shard_id shard, enum method method, const ProtobufCMessage *request,
                           struct arena *arena, ProtobufCMessage **out)
 {
     const struct archive_job *j = ctx;
     if (job_stopping(&j->job)) {
         return ERR_SHUTDOWN;
+    }
+    if (method == METHOD_ARCHIVE_USE) { /* a deletion rests on it */
+        TRY(leadership_confirm(&j->worker, shard));
     }
     return worker_read(&j->worker, shard, method, request, arena, out);
 }
