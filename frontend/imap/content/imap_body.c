@@ -18,7 +18,7 @@
 #define PICKED_BYTES_MAX ((size_t)256 * 1024)
 /* Bytes of a header block that are handled between two yields: each line may be compared with a thousand names. */
 #define PICK_STEP_BYTES ((size_t)4 * 1024)
-/* Once its failed reads have taken this long, a command no longer waits for the archive's bucket. */
+/* After failed reads of this long, a command reads only from the archive's cache, or each message would wait. */
 #define FAILED_MS_MAX 1000
 
 static void out_label(struct imap_fetch_run *run, const struct imap_fetch_arg *arg)
