@@ -38,6 +38,10 @@ static void reply_error(struct imap_session *s, struct imap_command *cmd, enum e
         text.text = cmd->descriptor->limits;
     }
     (void)imap_no(cmd, text.code, text.text);
+    if (cmd->no_is_final && strcmp(text.code, "UNAVAILABLE") == 0) {
+        imap_bye(s, "[UNAVAILABLE] Temporarily unavailable, try again later", "unavailable");
+        cmd->reply.silent = true;
+    }
     if (e == ERR_CORRUPT || strcmp(text.code, "SERVERBUG") == 0) {
         log_error("imap.command", "a command failed", LOG_STR("command", cmd->descriptor->name),
                   LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),

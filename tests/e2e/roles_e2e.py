@@ -11,13 +11,14 @@ import urllib.request
 
 import case
 import mail
+import mbsync
 import pillarbox
 import ports
 import rpc_proxy
 import wire
 
 TIMEOUT_S = 40
-SYNC = 161       # proto/rpc/method.h
+SYNC, FETCH = 161, 163  # proto/rpc/method.h
 OUTAGE_S = 12
 
 
@@ -137,6 +138,23 @@ class Roles(case.ServerCase):
         self.connect(third.ports).must("SELECT INBOX")
         self.assertEqual(s.ask(f"RCPT TO:<{self.address('alice')}>")[0], 250)
         self.server.wait_ready()
+
+    def test_mbsync_skips_no_message_whose_fetch_met_an_outage(self):
+        proxy = rpc_proxy.Proxy(int(self.server.rpc.rsplit(":", 1)[1]))
+        self.addCleanup(proxy.stop)
+        frontend = self.frontend("mbsync", storage=f"tcp://127.0.0.1:{proxy.port}", rpc_timeout="2 s")
+        self.connect(frontend.ports)
+        user = self.new_user("syncer")
+        for n in range(3):
+            self.wire_imap(user).append("INBOX", mail.made(n))
+
+        def sync():
+            return mbsync.sync(f"{self.server.folder}/device", frontend.ports["imap"], user, self.password("syncer"))
+        proxy.plan({FETCH}, None, rpc_proxy.DROP)  # the flags, and the first message
+        self.assertRaisesRegex(AssertionError, "UNAVAILABLE", sync)
+        with contextlib.suppress(AssertionError):  # it warns after any interrupted run
+            sync()
+        self.assertEqual(len(sync()), 3)
 
     def test_a_session_that_idles_through_an_outage_learns_what_it_missed(self):
         proxy = rpc_proxy.Proxy(int(self.server.rpc.rsplit(":", 1)[1]))

@@ -27,6 +27,7 @@ LATE = "late"              # it arrives once more, after its reply
 FAULTS = (REFUSE, TEAR, LOSE_REPLY, CUT_BEHIND, TWICE, LATE)
 TOO_EARLY = "too early"    # it is done, but the reply is that of a next leader who has not heard of the cluster's level
 UNKNOWN = "unknown"        # the node does not know its method, as an older program
+DROP = "drop"              # it never arrives, and the link stays
 
 
 class Link:
@@ -95,7 +96,7 @@ class Link:
             self.out[self.storage] += octets[:len(octets) // 2] if fault == TEAR else octets
             self.push_out(self.storage)
             self.cut()
-        else:
+        elif fault != DROP:
             if fault == LOSE_REPLY:
                 self.lose.add(message.tag)
             elif fault == TOO_EARLY:

@@ -58,6 +58,7 @@ static bool fetch_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_fail(c, "VANISHED needs ENABLE QRESYNC, UID FETCH and CHANGEDSINCE");
     }
     cmd->condstore = f->condstore;
+    cmd->no_is_final = cmd->uid && imap_fetch_is_of_mbsync(f);
     return imap_parse_end(c);
 }
 
@@ -77,6 +78,7 @@ static enum err fetch_announce(struct imap_session *s, struct imap_command *cmd,
                                uint32_t missing)
 {
     if (run->failed != OK) {
+        cmd->no_is_final = false; /* a response has interrupted mbsync */
         return run->failed;
     }
     if (run->unknown_cte) {

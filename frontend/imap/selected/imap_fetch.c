@@ -153,15 +153,18 @@ static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uin
     return false;
 }
 
-/* mbsync asks for one whole message by its UID. It takes a NO to mean that the message is gone, and never asks again.
- * But an attribute that it has not asked for ends its run, and the next run goes on from there. */
-static void interrupt_mbsync(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row,
-                             const struct uidset *wanted)
+bool imap_fetch_is_of_mbsync(const struct imap_fetch *f)
+{
+    const uint32_t whole = FETCH_COL_SIZE | FETCH_COL_CONTENT;
+    return (f->columns & whole) == whole && !f->sets_seen && wants(f, &imap_fetch_uid) &&
+           !wants(f, &imap_fetch_rfc822_size) && f->set.n == 1 && f->set.ranges[0].first == f->set.ranges[0].last;
+}
+
+/* An attribute that mbsync has not asked for ends its run, and the next run goes on from there. */
+static void interrupt_mbsync(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
 {
     static const struct imap_fetch_arg none = {.item = NULL};
-    const uint32_t whole = FETCH_COL_SIZE | FETCH_COL_CONTENT;
-    if (run->failed == ERR_CORRUPT || (f->columns & whole) != whole || f->sets_seen || !wants(f, &imap_fetch_uid) ||
-        wants(f, &imap_fetch_rfc822_size) || uidset_count(wanted) != 1) {
+    if (run->failed == ERR_CORRUPT || !imap_fetch_is_of_mbsync(f)) {
         return;
     }
     format_head(run->out, row->seq);
@@ -172,8 +175,7 @@ static void interrupt_mbsync(struct imap_fetch_run *run, const struct imap_fetch
 }
 
 /* False: the client has not got the message. */
-static bool format_message(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row,
-                           const struct uidset *wanted)
+static bool format_message(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
 {
     if (((f->columns & FETCH_COL_WHOLE) != 0 && !is_whole(run, row, f->columns)) || !items_answer(run, f, row)) {
         return false;
@@ -183,7 +185,7 @@ static bool format_message(struct imap_fetch_run *run, const struct imap_fetch *
     }
     (void)imap_out_room(run->out, RESPONSE_HEAD_BYTES);
     if (!imap_fetch_format(run, f, row)) {
-        interrupt_mbsync(run, f, row, wanted);
+        interrupt_mbsync(run, f, row);
         return false;
     }
     return run->out->err == OK;
@@ -204,7 +206,7 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
         if (stored->n > 0) {
             imap_stored_patch(stored, &row);
         }
-        if (!format_message(run, f, &row, st->wanted)) {
+        if (!format_message(run, f, &row)) {
             continue;
         }
         if (row.seen_now) {

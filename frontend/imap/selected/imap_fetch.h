@@ -10,6 +10,9 @@
  */
 bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row);
 
+/* Whether it asks for one whole message as mbsync does, which takes a NO to mean that the message is gone. */
+bool imap_fetch_is_of_mbsync(const struct imap_fetch *f);
+
 /* Fetches the messages (UIDs of the view) and writes the responses. *out_missing: how many of them are gone from
  * storage. */
 MUST_CHECK enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch *f,

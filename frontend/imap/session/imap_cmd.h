@@ -79,6 +79,7 @@ struct imap_command {
     bool holds_expunges; /* as IMAP_CMD_NO_EXPUNGE, even with the prefix UID */
     bool condstore;      /* an enabling command of RFC 7162, 3.1 */
     bool saves;          /* it has the option SAVE (RFC 5182) */
+    bool no_is_final;    /* the client may never ask again after a NO, so an outage ends the session instead */
     bool plain_shares;   /* as in its cursor */
 };
 
