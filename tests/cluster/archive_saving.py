@@ -2,8 +2,8 @@
 """What the archive saves on three nodes, and what its reads cost: archive_saving.py MAIL_MB [FOLDER].
 
 85 % of the mail are attachments; each of four users has a quarter. The rest is the .eml files of FOLDER, or else generated mail that takes as much
-space as that of mailing lists. It is archived while nodes are killed, accounts move and a shard is split. The stores must shrink to a fifth, and every
-octet must come back, also in a restore to an earlier time."""
+space as that of mailing lists; with FOLDER, the sizes are taken once the dedupe records have expired. The mail is archived while nodes are killed,
+accounts move and a shard is split. The stores must shrink to a fifth, and every octet must come back, also in a restore to an earlier time."""
 # Covers: storage/archive storage/node/archive
 
 import base64
@@ -34,6 +34,7 @@ USERS = [f"u{n:04}@{pillarbox.DOMAIN}" for n in range(1, 5)]
 SIZES = [30_000, 60_000, 100_000, 200_000, 400_000, 750_000, 2_000_000]  # before base64
 PROBE = archive_rig.letter(0, 1_000_000)
 STEP_S, DELAY_S = 1800, 0.05
+DEDUPE_WINDOW_S, DEDUPE_BUCKET_S, PURGE_S = 900, 300, 90
 
 
 def session(ports, user):
@@ -164,6 +165,8 @@ def main():
         s = Saving(stack)
         with concurrent.futures.ThreadPoolExecutor(len(USERS)) as pool:
             list(pool.map(lambda user: s.fill(user, int(sys.argv[1]) * 10**6 // len(USERS)), USERS))
+        if sys.argv[2:]:
+            time.sleep(DEDUPE_WINDOW_S + -time.time() % DEDUPE_BUCKET_S + PURGE_S)
         whole, local_s = s.used_bytes(), s.mbsync_s()
         s.archive()
         left = s.used_bytes()
