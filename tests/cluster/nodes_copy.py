@@ -148,6 +148,8 @@ def older_programs_take_part():
         box.expunge(2)
         box.deliver(2)
         wait_caught_up(a, 3)
+        a.ctl("user", "quota", USER, str(10**12))  # a follower applies the last delivery when a later entry says that it is committed
+        wait_for("all have that entry", lambda: all(s["behind"] == 0 for g in a.groups() for s in g["servers"]), WAIT_S)
         box.verify(c)
         box.verify(b)
 

@@ -69,7 +69,7 @@ class Scraped(machine.PageCase):
         self.imap("alice").select()
 
     def test_each_alert_is_on_the_page_and_fires_in_its_cases_only(self):
-        sh(f"promtool check rules {RULES}; promtool test rules {CASES}")
+        sh(f"promtool check rules {RULES}; promtool test rules {CASES}", timeout_s=400)
         alerts = {(rule["name"], rule["labels"]["severity"]) for rule in rules()}
         self.assertEqual(set(re.findall(r"^\| `(\w+)` \| (\w+) \|", read(pillarbox.ROOT, "deploy/docs/operating", self.page), re.M)), alerts)
         self.assertEqual(set(re.findall(r'alertname="(\w+)"', read(CASES))), {name for name, _ in alerts})

@@ -36,10 +36,10 @@ PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "imap": 143, "imaps"
 T = TypeVar("T")
 
 
-def sh(commands: str, check: bool = True) -> str:
+def sh(commands: str, check: bool = True, timeout_s: int = WAIT_S) -> str:
     """What the commands print. With `check` each must succeed. One that asks for a password gets PASSWORD."""
     r = subprocess.run(["bash", "-ec" if check else "-c", commands], input=PASSWORD + "\n", stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                       text=True, errors="replace", timeout=WAIT_S)
+                       text=True, errors="replace", timeout=timeout_s)
     assert r.returncode == 0 or not check, f"status {r.returncode} of\n{commands}\n{r.stdout}"
     return r.stdout
 
