@@ -86,6 +86,7 @@ void repl_reads_begin(struct repl_reads *r, struct repl_read *read, uint64_t now
         reads_await_applied(r, read, &out);
     } else {
         reads_wait(r, read);
+        reads_round_again(r, now_ms, &out); /* the next tick may be 100 ms away */
         reads_round_start(r, now_ms, &out);
     }
     unlock(r, &out);

@@ -74,6 +74,41 @@ static void count_answer(struct repl_reads *r, struct reads_round *round, struct
     close_vote(round, v);
 }
 
+/* --- whom to ask --- */
+
+static bool is_among_fastest(const struct repl_reads *r, struct node_id node)
+{
+    for (size_t i = 0; i < r->n_fastest; i++) {
+        if (r->fastest[i].v == node.v) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fastest_add(struct repl_reads *r, struct node_id node)
+{
+    if (r->n_fastest < ROUND_PEERS_MAX && !is_among_fastest(r, node)) {
+        r->fastest[r->n_fastest++] = node;
+    }
+}
+
+/* Whether they and this node are a majority for each of the round's votes. */
+static bool fastest_suffice(const struct repl_reads *r, const struct reads_round *round)
+{
+    for (size_t i = 0; i < round->n_votes; i++) {
+        const struct volume_read *at = &round->votes[i].at;
+        size_t n = 0;
+        for (size_t k = 0; k < at->n_voters; k++) {
+            n += at->voters[k].v == r->cfg.self.v || is_among_fastest(r, at->voters[k]);
+        }
+        if (n <= at->n_voters / 2) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* --- asking --- */
 
 static size_t rows_of(const struct reads_round *round, struct node_id peer)
@@ -106,6 +141,24 @@ static void query_peer(struct repl_reads *r, const struct reads_round *round, st
         }
     }
     list_push_back(&out->outgoing, &l->node);
+}
+
+/* A ping costs both nodes about as much as a small read does. */
+static void query_peers(struct repl_reads *r, struct reads_round *round, struct reads_out *out)
+{
+    if (round->sent_ms >= r->fastest_until_ms) {
+        r->n_fastest = 0;
+        r->fastest_until_ms = round->sent_ms + FASTEST_MS;
+    }
+    const bool asks_all = !fastest_suffice(r, round);
+    round->again_ms = round->sent_ms + ROUND_AGAIN_MS;
+    for (size_t i = 0; i < round->n_peers; i++) {
+        if (asks_all || is_among_fastest(r, round->peers[i])) {
+            query_peer(r, round, round->peers[i], out);
+        } else {
+            round->again_ms = round->sent_ms + FASTEST_MS;
+        }
+    }
 }
 
 static bool owes_answer(const struct reads_round *round, struct node_id peer)
@@ -278,11 +331,8 @@ void reads_round_start(struct repl_reads *r, uint64_t now_ms, struct reads_out *
     }
     round->number = ++r->last_number;
     round->sent_ms = now_ms;
-    round->again_ms = now_ms + ROUND_AGAIN_MS;
     r->last = round;
-    for (size_t i = 0; i < round->n_peers; i++) {
-        query_peer(r, round, round->peers[i], out);
-    }
+    query_peers(r, round, out);
     for (size_t i = 0; i < round->n_votes; i++) {
         size_t self = place_of(&round->votes[i].at, r->cfg.self);
         if (self != NOT_THERE) {
@@ -324,6 +374,7 @@ void reads_round_pong(struct repl_reads *r, struct node_id from, const struct re
         if (answer.term > v->at.term) {
             refuse_vote(r, round, v, out);
         } else {
+            fastest_add(r, from);
             count_answer(r, round, v, place, out);
         }
     }

@@ -11,6 +11,7 @@
 #define ROUND_PEERS_MAX 64 /* nodes that one round asks */
 #define ROUND_NEXT_MS 20   /* the next one does not wait longer for the last one's answers */
 #define ROUND_AGAIN_MS 100
+#define FASTEST_MS 10     /* so long the nodes that answered first are asked alone, and so long they are waited for */
 #define ROUND_FOLD_MS 250 /* when all are open, one of this age is given up: its reads go into another */
 
 /* What the reads of a round that have shard, term and configuration in common ask. */
@@ -61,6 +62,9 @@ struct repl_reads {
     uint64_t last_number;
     struct reads_round *last; /* the latest round, while it is open */
     struct reads_round rounds[ROUNDS_MAX];
+    struct node_id fastest[ROUND_PEERS_MAX]; /* their answers were needed for a majority */
+    size_t n_fastest;
+    uint64_t fastest_until_ms;
 };
 
 /* --- reads_outcome.c --- */

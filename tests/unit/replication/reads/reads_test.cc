@@ -146,6 +146,65 @@ TEST_F(Reads, AMajorityOfTheVotersConfirmsARead)
     EXPECT_EQ(tick(), UINT64_MAX) << "nothing is left to do";
 }
 
+TEST_F(Reads, ForAMomentOnlyTheVotersThatAnsweredFirstAreAsked)
+{
+    Read first(0);
+    Read soon(0);
+    Read later(0);
+    begin(&first);
+    std::vector<Frame> pings = take();
+    pong(pings[1]);
+    pong(pings[0]);
+    begin(&soon);
+    pings = take();
+    ASSERT_EQ(pings.size(), 1u);
+    EXPECT_EQ(pings[0].to, 3u);
+    EXPECT_TRUE(soon.waits());
+    pong(pings[0]);
+    EXPECT_TRUE(soon.is(OK));
+    now += 10;
+    begin(&later);
+    pings = take();
+    ASSERT_EQ(pings.size(), 2u);
+    pong(pings[0]);
+}
+
+TEST_F(Reads, WhenTheFastestVoterFallsSilentTheNextReadAsksTheOther)
+{
+    Read first(0);
+    Read unanswered(0);
+    Read next(0);
+    begin(&first);
+    pong(take()[1]);
+    begin(&unanswered);
+    EXPECT_EQ(take().size(), 1u);
+    EXPECT_EQ(tick(), 10u);
+    now += 10;
+    begin(&next);
+    const std::vector<Frame> pings = take();
+    ASSERT_EQ(pings.size(), 2u);
+    EXPECT_EQ(pings[0].to, 2u);
+    pong(pings[0]);
+    EXPECT_TRUE(unanswered.is(OK));
+    pong(take()[0]);
+    EXPECT_TRUE(next.is(OK));
+}
+
+TEST_F(Reads, AllAreAskedIfTheFastestAreNoMajorityOfAShard)
+{
+    lead(1, {1, 2, 3, 4, 5});
+    Read first(0);
+    Read other(1);
+    begin(&first);
+    pong(take()[0]);
+    begin(&other);
+    const std::vector<Frame> pings = take();
+    ASSERT_EQ(pings.size(), 4u);
+    pong(pings[2]);
+    pong(pings[3]);
+    EXPECT_TRUE(other.is(OK));
+}
+
 TEST_F(Reads, WithFiveVotersOneAnswerIsNotEnoughAndARepeatedOneIsStillOne)
 {
     lead(0, {1, 2, 3, 4, 5});
@@ -278,7 +337,7 @@ TEST_F(Reads, AnAnswerToAPingFromBeforeTheReadDoesNotCount)
     EXPECT_TRUE(first.is(OK));
     EXPECT_TRUE(second.waits());
     std::vector<Frame> after = take();
-    ASSERT_EQ(after.size(), 2u) << "the next round starts when the one before has its answers";
+    ASSERT_EQ(after.size(), 1u) << "the next round starts when the one before has its answers";
     pong(before[1]);
     pong(before[0]);
     EXPECT_TRUE(second.waits());
@@ -337,7 +396,7 @@ TEST_F(Reads, LeadershipThatEndedAndBeganAgainStartsTheReadOver)
     pong(pings[0]);
     EXPECT_TRUE(r.waits());
     std::vector<Frame> again = take();
-    ASSERT_EQ(again.size(), 2u);
+    ASSERT_EQ(again.size(), 1u);
     pong(again[0], 7);
     EXPECT_TRUE(r.is(OK));
     EXPECT_EQ(r.r.at.index, 12u);
@@ -461,7 +520,7 @@ TEST_F(Reads, OpenRoundsAreBoundedAndAnOldOneMakesPlace)
         all.push_back(std::make_unique<Read>(0));
         begin(all.back().get());
         std::vector<Frame> pings = take();
-        if (!pings.empty()) {
+        if (!pings.empty() && pings.back().head().round > rounds.size()) { /* the others are repeated */
             rounds.push_back(pings);
         }
         now += 20;
@@ -566,11 +625,11 @@ TEST_F(Reads, MoreShardsThanAFrameHoldsGoIntoTheNextRound)
     }
     pong(ping);
     std::vector<Frame> pings = take();
-    ASSERT_EQ(pings.size(), 2u);
+    ASSERT_EQ(pings.size(), 1u);
     EXPECT_EQ(pings[0].head().n, READS_FRAME_ROWS_MAX);
     pong(pings[0]);
     pings = take();
-    ASSERT_EQ(pings.size(), 2u);
+    ASSERT_EQ(pings.size(), 1u);
     EXPECT_EQ(pings[0].head().n, 1u);
     pong(pings[0]);
     for (const auto &r : all) {
