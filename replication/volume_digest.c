@@ -152,8 +152,8 @@ bool volume_digest_hold(struct volume *v, struct group *g, struct proposal *p, c
 {
     const struct slice result = buf_slice(&slot->result);
     const size_t needed = g->view.n_voters / 2;
-    if (!p->grows || p->staged_index != 0 || slot->status != OK || !volume_health_is_enabled(&v->health) ||
-        g->view.n_voters == 1 || planted(PLANT_ANSWER_UNCONFIRMED)) {
+    if (!p->grows || p->is_provisional || p->staged_index != 0 || slot->status != OK ||
+        !volume_health_is_enabled(&v->health) || g->view.n_voters == 1 || planted(PLANT_ANSWER_UNCONFIRMED)) {
         return false;
     }
     struct group_held *h = needed > 0 ? mem_alloc(sizeof(*h) + result.n) : NULL;

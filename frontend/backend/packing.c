@@ -5,6 +5,7 @@
 #include "frontend/backend/backend_internal.h"
 #include "frontend/net/fiber.h"
 #include "proto/cluster/level.h"
+#include "proto/pack/blob.h"
 
 #define WAIT_STEP_MS 20
 #define WAIT_STEPS_MAX 150
@@ -49,4 +50,13 @@ enum err packing_encoder(struct pack_encoder **out)
     }
     *out = e;
     return OK;
+}
+
+enum err packing_undo(struct slice blob, struct buf *out)
+{
+    struct pack_decoder *decoder;
+    TRY(pack_decoder_new(&decoder));
+    const enum err e = pack_blob_decode(decoder, blob, out);
+    pack_decoder_free(decoder);
+    return e;
 }

@@ -1,6 +1,7 @@
 #include "frontend/backend/upload.h"
 
 #include "frontend/backend/backend_internal.h"
+#include "frontend/backend/chunk_window.h"
 #include "frontend/backend/packing.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -24,6 +25,7 @@ enum form { FORM_OPEN, FORM_PLAIN, FORM_PACKED };
 struct commit_shard {
     struct upload_commit_shard at;
     uint64_t staged_index; /* 0: nothing is staged, or a request has used it */
+    struct chunk_window window;
     enum err failed;
 };
 
@@ -67,6 +69,7 @@ enum err upload_begin(struct backend *b, const struct upload_commit_shard *commi
     buf_init(&u->threading, PACK_THREADING_BYTES_MAX);
     for (; u->n_commit_shards < n_commit_shards; u->n_commit_shards++) {
         u->commit_shards[u->n_commit_shards].at = commit_shards[u->n_commit_shards];
+        chunk_window_init(&u->commit_shards[u->n_commit_shards].window, b);
     }
     *out = u;
     return OK;
@@ -108,20 +111,13 @@ static enum err piece_make(struct upload *u, size_t octets)
     return piece_replace(u, &blob);
 }
 
-static void decoder_drop(struct pack_decoder **d)
-{
-    pack_decoder_free(*d);
-}
-
 /* A leader has refused the packed form: it has not heard of the new level yet, or its cluster was restored from a
  * backup of a lower one. The rest of this mail goes plain. */
 static enum err form_plain(struct upload *u)
 {
     if (u->piece_bytes > 0) {
-        SCOPED(decoder_drop) struct pack_decoder *decoder = NULL;
         SCOPED_BUF(octets, u->pending.limit_bytes);
-        TRY(pack_decoder_new(&decoder));
-        TRY(pack_blob_decode(decoder, piece_of(u), &octets));
+        TRY(packing_undo(piece_of(u), &octets));
         TRY(piece_replace(u, &octets));
     }
     u->form = FORM_PLAIN;
@@ -181,35 +177,28 @@ static enum err stage_begin(const struct upload *u, struct commit_shard *h)
     return OK;
 }
 
-static enum err chunk_call(const struct upload *u, const struct commit_shard *h)
+static enum err chunk_error_of(enum err e)
 {
+    if (e == ERR_NOTFOUND || e == ERR_STALE) {
+        return ERR_UNAVAILABLE; /* a reservation that has ended (it is an hour old) is no missing mailbox */
+    }
+    return limit_is_full(e);
+}
+
+/* The first chunk begins the staging. */
+static enum err stage_chunk(const struct upload *u, struct commit_shard *h)
+{
+    if (h->staged_index == 0) {
+        TRY(stage_begin(u, h));
+    }
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
     struct backend_request req = commit_shard_request(h, METHOD_STAGE_CHUNK, &op.base);
-    SCOPED_ARENA(arena, ARENA_BYTES);
-    SCOPED_REPLY(reply);
     op.account = h->at.account.v;
     op.staged_index = h->staged_index;
     op.offset = (uint32_t)u->sent;
     op.raw_bytes = u->form == FORM_PACKED ? u->piece_octets : 0;
     req.attach = piece_of(u);
-    return backend_call(u->backend, &req, &arena, &reply);
-}
-
-/* The first chunk begins the staging. */
-static enum err stage_chunk(struct upload *u, struct commit_shard *h)
-{
-    if (h->staged_index == 0) {
-        TRY(stage_begin(u, h));
-    }
-    enum err e = chunk_call(u, h);
-    if (form_refused(u, e)) {
-        TRY(form_plain(u));
-        e = chunk_call(u, h);
-    }
-    if (e == ERR_NOTFOUND || e == ERR_STALE) {
-        return ERR_UNAVAILABLE; /* a reservation that has ended (it is an hour old) is no missing mailbox */
-    }
-    TRY(limit_is_full(e));
+    TRY(chunk_error_of(chunk_window_send(&h->window, &req)));
     piece_count(u, 0);
     return OK;
 }
@@ -228,6 +217,7 @@ static enum err abort_call(struct backend *b, const struct commit_shard *h)
 
 static void stage_abort(const struct upload *u, struct commit_shard *h)
 {
+    chunk_window_wait(&h->window);
     if (h->staged_index != 0) {
         (void)!abort_call(u->backend, h); /* if it fails, storage purges the reservation when it expires */
         h->staged_index = 0;
@@ -270,6 +260,11 @@ static enum err commit_shards_fail(struct upload *u, enum err e)
 
 static enum err chunk_send(struct upload *u)
 {
+    for (uint32_t i = 0; i < u->n_commit_shards; i++) {
+        if (u->commit_shards[i].window.refuses_packed) {
+            u->form = FORM_PLAIN;
+        }
+    }
     TRY(piece_make(u, size_min(u->pending.len, STAGE_CHUNK_BYTES)));
     for (uint32_t i = 0; i < u->n_commit_shards; i++) {
         if (u->commit_shards[i].failed == OK) {
@@ -309,6 +304,11 @@ static enum err mail_end(struct upload *u)
     struct pack_encoder *encoder;
     while (u->sent > 0 && u->pending.len > 0) {
         TRY(chunk_send(u));
+    }
+    for (uint32_t i = 0; i < u->n_commit_shards; i++) {
+        struct commit_shard *h = &u->commit_shards[i];
+        chunk_window_wait(&h->window);
+        commit_shard_fail(u, h, chunk_error_of(h->window.failed));
     }
     if (u->pending.len > 0) {
         TRY(piece_make(u, u->pending.len));

@@ -1,6 +1,7 @@
 /* One mail on its way to storage, for DELIVER, SEND or APPEND requests at one or more shards (its commit shards). A
  * mail of up to BODY_INLINE_MAX octets is attached to each request. A larger one is staged at each commit shard chunk
- * by chunk as it arrives, so that a frontend holds at most one chunk of it, however many commit shards it has.
+ * by chunk as it arrives, so that a frontend holds only one chunk of it, and those that storage has not answered
+ * (chunk_window.h).
  *
  * With FEATURE_PACKED the body and the record are compressed (proto/pack), once for all commit shards. A shard whose
  * leader is still below that level gets them plain. All sizes here are octets of the mail.

@@ -52,8 +52,9 @@ struct proposal {
     uint64_t index;    /* the volume's own: of its entry, */
     uint8_t piece[20]; /* and that entry's data when it is a chunk */
     uint32_t shard;
-    bool grows;        /* refused with ERR_FULL above the watermark */
-    struct slice data; /* must stay valid until done */
+    bool grows;          /* refused with ERR_FULL above the watermark */
+    bool is_provisional; /* its answer acknowledges no mail, so it does not wait for the digests of a majority */
+    struct slice data;   /* must stay valid until done */
     struct slice body;
     /* != 0: one chunk of a staged body: `body` is stored at staged_offset of body (staged_index, ordinal 0), by an
      * entry of its own (deploy/docs/adr/0004); data is empty. Chunks of one body come in order. ERR_INVAL: a gap, an

@@ -1,4 +1,4 @@
-/* One message that a client sends, on its way to storage: at most one chunk of it is in memory.
+/* One message that a client sends, on its way to storage: only a few chunks of it are in memory.
  *
  * Lines are stored with CRLF, also those that a client ends in LF: otherwise the protocols would report different
  * sizes. Binary parts are encoded before that (proto/message/binary.h), so that their octets survive. */

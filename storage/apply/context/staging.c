@@ -3,6 +3,8 @@
 #include "replication/volume.h"
 #include "storage/apply/context/op.h"
 
+/* The chunks before a chunk may be proposed and not yet applied. If they are not, apply refuses it. */
+#define AHEAD_BYTES_MAX (2u << 20)
 #define ROW_SHORT_BYTES offsetof(struct stage_row, guest)
 
 static void stage_key(struct key *k, const struct store *s, uint64_t index)
@@ -114,14 +116,14 @@ enum err stage_check_chunk(struct op_context *ox, uint64_t account, uint64_t ind
     if ((rights & RIGHT_INSERT) == 0) {
         return (rights & RIGHTS_VISIBLE) != 0 ? ERR_PERM : ERR_NOTFOUND;
     }
-    if (chunk_bytes == 0 || chunk_bytes > REPL_ENTRY_BYTES_MAX || offset > row.staged) {
+    if (chunk_bytes == 0 || chunk_bytes > REPL_ENTRY_BYTES_MAX || offset > (uint64_t)row.staged + AHEAD_BYTES_MAX) {
         return ERR_INVAL;
     }
     if (offset < row.staged) {
         return OK; /* sent again, because its reply was lost; whether the bytes agree is checked when it is applied */
     }
     TRY(stage_payers(ox, row.account, payer));
-    return has_room(&row, payer, chunk_bytes);
+    return has_room(&row, payer, offset - (uint32_t)row.staged + chunk_bytes);
 }
 
 enum err stage_charge(struct op_context *ox, uint64_t index, uint32_t bytes)

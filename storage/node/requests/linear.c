@@ -6,6 +6,7 @@
 #include "replication/reads/reads_frame.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/peers.h"
+#include "storage/node/requests/propose.h"
 #include "storage/node/requests/readers.h"
 
 #define WAITING_MAX 8192
@@ -13,6 +14,7 @@
 METRIC_GAUGE(metric_waiting, "pillarbox_storage_reads_asking", "Reads waiting for a majority to confirm the leader");
 
 struct linear {
+    struct propose_unconfirmed unconfirmed; /* first */
     const struct node_common *node;
     const struct cluster *cluster;
     struct readers *readers;
@@ -37,10 +39,16 @@ static void frame_send(void *ctx, struct node_id to, struct slice frame)
     peers_send_read_frame(l->cluster->peers, to, frame);
 }
 
+static void refusal_confirm(struct propose_unconfirmed *u, struct rpc_request *r)
+{
+    linear_submit((struct linear *)(void *)u, r);
+}
+
 enum err linear_new(const struct cluster *c, struct readers *readers, struct linear **out)
 {
     struct linear *l = mem_zalloc(sizeof(*l));
     TRY_ALLOC(l);
+    l->unconfirmed.confirm = refusal_confirm;
     l->node = c->node;
     l->cluster = c;
     l->readers = readers;
@@ -128,6 +136,12 @@ void linear_submit(struct linear *l, struct rpc_request *r)
     } else {
         query_majority(l, r);
     }
+}
+
+void linear_submit_unconfirmed(struct linear *l, struct rpc_request *r)
+{
+    r->user = &l->unconfirmed;
+    readers_submit(l->readers, r);
 }
 
 void linear_frame(struct linear *l, struct node_id from, struct slice frame)

@@ -14,6 +14,8 @@ void linear_stop(struct linear *l);
 void linear_free(struct linear *l);
 /* Answers by itself, with the leader as hint, what this node cannot serve. */
 void linear_submit(struct linear *l, struct rpc_request *r);
+/* For a write that apply checks again (propose.h): a majority is asked only before a refusal. */
+void linear_submit_unconfirmed(struct linear *l, struct rpc_request *r);
 /* A ping or its answer came from another node. */
 void linear_frame(struct linear *l, struct node_id from, struct slice frame);
 /* On the volume's thread, after each turn: milliseconds until it wants to be called again. */

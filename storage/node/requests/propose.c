@@ -238,6 +238,7 @@ static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_
         w->began_us = clock_perf_us();
         w->write.proposal.shard = shard;
         w->write.proposal.grows = storage_op_grows(method);
+        w->write.proposal.is_provisional = method == METHOD_STAGE_BEGIN;
         w->write.proposal.done = write_done;
     }
     return w;
@@ -318,10 +319,19 @@ void propose_request(struct proposer *p, struct rpc_request *r)
 
 /* --- staged bodies --- */
 
+static bool fills_staged_body(const struct rpc_request *r)
+{
+    return r->head.method == METHOD_STAGE_BEGIN || r->head.method == METHOD_STAGE_CHUNK;
+}
+
 bool propose_needs_check(const struct proposer *p, const struct rpc_request *r)
 {
-    return r->head.method == METHOD_STAGE_BEGIN || r->head.method == METHOD_STAGE_CHUNK ||
-           callers_needs_check(p->callers, r);
+    return fills_staged_body(r) || callers_needs_check(p->callers, r);
+}
+
+bool propose_is_checked_again(const struct proposer *p, const struct rpc_request *r)
+{
+    return fills_staged_body(r) && !callers_needs_check(p->callers, r);
 }
 
 static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struct node_write **out)
@@ -380,7 +390,11 @@ void propose_checked(struct proposer *p, struct rpc_request *r, struct kv_txn *t
     SCOPED_BUF(result, RPC_FRAME_BYTES_MAX);
     enum err e = request_check(p, r, t, &done, &result);
     struct slice s = buf_slice(&result);
-    if (e == ERR_MOVED) {
+    struct propose_unconfirmed *unconfirmed = r->user;
+    r->user = NULL;
+    if (unconfirmed != NULL && (e != OK || done)) {
+        unconfirmed->confirm(unconfirmed, r);
+    } else if (e == ERR_MOVED) {
         rpc_request_reply(r, e, propose_moved_to(p->node, r, t), slice_str(""), slice_str(""));
     } else if (e != OK) {
         refuse(r, damage_status(p->node, r->head.shard, e));

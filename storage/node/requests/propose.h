@@ -33,6 +33,13 @@ void proposer_free(struct proposer *p);
 void propose_request(struct proposer *p, struct rpc_request *r);
 /* Requests that fill staged bodies, and credentials from frontends, want a look at the state first. */
 bool propose_needs_check(const struct proposer *p, const struct rpc_request *r);
+/* Whether apply takes that look again. A request that passes it then needs no proof that this node still leads. */
+bool propose_is_checked_again(const struct proposer *p, const struct rpc_request *r);
+/* The `user` of such a request while there is no proof. It gets the request in place of any answer from the snapshot,
+ * which may be out of date. */
+struct propose_unconfirmed {
+    void (*confirm)(struct propose_unconfirmed *u, struct rpc_request *r);
+};
 /* As propose_request, after that look. On a reader thread. */
 void propose_checked(struct proposer *p, struct rpc_request *r, struct kv_txn *t);
 /* Where the account of a request refused with ERR_MOVED lives, for the reply's head; 0: not known. */

@@ -20,12 +20,12 @@
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/maps.h"
 #include "storage/node/indexer/indexer.h"
+#include "storage/node/requests/account_queue.h"
 #include "storage/node/requests/backup_pulls.h"
 #include "storage/node/requests/damage.h"
 #include "storage/node/requests/facts.h"
 #include "storage/node/requests/log_pins.h"
 #include "storage/node/requests/node_calls.h"
-#include "storage/node/requests/searches.h"
 #include "storage/search/search_cache.h"
 
 #define QUEUE_MAX 8192
@@ -66,9 +66,10 @@ struct readers {
     struct search_cache *search_cache;
     struct pool *threads;
     /* Under its lock. */
-    struct queue_node *head; /* oldest first; searches wait apart */
+    struct queue_node *head; /* oldest first; searches and chunks wait apart */
     struct queue_node *tail;
-    struct searches searches;
+    struct account_queue chunks; /* of staged bodies: they must be proposed in their order */
+    struct account_queue searches;
     uint32_t n_searching;
     uint32_t searching_max; /* some readers are always left to others */
     bool searched;          /* the last request taken was a search: a read is next, if any waits */
@@ -273,12 +274,16 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
     kv_abort(t);
 }
 
-/* Searches and other requests alternate, so that neither waits for ever. */
+/* Searches and other requests alternate, so that neither waits for ever. Chunks go first: their check is far quicker
+ * than the write that their sender then waits for. */
 static struct rpc_request *queue_next(struct readers *p)
 {
-    struct rpc_request *r = NULL;
+    struct rpc_request *r = account_queue_take(&p->chunks);
+    if (r != NULL) {
+        return r;
+    }
     if (p->n_searching < p->searching_max && (p->head == NULL || !p->searched)) {
-        r = searches_take(&p->searches);
+        r = account_queue_take(&p->searches);
     }
     p->searched = r != NULL;
     if (r != NULL) {
@@ -298,12 +303,21 @@ static void *reader_take(void *owner)
     return r;
 }
 
+/* NULL: it waits in the common queue. */
+static struct account_queue *account_queue_for(struct readers *p, const struct rpc_request *r)
+{
+    if (r->head.method == METHOD_STAGE_CHUNK) {
+        return &p->chunks;
+    }
+    return is_search(r) ? &p->searches : NULL;
+}
+
 /* This reader looks for work by itself. What it may not take now, an idle one may. */
-static void search_done(struct readers *p, struct account_id a)
+static void account_turn_end(struct readers *p, struct account_queue *queue, struct account_id a)
 {
     pool_lock(p->threads);
-    searches_done(&p->searches, a);
-    p->n_searching--;
+    account_queue_done(queue, a);
+    p->n_searching -= queue == &p->searches;
     if (p->n_queued > 1) {
         pool_wake(p->threads);
     }
@@ -315,16 +329,16 @@ static void reader_run(void *owner, void *memory, void *work)
     struct readers *p = owner;
     struct reader_thread *rd = memory;
     struct rpc_request *r = work;
-    struct account_id searcher = r->head.account; /* the request goes with its answer */
-    bool search = is_search(r);
+    const struct account_id account = r->head.account; /* the request goes with its answer */
+    struct account_queue *queue = account_queue_for(p, r);
     metric_add(&metric_queue, -1);
     reader_handle(rd, r);
     rd->archive.missed.bytes = 0;
     arena_reset(&rd->arena);
     buf_reset(&rd->meta);
     buf_reset(&rd->attach);
-    if (search) {
-        search_done(p, searcher);
+    if (queue != NULL) {
+        account_turn_end(p, queue, account);
     }
 }
 
@@ -386,7 +400,8 @@ enum err readers_open(const struct facts *own, struct proposer *proposer, uint32
     p->facts.log_pins = &p->log_pins;
     p->info = facts_info(&p->facts);
     p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * (uint32_t)get_nprocs());
-    searches_init(&p->searches);
+    account_queue_init(&p->chunks);
+    account_queue_init(&p->searches);
     enum err e = readers_start(p, threads);
     if (e != OK) {
         readers_close(p);
@@ -402,7 +417,8 @@ void readers_close(struct readers *p)
         return;
     }
     pool_close(p->threads);
-    searches_fini(&p->searches);
+    account_queue_fini(&p->chunks);
+    account_queue_fini(&p->searches);
     log_pins_fini(&p->log_pins);
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
@@ -430,8 +446,9 @@ static enum err readers_add(struct readers *p, struct rpc_request *r)
     if (p->n_queued >= QUEUE_MAX) {
         return ERR_OVERLOAD;
     }
-    if (is_search(r)) {
-        TRY(searches_add(&p->searches, r));
+    struct account_queue *queue = account_queue_for(p, r);
+    if (queue != NULL) {
+        TRY(account_queue_add(queue, r));
     } else {
         reads_push(p, r);
     }

@@ -64,6 +64,8 @@ void requests_take(void *requests, struct rpc_request *r)
         all->balancer.take(all->balancer.ctx, r);
     } else if (!info->write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
         readers_submit(all->readers, r);
+    } else if (propose_is_checked_again(all->proposer, r)) {
+        linear_submit_unconfirmed(all->linear, r);
     } else if (!info->write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
         linear_submit(all->linear, r);
     } else {

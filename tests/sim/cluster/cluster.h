@@ -140,6 +140,7 @@ class Node;
 struct Proposal {
     uint32_t shard = 0;
     bool grows = false;
+    bool is_provisional = false;
     std::string data;
     std::string body;
     uint64_t staged_index = 0;

@@ -233,6 +233,7 @@ void Node::submit(const Proposal &p)
     f->asked = p;
     f->p.shard = p.shard;
     f->p.grows = p.grows;
+    f->p.is_provisional = p.is_provisional;
     f->p.data = slice_make(f->asked.data.data(), f->asked.data.size());
     f->p.body = slice_make(f->asked.body.data(), f->asked.body.size());
     f->p.staged_index = p.staged_index;

@@ -265,20 +265,24 @@ void Post::upload_more(Device *d, const std::shared_ptr<Upload> &u)
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
     op.account = d->account->id;
     op.staged_index = u->index;
-    op.offset = static_cast<uint32_t>(u->sent);
+    const bool overtakes = u->sent + 1 < body.size() && chance(15);
+    op.offset = static_cast<uint32_t>(overtakes ? body.size() - 1 : u->sent);
     bool may_pack = level() >= LEVEL_PACKED;
-    const std::string octets = body.substr(u->sent, may_pack ? 1 + below(3 * ROW) : ROW * (1 + below(2)));
+    const std::string octets = body.substr(op.offset, may_pack ? 1 + below(3 * ROW) : ROW * (1 + below(2)));
     size_t n = octets.size();
     op.raw_bytes = may_pack && chance(70) ? static_cast<uint32_t>(n) : 0;
     CallRef c = call(d, METHOD_STAGE_CHUNK, &op.base);
     c->stays = true;
     c->shard = u->shard;
     c->staged_index = u->index;
-    c->staged_offset = u->sent;
+    c->staged_offset = op.offset;
     c->staged_raw_bytes = op.raw_bytes;
     c->body = op.raw_bytes != 0 ? packed_mail::blob(octets) : octets;
     ASK(d, c, {
-        if (r.status == OK) {
+        if (overtakes) {
+            EXPECT_NE(r.status, OK) << "a chunk was stored behind a gap";
+            upload_more(d, u);
+        } else if (r.status == OK) {
             u->sent += n;
             upload_more(d, u);
         }

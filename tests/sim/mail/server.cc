@@ -74,7 +74,9 @@ void Post::serve_write(cluster::Node *n, const CallRef &c, const Reply &reply)
             propose(n, c, reply);
         }
     };
-    if (post.confirm_checks) {
+    if (precheck(n, c, [](const Answer &) {})) {
+        propose(n, c, reply);
+    } else if (post.confirm_checks) {
         confirmed(n, c, reply, check); /* a refusal must be confirmed like a read */
     } else {
         check();
@@ -130,6 +132,7 @@ void Post::propose(cluster::Node *n, const CallRef &c, const Reply &reply)
     }
     p.shard = c->shard;
     p.grows = storage_op_grows(c->method);
+    p.is_provisional = c->method == METHOD_STAGE_BEGIN;
     p.body = c->body;
     p.staged_index = c->staged_index;
     p.staged_offset = c->staged_offset;

@@ -142,6 +142,20 @@ TEST_F(UploadBelowTheLevel, MailOfEverySizeGoesPlain)
     sizes_arrive(false);
 }
 
+TEST_F(Upload, AMailWithMoreChunksThanALoopMayHaveOnTheirWayArrivesEverywhere)
+{
+    std::vector<Account> to;
+    for (const char *name : {"a", "b", "c", "d", "e", "f"}) {
+        to.push_back(make_account(name, 1));
+    }
+    Mail m = Mails::of(1500000, to);
+    send(m);
+    ASSERT_EQ(Outcomes(to.size(), OK), m.outcomes);
+    for (const Account &a : to) {
+        EXPECT_TRUE(m.octets == body(a, 1));
+    }
+}
+
 TEST_F(Upload, AMailThatOutgrowsItsSizeFails)
 {
     Account a = make_account("a", 1);
@@ -195,6 +209,7 @@ class UploadAndLevels : public ClusterTest
         std::function<enum err(unsigned method, bool packed)> evaluate = [](unsigned, bool) { return OK; };
         std::string octets;
         std::string forms; /* of the pieces that it took: z packed, p plain */
+        unsigned gaps = 0; /* chunks that it refused since they had overtaken another */
     };
     std::map<uint64_t, Shard> shards;
     const Account one = {101, 1, "one"}, two = {102, 2, "two"};
@@ -217,9 +232,14 @@ class UploadAndLevels : public ClusterTest
         bool packed = false;
         if (r->head.method == METHOD_STAGE_CHUNK) {
             Pb__OpStageChunk *op = pb__op_stage_chunk__unpack(nullptr, r->meta.n, r->meta.p);
-            EXPECT_EQ(s.octets.size(), op->offset);
+            const size_t offset = op->offset;
             packed = op->raw_bytes > 0;
             pb__op_stage_chunk__free_unpacked(op, nullptr);
+            EXPECT_GE(offset, s.octets.size());
+            if (offset > s.octets.size()) {
+                s.gaps++;
+                return ERR_INVAL;
+            }
         } else if (r->head.method == METHOD_DELIVER) {
             Pb__OpDeliver *op = pb__op_deliver__unpack(nullptr, r->meta.n, r->meta.p);
             struct msg_record record;
@@ -300,6 +320,36 @@ TEST_F(UploadAndLevels, AStagedMailGoesOnPlainWhereverItIsRefused)
     }
 }
 
+TEST_F(UploadAndLevels, ChunksThatOvertookARetryAreSentAgainAndLaterOnesOnlyOnce)
+{
+    shards[1].evaluate = [&](unsigned method, bool) {
+        return method == METHOD_STAGE_CHUNK && shards[1].gaps == 0 ? ERR_OVERLOAD : OK;
+    };
+    begin(LEVEL_PACKED, LEVEL_PACKED);
+    Mail m = Mails::of(3000000, {one, two});
+    send(m);
+    EXPECT_EQ(Outcomes(2, OK), m.outcomes);
+    EXPECT_TRUE(shards[1].octets == m.octets && shards[2].octets == m.octets);
+    EXPECT_GT(shards[1].gaps, 0u);
+    EXPECT_LE(shards[1].gaps, 9u);
+    EXPECT_EQ(shards[2].gaps, 0u);
+}
+
+TEST_F(UploadAndLevels, AMailWithARefusedChunkIsNotCommitted)
+{
+    begin(LEVEL_PACKED, LEVEL_PACKED);
+    for (size_t refused = 0; refused < 3; refused++) {
+        shards[1].evaluate = [&](unsigned method, bool) {
+            return method == METHOD_STAGE_CHUNK && shards[1].forms.size() == refused ? ERR_FULL : OK;
+        };
+        Mail m = Mails::of(300000, {one, two});
+        send(m);
+        EXPECT_EQ((Outcomes{ERR_FULL, OK}), m.outcomes) << refused;
+        EXPECT_EQ(nodes[1]->ids(METHOD_STAGE_ABORT).size(), refused + 1);
+    }
+    EXPECT_TRUE(nodes[1]->ids(METHOD_DELIVER).empty());
+}
+
 TEST_F(UploadAndLevels, AMailUnderWayKeepsItsFormWhenTheLevelRises)
 {
     begin(LEVEL_PACKED, LEVEL_PACKED - 1);
@@ -352,7 +402,7 @@ TEST_F(UploadAndLevels, AHomeFailsAloneAndWhatNobodyUsesIsGivenBack)
     send(m);
     EXPECT_EQ((Outcomes{ERR_FULL, OK}), m.outcomes);
     EXPECT_TRUE(shards[2].octets == m.octets);
-    EXPECT_EQ(2, nodes[1]->calls(METHOD_STAGE_CHUNK));
+    EXPECT_LE(nodes[1]->calls(METHOD_STAGE_CHUNK), 3) << "the third may have been on its way, and none is repeated";
     EXPECT_EQ(1, nodes[1]->calls(METHOD_STAGE_ABORT));
     EXPECT_EQ(0, nodes[2]->calls(METHOD_STAGE_ABORT));
     m.commits = false;

@@ -220,13 +220,14 @@ TEST_F(Staging, chunks_come_in_order)
     uint64_t at = UNPACK(Pb__OpStageBeginResult, pb__op_stage_begin_result, r)->staged_index;
     EXPECT_EQ(OK, check_chunk(at, 0, 4 * kUnit));
     EXPECT_EQ(ERR_INVAL, check_chunk(at, 0, 0));
-    EXPECT_EQ(ERR_INVAL, check_chunk(at, 4 * kUnit, kUnit)); /* the one before is missing */
+    EXPECT_EQ(OK, check_chunk(at, 4 * kUnit, kUnit)); /* the one before may be on its way */
+    EXPECT_EQ(ERR_LIMIT, check_chunk(at, 10 * kUnit, kUnit));
     s.put_staged(at, std::string(4 * kUnit, 'a'));
     EXPECT_EQ(OK, check_chunk(at, 4 * kUnit, kUnit));
     EXPECT_EQ(OK, check_chunk(at, 0, 4 * kUnit)); /* sent again */
     EXPECT_EQ(OK, check_chunk(at, 4 * kUnit, 6 * kUnit + 5));
     EXPECT_EQ(ERR_LIMIT, check_chunk(at, 4 * kUnit, 6 * kUnit + 6));
-    EXPECT_EQ(ERR_INVAL, check_chunk(at, 4 * kUnit + 1, kUnit));
+    EXPECT_EQ(ERR_INVAL, check_chunk(at, 4 * kUnit + (2 << 20) + 1, kUnit));
     EXPECT_EQ(ERR_NOTFOUND, check_chunk(at, 0, kUnit, 12));
     EXPECT_EQ(ERR_NOTFOUND, check_chunk(at + 50, 0, kUnit));
 }

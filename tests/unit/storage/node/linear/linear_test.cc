@@ -163,6 +163,20 @@ TEST_F(Linear, AReadOfAGroupThatIsAloneGoesToTheReadersWithoutMemory)
     EXPECT_TRUE(fake.frames.empty());
 }
 
+TEST_F(Linear, AWriteThatApplyChecksAgainNeedsAMajorityOnlyToBeRefused)
+{
+    linear_submit_unconfirmed(linear, &request);
+    EXPECT_EQ(fake.read.size(), 1u);
+    EXPECT_TRUE(fake.frames.empty());
+    fake.read.clear();
+    auto *unconfirmed = static_cast<propose_unconfirmed *>(request.user);
+    unconfirmed->confirm(unconfirmed, &request);
+    ASSERT_EQ(fake.frames.size(), 2u);
+    fake.leader = 3;
+    pong(6);
+    EXPECT_TRUE(replied(ERR_NOT_LEADER, 3));
+}
+
 TEST_F(Linear, WhoDoesNotLeadSaysWhoDoes)
 {
     fake.at.term = 0;

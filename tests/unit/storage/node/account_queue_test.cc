@@ -1,5 +1,5 @@
 extern "C" {
-#include "storage/node/requests/searches.h"
+#include "storage/node/requests/account_queue.h"
 }
 
 #include <gtest/gtest.h>
@@ -8,35 +8,35 @@ namespace
 {
 
 struct Requests {
-    struct searches s;
+    struct account_queue s;
     struct rpc_request r[8] = {};
 
     Requests()
     {
-        searches_init(&s);
+        account_queue_init(&s);
     }
     ~Requests()
     {
-        searches_fini(&s);
+        account_queue_fini(&s);
     }
     void add(int n, uint64_t account)
     {
         r[n].head.account.v = account;
-        EXPECT_EQ(OK, searches_add(&s, &r[n]));
+        EXPECT_EQ(OK, account_queue_add(&s, &r[n]));
     }
     /* Its number, -1: none may begin. */
     int take()
     {
-        struct rpc_request *q = searches_take(&s);
+        struct rpc_request *q = account_queue_take(&s);
         return q == nullptr ? -1 : (int)(q - r);
     }
     void done(uint64_t account)
     {
-        searches_done(&s, {account});
+        account_queue_done(&s, {account});
     }
 };
 
-TEST(Searches, AnAccountHasOneAtATimeInTheirOrder)
+TEST(AccountQueue, AnAccountHasOneAtATimeInTheirOrder)
 {
     Requests q;
     q.add(0, 7);
@@ -52,7 +52,7 @@ TEST(Searches, AnAccountHasOneAtATimeInTheirOrder)
     q.done(7);
 }
 
-TEST(Searches, AccountsTakeTurnsHoweverManyOneHas)
+TEST(AccountQueue, AccountsTakeTurnsHoweverManyOneHas)
 {
     Requests q;
     for (int i = 0; i < 4; i++) {
