@@ -25,6 +25,11 @@ const struct nodes *backend_nodes(const struct backend *b)
     return b->nodes;
 }
 
+bool backend_is_in_process(const struct backend *b)
+{
+    return b->is_in_process;
+}
+
 uint64_t backend_wall_ms(const struct backend *b)
 {
     return clock_wall_ms(clock_system()) - (uint64_t)backend_clock_ahead_ms(b);

@@ -54,6 +54,8 @@ MUST_CHECK enum err backend_require(struct backend *b, enum feature feature, voi
 
 /* The cluster's time, on which all its processes agree within a second. Requests carry it. */
 uint64_t backend_wall_ms(const struct backend *b);
+/* Storage runs in this process. Calls are cheap then, and their replies are never large. */
+bool backend_is_in_process(const struct backend *b);
 /* How far this machine's clock is ahead of it; 0 within a second. */
 int64_t backend_clock_ahead_ms(const struct backend *b);
 

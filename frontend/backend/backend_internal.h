@@ -15,6 +15,7 @@ struct watch_registry;
 
 struct backend {
     struct backend_config cfg;
+    bool is_in_process;
     struct nodes *nodes; /* NULL: calls go through the gateway, and there are no watches and sessions */
     struct {
         struct gateway_link link;

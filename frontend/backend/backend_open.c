@@ -3,6 +3,7 @@
 #include "frontend/backend/gateways.h"
 #include "frontend/backend/reply_cache.h"
 #include "proto/base/mem.h"
+#include "proto/rpc/transport/socket.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
 #define PROGRAMS_BYTES_MAX (64 * 1024 * 1024)
@@ -46,6 +47,7 @@ enum err backend_open(const struct backend_config *cfg, struct backend **out, st
     struct backend *b = mem_zalloc(sizeof(*b));
     TRY_ALLOC(b);
     b->cfg = *cfg;
+    b->is_in_process = rpc_url_is_inproc(cfg->rpc_urls);
     if (cfg->timeout_ms == 0) {
         b->cfg.timeout_ms = TIMEOUT_DEFAULT_MS;
     }

@@ -80,6 +80,9 @@ void conn_set_user(struct conn *c, uint64_t user, uint64_t tenant);
 /* Before a command moves mail: blocks until the budget and the shares have room for it. ERR_OVERLOAD: an upload has
  * waited for seconds, others need the fiber, or the connection is gone. */
 MUST_CHECK enum err conn_reserve(struct conn *c, enum conn_transfer transfer);
+/* After conn_reserve, before each call that may bring 1 MiB of mail. It does not block, and says no unless most of the
+ * budget and of the shares is free. */
+bool conn_reserve_large(struct conn *c);
 /* After the command, if it has reserved. The fiber's end does that too. */
 void conn_release(struct conn *c);
 

@@ -16,6 +16,7 @@
 #define SMALL_BYTES ((size_t)16 << 10)      /* less output is not counted: the limit of connections bounds that */
 #define SHORT_HIGH_BYTES ((size_t)32 << 10) /* the high-water mark while half of the budget or share is used */
 #define SENDING_BYTES ((size_t)256 << 10)   /* a command's chunk of mail, beside the connection's buffers */
+#define LARGE_BYTES ((size_t)1 << 20)       /* more, after conn_reserve_large */
 #define CHECK_MS 10
 #define GRACE_MS 1000      /* no client is evicted for a shorter silence, */
 #define OVERDUE_MS 5000    /* unless a download has waited so long, or the budget or share is exceeded by half */
@@ -63,7 +64,7 @@ static size_t waiting_bytes(const struct conn *c)
         bytes = c->out.cap + c->wire.cap + (c->tls != NULL ? tls_session_out(c->tls)->cap : 0);
     }
     if ((c->waiting & CONN_WAIT_OUTPUT) != 0) {
-        bytes += SENDING_BYTES;
+        bytes += SENDING_BYTES + c->reads_large * LARGE_BYTES;
     } else if (is_receiving(c)) {
         bytes += transfer_bytes[CONN_UPLOAD];
     }
@@ -129,19 +130,19 @@ void conn_budget_heard(struct conn *c)
     }
 }
 
-static bool is_half_used(const struct conn *c)
+static bool is_half_used(const struct conn *c, size_t more_bytes)
 {
     for (enum conn_share_kind kind = 0; kind < CONN_SHARE_KINDS; kind++) {
-        if (c->shares[kind] != NULL && c->shares[kind]->bytes > c->shares[kind]->max_bytes / 2) {
+        if (c->shares[kind] != NULL && c->shares[kind]->bytes + more_bytes > c->shares[kind]->max_bytes / 2) {
             return true;
         }
     }
-    return used_bytes(c->env->budget) > c->env->budget->max_bytes / 2;
+    return used_bytes(c->env->budget) + more_bytes > c->env->budget->max_bytes / 2;
 }
 
 size_t conn_budget_high_bytes(const struct conn *c)
 {
-    if (c->env->budget != NULL && is_half_used(c)) {
+    if (c->env->budget != NULL && is_half_used(c, 0)) {
         return size_min(c->env->out_bytes_high, SHORT_HIGH_BYTES);
     }
     return c->env->out_bytes_high;
@@ -314,8 +315,23 @@ void conn_budget_ask(struct conn_reservation *r)
     check_later(c->loop);
 }
 
+bool conn_reserve_large(struct conn *c)
+{
+    if (c->env->budget == NULL) {
+        return true;
+    }
+    if (c->reserved_bytes == 0 || is_half_used(c, 2 * LARGE_BYTES)) {
+        return false;
+    }
+    c->reads_large = true;
+    c->reserved_bytes = transfer_bytes[CONN_DOWNLOAD] + LARGE_BYTES;
+    conn_budget_update(c);
+    return true;
+}
+
 void conn_release(struct conn *c)
 {
+    c->reads_large = false;
     if (c->reserved_bytes > 0) {
         c->reserved_bytes = 0;
         conn_budget_update(c);

@@ -100,10 +100,11 @@ struct conn {
     struct buf out;             /* plain output */
     struct buf wire;            /* what is being sent */
     size_t lingered_bytes;
-    size_t budget_bytes;                         /* that it counts with */
-    size_t reserved_bytes;                       /* of those, for its fiber */
-    uint64_t heard_ms;                           /* since when it has stood still, while it counts */
-    uint64_t owners[CONN_SHARE_KINDS];           /* the ids of its user and tenant; 0: none */
+    size_t budget_bytes;               /* that it counts with */
+    size_t reserved_bytes;             /* of those, for its fiber */
+    bool reads_large;                  /* its command may hold a large reply, also once it has lost its reservation */
+    uint64_t heard_ms;                 /* since when it has stood still, while it counts */
+    uint64_t owners[CONN_SHARE_KINDS]; /* the ids of its user and tenant; 0: none */
     struct conn_share *shares[CONN_SHARE_KINDS]; /* theirs, while it counts */
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */

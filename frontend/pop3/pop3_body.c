@@ -1,5 +1,6 @@
 /* RETR and TOP: a message streams from storage to the client in pieces; the client's socket gives the back-pressure.
  * RETR takes it from what was read ahead, if it is there. */
+#include "frontend/backend/body_step.h"
 #include "frontend/pop3/pop3_session.h"
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"
@@ -105,6 +106,10 @@ static enum err send_next(struct sender *t, uint32_t bytes)
     req.uid = t->uid;
     req.offset = t->offset;
     req.length = bytes;
+    if (!is_top(t) && t->octets > bytes && !backend_is_in_process(s->cfg->backend) && conn_reserve_large(s->conn)) {
+        req.large = true;
+        req.length = body_step(t->offset, u32_max(bytes, (uint32_t)u64_minus(t->octets, t->offset)), LARGE_CONTENT_MAX);
+    }
     req.end = needed_end(t);
     req.until_hole = is_top(t);
     SCOPED_ARENA(arena, CALL_BYTES_MAX);

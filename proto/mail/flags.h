@@ -51,6 +51,8 @@
 /* ReadFetchResult.estimates, which older nodes leave empty. */
 #define FETCH_COL_ESTIMATE (1u << 16)
 #define FETCH_CONTENT_MAX (128u * 1024)
+#define LARGE_CONTENT_MAX (1024u * 1024) /* in a large reply to ReadFetch or ReadBody */
+#define FETCH_SECTIONS_MAX 8
 #define FETCH_COL_TEXT_MASK                                                                                            \
     (FETCH_COL_ENVELOPE | FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE | FETCH_COL_HEADERS | FETCH_COL_RECORD |            \
      FETCH_COL_CONTENT | FETCH_COL_PREVIEW)

@@ -24,6 +24,8 @@ struct rpc_request {
     struct slice meta;           /* valid until the reply */
     struct slice attach;
     uint64_t deadline_ms; /* monotonic: arrival + budget */
+    bool carries_large;   /* its connection could carry a large reply (frame.h) */
+    bool wants_large;     /* the handler's: the request asks for one */
     void *user;           /* the handler's */
     struct rpc_server *server;
     /* The handler may set it. It is called once, on the thread that replies, before the reply is sent. */

@@ -40,7 +40,9 @@ enum err rpc_request_reply_begin(struct rpc_request *req, size_t bytes, uint8_t 
 {
     struct server_request *r = (struct server_request *)req;
     ASSERT(r->reply == NULL);
-    if (bytes > RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES) {
+    const bool is_large = req->carries_large && req->wants_large;
+    if (bytes > RPC_LARGE_REPLY_BYTES_MAX - RPC_HEAD_BYTES ||
+        (!is_large && bytes > RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES)) {
         return ERR_LIMIT;
     }
     if (nng_msg_alloc(&r->reply, RPC_HEAD_BYTES + bytes) != 0) {
@@ -125,6 +127,7 @@ void server_request_run(struct server_request *r)
         return;
     }
     q->deadline_ms = clock_mono_ms(clock_system()) + q->head.budget_ms;
+    q->wants_large = false;
     q->user = NULL;
     q->on_reply = NULL;
     (void)pthread_rwlock_rdlock(&srv->gate);

@@ -235,6 +235,7 @@ static void peer_frame(void *user, uint64_t tag, nng_msg *m)
     q->r.req.server = ss->srv;
     q->r.req.caller = p->port->local ? RPC_CALLER_LOCAL : rpc_stream_peer(p->stream);
     q->r.req.peer = &p->who;
+    q->r.req.carries_large = rpc_stream_protocol(p->stream) != RPC_PROTOCOL_OLD;
     q->r.msg = m;
     q->r.send = request_send;
     q->peer = p;

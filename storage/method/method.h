@@ -48,6 +48,8 @@ struct read_context {
     struct search_cache *searched;   /* storage/search/search_cache.h */
     struct archive_reader *archive;  /* the call's; storage/archive/archive_read.h */
     struct archive_orders *archive_orders; /* storage/archive/archive_orders.h */
+    bool carries_large;                    /* the caller's connection could carry a large reply */
+    bool is_large;                         /* the method's: it can, and the request asks for one */
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */

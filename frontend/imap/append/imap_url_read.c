@@ -13,9 +13,9 @@ struct reading {
     struct imap_url url;
     struct imap_view view; /* only its owner and its mailbox are set */
     struct imap_fetch_run run;
-    struct imap_byte_range range;
+    struct msg_range range;
     struct msg_pick pick;
-    struct imap_byte_range picked_left; /* what the partial takes of the fields that are still to be picked */
+    struct msg_range picked_left; /* what the partial takes of the fields that are still to be picked */
     imap_chunk_fn fn;
     void *user;
     enum err refused; /* by fn */
@@ -66,7 +66,7 @@ static enum err find_range(struct reading *r, struct arena *arena)
     return imap_body_use_parts(&r->run, r->url.uid, &record, find_url_in_record, r);
 }
 
-static enum err read_url_range(struct reading *r, struct imap_byte_range range, imap_chunk_fn fn)
+static enum err read_url_range(struct reading *r, struct msg_range range, imap_chunk_fn fn)
 {
     for (enum imap_read how = IMAP_READ_FIRST; range.length > 0; how = IMAP_READ_NEXT) {
         TRY(imap_body_read_chunk(&r->run, r->url.uid, &range, how, fn, r));
@@ -108,7 +108,7 @@ static enum err read_section(struct reading *r)
     if (sec->kind != IMAP_SECTION_FIELDS && sec->kind != IMAP_SECTION_FIELDS_NOT) {
         return read_url_range(r, imap_section_clip(sec, r->range), give);
     }
-    r->picked_left = imap_section_clip(sec, (struct imap_byte_range){0, UINT32_MAX});
+    r->picked_left = imap_section_clip(sec, (struct msg_range){0, UINT32_MAX});
     msg_pick_init(&r->pick, sec->names, sec->n_names, sec->kind == IMAP_SECTION_FIELDS_NOT);
     TRY(read_url_range(r, r->range, pick_url_fields));
     return msg_pick_finish(&r->pick, give_picked, r);

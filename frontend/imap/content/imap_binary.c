@@ -10,7 +10,6 @@
 #include "proto/base/scope.h"
 
 #define SHORT_BYTES_MAX ((uint32_t)128 * 1024)
-#define READ_BYTES_MIN ((uint32_t)16 * 1024)
 #define MARK_BYTES ((uint32_t)32 * 1024) /* from one mark to the next */
 /* When a mark is due, the decoder may hold a part of an escape or a group. It is fed so many single bytes to end it. */
 #define MARK_TRIES 256
@@ -49,7 +48,7 @@ static void binary_fini(struct binary *b)
 static enum err binary_find(void *ctx, const struct msg_record *record)
 {
     struct binary *b = ctx;
-    struct imap_byte_range range = {0, 0};
+    struct msg_range range = {0, 0};
     enum err e = imap_section_find(b->arg->section, record, &range);
     if (e != ERR_NOTFOUND) {
         TRY(e);
@@ -126,15 +125,11 @@ static void pass_begin(struct binary *b)
     b->mark_due = UINT32_MAX;
 }
 
-/* Reads twice the bytes that are missing, which is enough for usual mail. A small message has come with the row. */
 static enum err pass_read(struct binary *b, enum imap_read how)
 {
     struct msg_section_place place = b->decoder.place;
-    uint64_t enough = READ_BYTES_MIN + 2 * (uint64_t)(b->to - place.decoded);
-    struct imap_byte_range range = {place.at, (uint32_t)u64_min(b->key.end - place.at, enough)};
-    if (b->row->content.n >= b->key.end) {
-        return pass_chunk(b, slice_sub(b->row->content, range.from, range.from + range.length));
-    }
+    uint64_t enough = IMAP_BINARY_READ_BYTES_MIN + 2 * (uint64_t)(b->to - place.decoded);
+    struct msg_range range = {place.at, (uint32_t)u64_min(b->key.end - place.at, enough)};
     return imap_body_read_chunk(b->run, b->row->uid, &range, how, pass_chunk, b);
 }
 
@@ -211,7 +206,7 @@ static enum err send_long(struct binary *b, uint32_t from, uint32_t to)
 
 static enum err binary_send(struct binary *b)
 {
-    struct imap_byte_range asked = imap_section_clip(b->arg->section, (struct imap_byte_range){0, UINT32_MAX});
+    struct msg_range asked = imap_section_clip(b->arg->section, (struct msg_range){0, UINT32_MAX});
     uint32_t to = asked.from + asked.length;
     TRY(binary_open(b));
     if (u32_min(asked.length, b->key.end - b->key.from) <= SHORT_BYTES_MAX) {
@@ -260,7 +255,7 @@ void imap_binary_format(struct imap_fetch_run *run, const struct imap_fetch_arg 
 static enum err binary_size(struct binary *b, uint32_t *out_bytes)
 {
     TRY(binary_open(b));
-    struct imap_byte_range range = {b->key.from, b->key.end - b->key.from};
+    struct msg_range range = {b->key.from, b->key.end - b->key.from};
     if (picks_fields(b->arg->section) && range.length > 0) {
         return imap_body_count_fields(b->run, b->arg->section, b->row->uid, range, out_bytes);
     }

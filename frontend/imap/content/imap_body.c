@@ -1,5 +1,5 @@
-/* The bytes of a section: from the record's cached header fields when they have them, otherwise by ranges from storage,
- * one chunk in memory at a time; the client's socket gives the back-pressure. */
+/* The bytes of a section: from the record's cached header fields or from the row when they have them, otherwise by
+ * ranges from storage, one reply in memory at a time; the client's socket gives the back-pressure. */
 #include "frontend/imap/content/imap_body.h"
 
 #include "frontend/backend/body_step.h"
@@ -53,37 +53,79 @@ static enum err body_call(struct imap_fetch_run *run, const Pb__ReadBody *req, s
     return e;
 }
 
-enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
-                              enum imap_read how, imap_chunk_fn fn, void *user)
+bool imap_body_reserve_large(struct imap_fetch_run *run)
 {
+    return !backend_is_in_process(run->s->cfg->backend) && conn_reserve_large(run->s->conn);
+}
+
+/* Empty unless all of the range has come with the row. */
+static struct slice range_in_row(const struct imap_row *row, uint32_t uid, struct msg_range range)
+{
+    if (row == NULL || row->uid != uid || range.from < row->content_offset ||
+        (size_t)(range.from - row->content_offset) + range.length > row->content.n) {
+        return slice_str("");
+    }
+    return slice_make(row->content.p + (range.from - row->content_offset), range.length);
+}
+
+struct chunk_reader {
+    uint32_t uid;
+    enum imap_read how;
+    bool takes_many; /* chunks in one step */
+    imap_chunk_fn fn;
+    void *user;
+};
+
+static enum err chunks_give(const struct chunk_reader *r, struct slice bytes, struct msg_range *io_range)
+{
+    io_range->from += (uint32_t)bytes.n;
+    io_range->length -= (uint32_t)bytes.n;
+    for (size_t at = 0; at < bytes.n; at += CHUNK_BYTES) {
+        TRY(r->fn(r->user, slice_sub(bytes, at, at + CHUNK_BYTES)));
+    }
+    return OK;
+}
+
+static enum err chunks_read(struct imap_fetch_run *run, const struct chunk_reader *r, struct msg_range *io_range)
+{
+    const struct slice have = range_in_row(run->row, r->uid, *io_range);
+    if (have.n > 0) {
+        return chunks_give(r, slice_sub(have, 0, CHUNK_BYTES), io_range);
+    }
     Pb__ReadBody req = PB__READ_BODY__INIT;
     req.account = imap_view_account(run->s, run->view)->id.v;
     req.mailbox = run->view->mailbox.v;
-    req.uid = uid;
+    req.uid = r->uid;
     req.offset = io_range->from;
-    req.length = body_step(io_range->from, io_range->length, CHUNK_BYTES);
-    req.until_hole = how == IMAP_READ_LAZY;
-    req.cached_only = how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
-    if (how == IMAP_READ_FIRST && req.length < io_range->length) {
+    req.large = r->takes_many && io_range->length > CHUNK_BYTES && imap_body_reserve_large(run);
+    req.length = body_step(io_range->from, io_range->length, req.large ? LARGE_CONTENT_MAX : CHUNK_BYTES);
+    req.until_hole = r->how == IMAP_READ_LAZY;
+    req.cached_only = r->how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
+    if (r->how == IMAP_READ_FIRST && io_range->length > CHUNK_BYTES) {
         req.end = io_range->from + io_range->length;
     }
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
     TRY(body_call(run, &req, &arena, &reply));
-    if (reply.attach.n == 0 || reply.attach.n > io_range->length) {
+    if (reply.attach.n == 0 || reply.attach.n > req.length) {
         return ERR_CORRUPT;
     }
-    io_range->from += (uint32_t)reply.attach.n;
-    io_range->length -= (uint32_t)reply.attach.n;
-    return fn(user, reply.attach);
+    return chunks_give(r, reply.attach, io_range);
 }
 
-/* `fn` gets the range chunk by chunk, never an empty one. */
-static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range range, imap_chunk_fn fn,
+enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range, enum imap_read how,
+                              imap_chunk_fn fn, void *user)
+{
+    return chunks_read(run, &(struct chunk_reader){uid, how, false, fn, user}, io_range);
+}
+
+/* `fn` gets the range chunk by chunk, never an empty one. A command holds one large reply at most. */
+static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct msg_range range, imap_chunk_fn fn,
                            void *user)
 {
-    for (enum imap_read how = IMAP_READ_FIRST; range.length > 0; how = IMAP_READ_NEXT) {
-        TRY(imap_body_read_chunk(run, uid, &range, how, fn, user));
+    struct chunk_reader r = {uid, IMAP_READ_FIRST, run->row != NULL && run->row->content.n <= CHUNK_BYTES, fn, user};
+    for (; range.length > 0; r.how = IMAP_READ_NEXT) {
+        TRY(chunks_read(run, &r, &range));
     }
     return OK;
 }
@@ -133,7 +175,7 @@ void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *a
 }
 
 static void stream_range(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row,
-                         struct imap_byte_range range)
+                         struct msg_range range)
 {
     struct stream st = {.run = run, .arg = arg, .total = range.length};
     if (range.length == 0) {
@@ -153,7 +195,7 @@ static void stream_range(struct imap_fetch_run *run, const struct imap_fetch_arg
 
 static void out_selected(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, struct slice text)
 {
-    struct imap_byte_range range = imap_section_clip(arg->section, (struct imap_byte_range){0, (uint32_t)text.n});
+    struct msg_range range = imap_section_clip(arg->section, (struct msg_range){0, (uint32_t)text.n});
     out_literal_header(run, arg, range.length);
     imap_out_slice(run->out, slice_sub(text, range.from, range.from + range.length));
 }
@@ -164,7 +206,7 @@ struct picking {
     msg_pick_fn put;
     struct buf text; /* what was picked, as far as it is kept */
     uint32_t total;
-    struct imap_byte_range left; /* the partial's, in the second reading */
+    struct msg_range left; /* the partial's, in the second reading */
 };
 
 static enum err pick_chunk(void *user, struct slice bytes)
@@ -198,7 +240,7 @@ static enum err send_picked(void *ctx, struct slice bytes)
     return p->run->out->err;
 }
 
-static enum err pick_all(struct picking *p, const struct imap_section *sec, uint32_t uid, struct imap_byte_range range,
+static enum err pick_all(struct picking *p, const struct imap_section *sec, uint32_t uid, struct msg_range range,
                          msg_pick_fn put)
 {
     p->put = put;
@@ -213,7 +255,7 @@ static void free_picking(struct picking *p)
 }
 
 enum err imap_body_count_fields(struct imap_fetch_run *run, const struct imap_section *sec, uint32_t uid,
-                                struct imap_byte_range block, uint32_t *out_bytes)
+                                struct msg_range block, uint32_t *out_bytes)
 {
     SCOPED(free_picking) struct picking p = {.run = run};
     buf_init(&p.text, PICKED_BYTES_MAX);
@@ -224,7 +266,7 @@ enum err imap_body_count_fields(struct imap_fetch_run *run, const struct imap_se
 
 /* HEADER.FIELDS and its NOT from the header block. */
 static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row,
-                              struct imap_byte_range range)
+                              struct msg_range range)
 {
     SCOPED(free_picking) struct picking p = {.run = run};
     buf_init(&p.text, PICKED_BYTES_MAX);
@@ -234,7 +276,7 @@ static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetc
         return OK;
     }
     buf_fini(&p.text);
-    p.left = imap_section_clip(arg->section, (struct imap_byte_range){0, p.total});
+    p.left = imap_section_clip(arg->section, (struct msg_range){0, p.total});
     out_literal_header(run, arg, p.left.length);
     imap_body_end_early(run, row, pick_all(&p, arg->section, row->uid, range, send_picked));
     return OK;
@@ -254,7 +296,7 @@ static enum err kept_fields(struct imap_fetch_run *run, const struct imap_fetch_
 /* A section, and where it lies in a message. */
 struct found {
     const struct imap_section *section;
-    struct imap_byte_range range;
+    struct msg_range range;
 };
 
 static enum err find_in_record(void *ctx, const struct msg_record *record)
@@ -343,14 +385,8 @@ static enum err format_section(struct imap_fetch_run *run, const struct imap_fet
 
 void imap_section_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)
 {
-    if (row->content.n > 0 && row->content.n == row->size && arg->section->n_part == 0 &&
-        arg->section->kind == IMAP_SECTION_ALL && !arg->section->partial) {
-        out_literal_header(run, arg, row->content.n);
-        imap_out_slice(run->out, row->content);
-        return;
-    }
     if (arg->section->n_part == 0 && arg->section->kind == IMAP_SECTION_ALL) {
-        stream_range(run, arg, row, imap_section_clip(arg->section, (struct imap_byte_range){0, row->size}));
+        stream_range(run, arg, row, imap_section_clip(arg->section, (struct msg_range){0, row->size}));
         return;
     }
     enum err e = format_section(run, arg, row);

@@ -15,8 +15,10 @@ enum imap_read {
     IMAP_READ_LAZY /* it ends before one, since the caller may not need the whole range */
 };
 
+/* Whether the next call may ask for a large reply. It does not block. */
+bool imap_body_reserve_large(struct imap_fetch_run *run);
 /* Reads the next chunk of a range, never an empty one, and gives it to fn: *io_range becomes what is left. */
-MUST_CHECK enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
+MUST_CHECK enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range,
                                          enum imap_read how, imap_chunk_fn fn, void *user);
 /* Reads a row that has only the stored record. It points into the arena and the reply. ERR_EXPUNGED. */
 MUST_CHECK enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct arena *arena,
@@ -26,7 +28,7 @@ MUST_CHECK enum err imap_body_use_parts(struct imap_fetch_run *run, uint32_t uid
                                         imap_full_record_fn fn, void *ctx);
 /* The bytes of HEADER.FIELDS, or of its NOT, out of a header block. */
 MUST_CHECK enum err imap_body_count_fields(struct imap_fetch_run *run, const struct imap_section *sec, uint32_t uid,
-                                           struct imap_byte_range block, uint32_t *out_bytes);
+                                           struct msg_range block, uint32_t *out_bytes);
 
 /* Reading failed before anything of the item was written. If the message is gone, the item gets `value`. Otherwise it
  * is left out, and e is kept for the tagged reply. */

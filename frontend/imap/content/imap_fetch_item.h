@@ -22,6 +22,7 @@ struct imap_row {
     const uint8_t *overflow; /* further keywords, NULL for none */
     uint64_t modseq;
     uint32_t size;
+    uint32_t content_offset; /* in the message */
     bool recent;
     bool seen_now; /* this FETCH has set \Seen: FLAGS must be told */
     struct slice envelope;
@@ -29,7 +30,7 @@ struct imap_row {
     struct slice bodystructure;
     struct slice headers; /* empty when the record does not keep all of them */
     struct slice record;
-    struct slice content; /* empty when the message is archived, or too large for a page */
+    struct slice content; /* some octets of the message: those that the items need, if they fit */
     struct slice preview;
 };
 
@@ -49,11 +50,12 @@ struct imap_fetch_run {
     struct imap_session *s;
     struct imap_out *out;
     const struct imap_view *view;
-    bool expunged;      /* content of a message was gone */
-    bool unknown_cte;   /* BINARY met a transfer encoding that it cannot undo */
-    bool unreadable;    /* the item in hand could not be read, and has written nothing */
-    enum err failed;    /* the first other reason why something is missing */
-    uint64_t failed_ms; /* spent on reads that failed */
+    const struct imap_row *row; /* whose response is being written, or NULL */
+    bool expunged;              /* content of a message was gone */
+    bool unknown_cte;           /* BINARY met a transfer encoding that it cannot undo */
+    bool unreadable;            /* the item in hand could not be read, and has written nothing */
+    enum err failed;            /* the first other reason why something is missing */
+    uint64_t failed_ms;         /* spent on reads that failed */
 };
 
 struct imap_fetch_item {

@@ -17,7 +17,8 @@ static const struct {
 
 enum err imap_page_init(struct imap_page *p, const Pb__ReadFetchResult *r, struct slice attach, uint32_t columns)
 {
-    if (!fetch_columns_complete(r, columns)) {
+    if (!fetch_columns_complete(r, columns) ||
+        (r->content_offsets.len != 0 && r->content_offsets.len != r->rows * sizeof(uint32_t))) {
         return ERR_CORRUPT;
     }
     *p = (struct imap_page){.r = r, .columns = columns, .attach = attach};
@@ -70,6 +71,9 @@ enum err imap_page_row(struct imap_page *p, uint32_t i, struct imap_row *out)
     }
     if (out->values[FETCH_SIZE] != NULL) {
         out->size = get_le32(out->values[FETCH_SIZE]);
+    }
+    if (p->r->content_offsets.len != 0) {
+        out->content_offset = get_le32(p->r->content_offsets.data + i * sizeof(uint32_t));
     }
     if (out->values[FETCH_LENS] != NULL) {
         return take_texts(p, out);

@@ -206,6 +206,7 @@ bool imap_parse_section_binary(struct imap_cursor *c, struct imap_fetch_arg *arg
         (arg->section->partial && !imap_take(c, '>') && !parse_partial_length(c, arg->section))) {
         return false;
     }
+    arg->section->is_binary = true;
     arg->columns = FETCH_COL_RECORD | (section_columns(arg->section) & FETCH_COL_CONTENT);
     return set_label(c, arg, name);
 }
@@ -224,71 +225,46 @@ bool imap_section_fixed(struct imap_cursor *c, struct imap_fetch_arg *arg, enum 
     return true;
 }
 
-static enum err find_message(const struct imap_section *sec, const struct msg_record *r, struct imap_byte_range *out)
+static struct msg_section_path section_path(const struct imap_section *sec)
 {
-    switch (sec->kind) {
-    case IMAP_SECTION_ALL:
-        *out = (struct imap_byte_range){0, r->size_bytes};
-        return OK;
-    case IMAP_SECTION_TEXT:
-        *out = (struct imap_byte_range){r->header_bytes, r->size_bytes - r->header_bytes};
-        return OK;
-    case IMAP_SECTION_HEADER:
-    case IMAP_SECTION_FIELDS:
-    case IMAP_SECTION_FIELDS_NOT:
-    case IMAP_SECTION_MIME:
-        *out = (struct imap_byte_range){0, r->header_bytes};
-        return OK;
-    }
-    return ERR_NOTFOUND;
+    static const enum msg_section_kind kinds[] = {
+        [IMAP_SECTION_ALL] = MSG_SECTION_ALL,       [IMAP_SECTION_HEADER] = MSG_SECTION_HEADER,
+        [IMAP_SECTION_FIELDS] = MSG_SECTION_HEADER, [IMAP_SECTION_FIELDS_NOT] = MSG_SECTION_HEADER,
+        [IMAP_SECTION_TEXT] = MSG_SECTION_TEXT,     [IMAP_SECTION_MIME] = MSG_SECTION_MIME};
+    return (struct msg_section_path){sec->part, sec->n_part, kinds[sec->kind]};
 }
 
-static enum err find_part(const struct imap_section *sec, const struct msg_record *r, struct imap_byte_range *out)
+enum err imap_section_find(const struct imap_section *sec, const struct msg_record *record, struct msg_range *out)
 {
-    struct msg_part part;
-    TRY(msg_part_find(r, sec->part, sec->n_part, &part));
-    if (sec->kind == IMAP_SECTION_ALL) {
-        *out = (struct imap_byte_range){part.body_off, part.body_bytes};
-        return OK;
-    }
-    if (sec->kind == IMAP_SECTION_MIME) {
-        *out = (struct imap_byte_range){part.header_off, part.header_bytes};
-        return OK;
-    }
-    /* HEADER and TEXT of a part are those of the message inside of it. */
-    if (part.kind != MSG_PART_MESSAGE || part.index + 1 >= r->n_parts) {
-        return ERR_NOTFOUND;
-    }
-    TRY(msg_part_at(r, part.index + 1, &part));
-    if (sec->kind == IMAP_SECTION_TEXT) {
-        *out = (struct imap_byte_range){part.body_off, part.body_bytes};
-    } else {
-        *out = (struct imap_byte_range){part.header_off, part.header_bytes};
-    }
-    return OK;
+    return msg_section_range(record, section_path(sec), out);
 }
 
-enum err imap_section_find(const struct imap_section *sec, const struct msg_record *record, struct imap_byte_range *out)
-{
-    struct imap_byte_range range = {0, 0};
-    if (sec->n_part == 0) {
-        TRY(find_message(sec, record, &range));
-    } else {
-        TRY(find_part(sec, record, &range));
-    }
-    if (range.from > record->size_bytes || range.length > record->size_bytes - range.from) {
-        return ERR_CORRUPT;
-    }
-    *out = range;
-    return OK;
-}
-
-struct imap_byte_range imap_section_clip(const struct imap_section *sec, struct imap_byte_range whole)
+struct msg_range imap_section_clip(const struct imap_section *sec, struct msg_range whole)
 {
     if (!sec->partial) {
         return whole;
     }
-    uint32_t skip = (uint32_t)u64_min(sec->from, whole.length);
-    uint32_t left = whole.length - skip;
-    return (struct imap_byte_range){whole.from + skip, (uint32_t)u64_min(sec->length, left)};
+    return msg_range_clip(whole, sec->from, sec->length);
+}
+
+bool imap_section_ask(const struct imap_fetch_arg *arg, Pb__FetchSection *out)
+{
+    struct imap_section *sec = arg->section;
+    struct msg_range range = {0, UINT32_MAX};
+    if (sec == NULL || section_columns(sec) == FETCH_COL_HEADERS) {
+        return false;
+    }
+    if (sec->kind != IMAP_SECTION_FIELDS && sec->kind != IMAP_SECTION_FIELDS_NOT) { /* those clip what is picked */
+        range = imap_section_clip(sec, range);
+    }
+    if (sec->is_binary) {
+        range.length = (uint32_t)u64_min(IMAP_BINARY_READ_BYTES_MIN + 2 * (uint64_t)range.length, UINT32_MAX);
+    }
+    pb__fetch_section__init(out);
+    out->part = sec->part;
+    out->n_part = sec->n_part;
+    out->kind = (Pb__FetchSection__Kind)section_path(sec).kind;
+    out->offset = range.from;
+    out->length = range.length;
+    return !sec->is_binary || range.from == 0; /* only the decoder knows where later octets lie */
 }

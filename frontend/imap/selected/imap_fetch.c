@@ -1,5 +1,6 @@
 #include "frontend/imap/selected/imap_fetch.h"
 
+#include "frontend/imap/content/imap_body.h"
 #include "frontend/imap/content/imap_full_record.h"
 #include "frontend/imap/selected/imap_store.h"
 #include "frontend/imap/selected/imap_sync.h"
@@ -184,7 +185,10 @@ static bool format_message(struct imap_fetch_run *run, const struct imap_fetch *
         imap_out_flush(run->out);
     }
     (void)imap_out_room(run->out, RESPONSE_HEAD_BYTES);
-    if (!imap_fetch_format(run, f, row)) {
+    run->row = row;
+    const bool is_answered = imap_fetch_format(run, f, row);
+    run->row = NULL;
+    if (!is_answered) {
         interrupt_mbsync(run, f, row);
         return false;
     }
@@ -255,6 +259,7 @@ static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
+    req->large = (req->columns & FETCH_COL_CONTENT) != 0 && imap_body_reserve_large(run);
     TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req->base, &arena, &reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     TRY(on_page(run, f, r, reply.attach, req->columns, st));
@@ -263,6 +268,27 @@ static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *
     }
     req->from_uid = r->next_uid;
     return OK;
+}
+
+struct asked_sections {
+    Pb__FetchSection at[FETCH_SECTIONS_MAX];
+    Pb__FetchSection *list[FETCH_SECTIONS_MAX];
+};
+
+/* The octets of the first sections are to come with each row, unless the whole message does. */
+static void sections_ask(const struct imap_fetch *f, struct asked_sections *room, Pb__ReadFetch *req)
+{
+    if (!f->content || (f->columns & FETCH_COL_CONTENT) != 0) {
+        return;
+    }
+    req->sections = room->list;
+    for (size_t i = 0; i < f->n && req->n_sections < FETCH_SECTIONS_MAX; i++) {
+        Pb__FetchSection *next = &room->at[req->n_sections];
+        if (imap_section_ask(&f->args[i], next)) {
+            room->list[req->n_sections++] = next;
+            req->columns |= FETCH_COL_CONTENT;
+        }
+    }
 }
 
 static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *piece,
@@ -279,6 +305,8 @@ static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch 
     if ((req.columns & FETCH_COL_RECORD) != 0) {
         req.columns &= ~FETCH_COL_HEADERS; /* the record has them */
     }
+    struct asked_sections sections;
+    sections_ask(f, &sections, &req);
     req.changed_since = f->changed_since;
     req.max_bytes = PAGE_BYTES;
     TRY(imap_put_uids(piece, &arena, &req.uids));

@@ -53,7 +53,7 @@ static void head_fields(const uint8_t *p, struct rpc_head *h)
 
 enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, struct slice *out_meta, struct slice *out_attach)
 {
-    if (frame.n < RPC_HEAD_BYTES || frame.n > RPC_FRAME_BYTES_MAX) {
+    if (frame.n < RPC_HEAD_BYTES || frame.n > RPC_LARGE_REPLY_BYTES_MAX) {
         return ERR_CORRUPT;
     }
     if (get_le32(frame.p) != FRAME_MAGIC || frame.p[4] != FRAME_VERSION) {
@@ -65,6 +65,9 @@ enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, struct slice
         return ERR_CORRUPT;
     }
     head_fields(frame.p, out);
+    if (frame.n > RPC_FRAME_BYTES_MAX && !out->reply) {
+        return ERR_CORRUPT;
+    }
     *out_meta = slice_make(frame.p + RPC_HEAD_BYTES, (size_t)meta);
     *out_attach = slice_make(frame.p + RPC_HEAD_BYTES + meta, (size_t)attach);
     return OK;

@@ -16,6 +16,7 @@
 #define RPC_HEAD_BYTES 72
 #define RPC_FRAME_BYTES_MAX (256 * 1024)
 #define RPC_RECV_BYTES_MAX (1024 * 1024)
+#define RPC_LARGE_REPLY_BYTES_MAX (1280 * 1024) /* only for a caller on nng's wire who has asked for one */
 
 struct rpc_head {
     uint16_t method;

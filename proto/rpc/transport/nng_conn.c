@@ -222,7 +222,8 @@ static enum err socket_open(struct rpc_nng_conn *c)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     bool opened = protocol_open(c);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (!opened || nng_socket_set_size(c->socket, NNG_OPT_RECVMAXSZ, RPC_RECV_BYTES_MAX) != 0 ||
+    if (!opened ||
+        nng_socket_set_size(c->socket, NNG_OPT_RECVMAXSZ, sizeof(uint32_t) + RPC_LARGE_REPLY_BYTES_MAX) != 0 ||
         nng_pipe_notify(c->socket, NNG_PIPE_EV_ADD_POST, pipe_added, c) != 0 ||
         nng_pipe_notify(c->socket, NNG_PIPE_EV_REM_POST, pipe_removed, c) != 0 ||
         nng_aio_alloc(&c->receive, received, c) != 0 || nng_aio_alloc(&c->send_now, NULL, NULL) != 0 ||

@@ -1,6 +1,7 @@
 /* ReadBody: a range of a message's bytes. ERR_EXPUNGED when the message is gone, ERR_NOTFOUND when the mailbox is.
  * ERR_CORRUPT, ERR_COLD. */
 #include "proto/base/minmax.h"
+#include "proto/mail/flags.h"
 #include "replication/volume_health.h"
 #include "storage/archive/archive_read.h"
 #include "storage/mailbox/content.h"
@@ -25,11 +26,18 @@ static enum err known_damage_check(const struct read_context *rc, const struct s
     return OK;
 }
 
+/* The request's offset lies within the mail. */
+static uint32_t reply_octets(const struct read_context *rc, const struct email_row *email, const Pb__ReadBody *req)
+{
+    const uint32_t most = rc->is_large ? LARGE_CONTENT_MAX : BODY_REPLY_MAX;
+    return u32_min(u32_min(req->length, most), email->body_bytes - req->offset);
+}
+
 static enum err archived_range(const struct read_context *rc, const struct store *s, const struct email_row *email,
                                const Pb__ReadBody *req, struct buf *out)
 {
     const uint32_t left = email->body_bytes - req->offset;
-    struct archive_octets want = {req->offset, u32_min(u32_min(req->length, BODY_REPLY_MAX), left)};
+    struct archive_octets want = {req->offset, reply_octets(rc, email, req)};
     if (req->until_hole) {
         Pb__ArchiveLocation *l;
         TRY(archive_location_get(s, email, rc->arena, &l));
@@ -46,8 +54,11 @@ static enum err archived_range(const struct read_context *rc, const struct store
 static enum err range_read(const struct read_context *rc, const struct store *s, const struct email_row *email,
                            const Pb__ReadBody *req, struct buf *out)
 {
-    if (!email_is_archived(email) || req->offset >= email->body_bytes || req->length == 0) {
-        return method_body_range(s, email, req->offset, req->length, out);
+    if (req->offset >= email->body_bytes || req->length == 0) {
+        return OK;
+    }
+    if (!email_is_archived(email)) {
+        return content_read(s, email, req->offset, reply_octets(rc, email, req), out);
     }
     const enum err e = archived_range(rc, s, email, req, out);
     if (req->cached_only && rc->archive != NULL) {
@@ -66,6 +77,7 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
     struct message_row row;
     struct email_row email;
     Pb__ReadBodyResult answer = PB__READ_BODY_RESULT__INIT;
+    rc->is_large = rc->carries_large && req->large;
     TRY(method_mailbox(&s, req->account, req->mailbox, &acct, &mailbox));
     enum err e = message_get(&s, a, (uint32_t)req->mailbox, req->uid, &row);
     if (e == ERR_NOTFOUND) {

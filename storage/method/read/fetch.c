@@ -11,11 +11,14 @@
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pop3_entry.h"
 #include "storage/mailbox/size_estimate.h"
+#include "storage/method/fetch_content.h"
 #include "storage/method/read.h"
 
 #define TEXT_BYTES_LIKELY 48
 #define RECORD_TEXTS 5        /* FETCH_COL_TEXT_MASK without the content and the preview */
 #define POP3_NUMBERS_BYTES 20 /* at least what a Pop3Entry takes beside its UIDL */
+/* A few octets of a body may cost the decoding of a frame. So much of the page is spent for that at most. */
+#define SECTION_COST_BYTES 4096
 
 struct fetch {
     const struct read_context *rc;
@@ -27,16 +30,18 @@ struct fetch {
     struct email_reader emails;
     struct buf envelope; /* one that is rebuilt from the header fields of its record */
     bool reads_emails;
-    uint32_t keywords;  /* of the mailbox */
-    size_t n_texts;     /* text columns asked for */
-    size_t fixed_bytes; /* of one row in all columns */
-    size_t budget;      /* bytes left of the page */
+    uint32_t keywords;      /* of the mailbox */
+    size_t n_texts;         /* text columns asked for */
+    size_t fixed_bytes;     /* of one row in all columns */
+    size_t budget;          /* bytes left of the page */
+    size_t reply_bytes_max; /* bounds the first row, too */
     uint32_t rows;
     uint32_t rows_max; /* the columns have room for */
     uint32_t next_uid;
     struct column columns[FETCH_N_COLUMNS]; /* p is NULL where the column was not asked for */
     struct overflow_columns overflow;
-    Pb__Pop3Entry **pop3; /* NULL: they were not asked for, or the mailbox has none */
+    struct column content_offsets; /* p is NULL without sections */
+    Pb__Pop3Entry **pop3;          /* NULL: they were not asked for, or the mailbox has none */
     size_t n_pop3;
     uint8_t *estimates; /* NULL: they were not asked for, or the mailbox is not imported */
     bool has_estimates;
@@ -59,6 +64,10 @@ static enum err columns_alloc(struct read_context *rc, struct fetch *f)
         }
         f->columns[id].p = arena_alloc(rc->arena, f->rows_max * width);
         TRY_ALLOC(f->columns[id].p);
+    }
+    if (f->req->n_sections > 0) {
+        f->content_offsets.p = arena_alloc(rc->arena, f->rows_max * sizeof(uint32_t));
+        TRY_ALLOC(f->content_offsets.p);
     }
     if ((f->req->columns & FETCH_COL_FLAGS) == 0) {
         return OK;
@@ -184,15 +193,34 @@ static enum err add_texts(struct fetch *f, const struct slice *texts, size_t n)
     return OK;
 }
 
+/* other_bytes: of the row. texts: the last one is the record, if that was asked for. */
+static struct msg_range content_choose(const struct fetch *f, const struct email_row *email, const struct slice *texts,
+                                       size_t n_texts, size_t other_bytes)
+{
+    struct msg_record record;
+    const bool has_record = f->req->n_sections > 0 && (f->req->columns & FETCH_COL_RECORD) != 0 && n_texts > 0 &&
+                            msg_record_decode(texts[n_texts - 1], &record) == OK;
+    struct msg_range range = fetch_content_range(f->req, email, has_record ? &record : NULL);
+    const bool is_small = range.length <= FETCH_CONTENT_MAX && other_bytes + range.length <= f->reply_bytes_max;
+    if (!is_small && (!f->rc->is_large || range.length > LARGE_CONTENT_MAX)) {
+        range.length = 0;
+    }
+    return range;
+}
+
 /* A damaged message is left empty, like a large one. The caller hears of the damage when it asks for it alone. */
-static enum err add_content(struct fetch *f, const struct email_row *email, uint32_t n)
+static enum err add_content(struct fetch *f, const struct email_row *email, struct msg_range range)
 {
     const size_t before = f->attach->len;
-    enum err e = content_read(f->store, email, 0, n, f->attach);
+    enum err e = content_read(f->store, email, range.from, range.length, f->attach);
     if (e != ERR_CORRUPT || !method_damage_lasts(f->rc)) {
         TRY(e);
     }
     column_le32(&f->columns[FETCH_LENS], (uint32_t)(f->attach->len - before));
+    if (f->content_offsets.p != NULL) {
+        column_le32(&f->content_offsets, range.from);
+        page_spend(f, sizeof(uint32_t) + u32_min(email->body_bytes - range.length, SECTION_COST_BYTES));
+    }
     return OK;
 }
 
@@ -203,20 +231,20 @@ static enum err add_email(struct fetch *f, const struct message_row *row)
     struct email_row email;
     struct slice texts[RECORD_TEXTS];
     size_t n = 0;
-    uint32_t content = 0;
+    struct msg_range content = {0, 0};
     if ((columns & FETCH_COL_TEXT_MASK & ~FETCH_COL_CONTENT) != 0) {
         TRY(texts_of(f, row->email, &email, texts, &n));
     } else {
         TRY(email_reader_row(&f->emails, row->email, &email));
     }
-    if ((columns & FETCH_COL_CONTENT) != 0 && email.body_bytes <= FETCH_CONTENT_MAX && !email_is_archived(&email)) {
-        content = email.body_bytes;
-    }
-    size_t bytes = f->fixed_bytes + content + f->preview.bytes;
+    size_t bytes = f->fixed_bytes + f->preview.bytes;
     for (size_t i = 0; i < n; i++) {
         bytes += texts[i].n;
     }
-    TRY(take_room(f, bytes));
+    if ((columns & FETCH_COL_CONTENT) != 0) {
+        content = content_choose(f, &email, texts, n, bytes);
+    }
+    TRY(take_room(f, bytes + content.length));
     TRY(add_texts(f, texts, n));
     if ((columns & FETCH_COL_CONTENT) != 0) {
         TRY(add_content(f, &email, content));
@@ -381,6 +409,7 @@ static enum err answer_pack(const struct fetch *f, const struct keyword_table *t
     answer.rows = f->rows;
     answer.overflow = column_data(&f->overflow.low);
     answer.overflow_more = column_data(&f->overflow.more);
+    answer.content_offsets = column_data(&f->content_offsets);
     answer.pop3 = f->pop3;
     answer.n_pop3 = f->n_pop3;
     if (f->has_estimates) {
@@ -395,6 +424,7 @@ static void fetch_init(struct fetch *f, const Pb__ReadFetch *req, const struct k
 {
     size_t most = REPLY_BYTES_MAX - method_keywords_bytes(table);
     f->req = req;
+    f->reply_bytes_max = most;
     f->budget = req->max_bytes != 0 && req->max_bytes < most ? req->max_bytes : most;
     f->n_texts = (size_t)__builtin_popcount(req->columns & FETCH_COL_TEXT_MASK);
     f->fixed_bytes = 0;
@@ -418,6 +448,10 @@ static enum err fetch_run(struct read_context *rc, const ProtobufCMessage *reque
     struct fetch f = {
         .rc = rc, .store = &s, .account = {req->account}, .mailbox = (uint32_t)req->mailbox, .attach = attach};
     buf_init(&f.envelope, SIZE_MAX / 4);
+    if (req->n_sections > FETCH_SECTIONS_MAX) {
+        return ERR_INVAL;
+    }
+    rc->is_large = rc->carries_large && req->large;
     TRY(method_mailbox(&s, req->account, req->mailbox, &acct, &row));
     if ((req->columns & FETCH_COL_FLAGS) != 0) {
         TRY(keyword_table_get(&s, f.account, f.mailbox, row.keywords, rc->arena, &table));

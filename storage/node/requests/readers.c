@@ -130,6 +130,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .searched = all->search_cache,
         .archive = &rd->archive,
         .archive_orders = n->archive_orders,
+        .carries_large = r->carries_large,
     };
     uint64_t now;
     if (volume_state_prefix(n->volume, r->head.shard, rc.prefix) != OK) {
@@ -139,7 +140,8 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         return ERR_NOT_LEADER; /* a copy may have replaced the replica since the snapshot: another prefix */
     }
     TRY(method_run(rd, r, &rc));
-    if (rd->meta.len + rd->attach.len > META_BYTES_MAX) {
+    r->wants_large = rc.is_large;
+    if (!rc.is_large && rd->meta.len + rd->attach.len > META_BYTES_MAX) {
         return ERR_LIMIT;
     }
     return OK;
@@ -337,6 +339,9 @@ static void reader_run(void *owner, void *memory, void *work)
     arena_reset(&rd->arena);
     buf_reset(&rd->meta);
     buf_reset(&rd->attach);
+    if (rd->attach.cap > 2 * RPC_FRAME_BYTES_MAX) {
+        buf_shrink(&rd->attach);
+    }
     if (queue != NULL) {
         account_turn_end(p, queue, account);
     }
@@ -349,7 +354,7 @@ static void reader_begin(void *owner, void *memory)
     rd->archive = cold_reads_reader(rd->all->node->cold_reads);
     arena_init(&rd->arena, ARENA_BYTES);
     buf_init(&rd->meta, RPC_RECV_BYTES_MAX);
-    buf_init(&rd->attach, RPC_RECV_BYTES_MAX);
+    buf_init(&rd->attach, RPC_LARGE_REPLY_BYTES_MAX);
 }
 
 static void reader_end(void *owner, void *memory)

@@ -45,7 +45,7 @@ class ImapSection : public ImapTest
         msg_parser *p;
         buf record;
         msg_record r;
-        imap_byte_range range;
+        msg_range range;
         EXPECT_TRUE(parse(text, &arg)) << text;
         buf_init(&record, 1 << 16);
         EXPECT_EQ(OK, msg_parser_new(&msg_limits_default, &p));

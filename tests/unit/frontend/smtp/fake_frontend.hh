@@ -76,6 +76,11 @@ err conn_write(conn *c, const void *p, size_t n)
 void conn_set_user(conn *, uint64_t, uint64_t)
 {
 }
+bool conn_reserve_large(conn *)
+{
+    return true;
+}
+
 void conn_release(conn *)
 {
 }
@@ -339,6 +344,11 @@ shard_id any_shard(const backend *)
 {
     return shard_id{7};
 }
+bool backend_is_in_process(const backend *)
+{
+    return false;
+}
+
 uint64_t backend_wall_ms(const backend *)
 {
     return clock_wall_ms(clock_system());
