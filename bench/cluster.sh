@@ -29,7 +29,6 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/bench
-dev=$root/deploy/scripts/dev_cluster.sh
 load=$root/build/release/bench/pb_bench_load
 bin=$root/build/release/program/pillarbox
 rounds= # each part has its own default
@@ -82,7 +81,7 @@ if [ -z "$data" ]; then data=$(mktemp -d "${TMPDIR:-/tmp}/pillarbox-bench.XXXXXX
 data=$(cd "$data" && pwd)
 base=$((port_base + 2000)) # of `pillarbox all`
 . "$here/support/servers.sh"
-servers=(pillarbox before)
+servers=(pillarbox before cluster)
 . "$here/support/cluster.sh"
 . "$here/support/cluster_parts.sh"
 trap all_stop EXIT

@@ -1,27 +1,28 @@
 #!/usr/bin/env bash
-# Runs one load after the other against Pillarbox, Dovecot and Postfix on this machine and prints how they compare.
+# Runs one load after the other against Pillarbox (one process, and a cluster), Dovecot and Postfix on this machine and prints how they compare.
 #
 #   ./bench/compare.sh [--quick] [--seconds N] [--rounds N] [--only ROW]... [--before FILE] [--without SERVER]... [--tuned]
 #                      [--mail NAME=DIR]... [--texts N] [--sorted N] [--keep DIR] [--flush-delay-ms N] [--bin FILE] [--data DIR] [--port-base N]
-#                      [--day-memory MIB] [--day-load N] [--json FILE] [--list]
+#                      [--day-memory MIB] [--day-load N] [--large-mb N] [--json FILE] [--list]
 #
 #   --quick            small mailboxes and 2 seconds each: shows that it works, not how fast
 #   --seconds N        length of each measurement (5; a step of the row `day`: 10)
 #   --rounds N         measures each row N times, the servers in turn, and prints the medians (1)
 #   --only ROW         only this row of the table, or those of a pattern like 'text_*' (repeat for more); --list prints their names
-#   --before FILE      also this older Pillarbox, as the server `before`
+#   --before FILE      also this older Pillarbox, as the servers `before` and `cluster_before`
 #   --without SERVER   leaves a server out (repeat for more)
 #   --mail NAME=DIR    one more kind of mail for the rows `disk`, `day` and `sort_answers`, a folder of .eml files; the kind `real` has a bar
 #   --texts N          messages that the rows text_* and body_* search (100000)
 #   --keep DIR         keeps those messages and Dovecot's stores of them, and the stores of the row `day`, for the next run
 #   --sorted N         messages of the rows sort_*, thread_* and qresync_* (100000)
-#   --day-memory MIB   memory of each server in the row `day`; the stores are over ten times as large (256)
+#   --day-memory MIB   memory for each copy of the mail in the row `day`; the stores are over ten times as large (256)
 #   --day-load N       runs the row `day` at N arrivals a second, instead of looking for the highest load
+#   --large-mb N       the store of the row `large`, which runs only with --only large (30000)
 #   --tuned            also Dovecot with login processes that serve many connections (service_count = 0)
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox
 #   --data DIR         where all mail and sockets lie; removed at the end (a new folder below ${TMPDIR:-/tmp})
-#   --port-base N      loopback ports N to N+1199 (14000)
+#   --port-base N      loopback ports N to N+2299 (14000)
 #   --json FILE        keeps every result, one JSON object a line
 #
 # Needs root: Dovecot and Postfix (installed from Debian when missing, never started by their packages) change users.
@@ -57,6 +58,7 @@ day_mail_mib=
 day_load=
 day_seconds=
 day_steps=16
+large_mb=30000
 
 usage() { sed -n '/^# shellcheck/q; 2,$s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
@@ -67,6 +69,7 @@ fail() { printf 'compare: %s\n' "$*" >&2; exit 1; }
 
 wanted() {
   local pattern
+  [[ $1 != large || " ${only[*]} " == *" large "* ]] || return 1
   [ ${#only[@]} -gt 0 ] || return 0
   # shellcheck disable=SC2053
   for pattern in "${only[@]}"; do [[ $1 != $pattern ]] || return 0; done
@@ -76,7 +79,7 @@ wanted() {
 while [ $# -gt 0 ]; do
   case "$1" in
     --quick) seconds=2; many=1000; huge=4000; idle=40; texts=1000; sorted=1000; corpus_divisor=10
-      day_accounts=100; day_mail_mib=20; day_seconds=1; day_steps=2; shift ;;
+      day_accounts=100; day_mail_mib=20; day_seconds=1; day_steps=2; large_mb=200; shift ;;
     --seconds) seconds=${2:?--seconds needs a number}; day_seconds=$2; shift 2 ;;
     --rounds) rounds=${2:?--rounds needs a number}; shift 2 ;;
     --before) before_bin=${2:?--before needs a file}; shift 2 ;;
@@ -86,6 +89,7 @@ while [ $# -gt 0 ]; do
     --sorted) sorted=${2:?--sorted needs a number}; shift 2 ;;
     --day-memory) day_memory_mib=${2:?--day-memory needs a number}; shift 2 ;;
     --day-load) day_load=${2:?--day-load needs a number}; shift 2 ;;
+    --large-mb) large_mb=${2:?--large-mb needs a number}; shift 2 ;;
     --keep) keep=${2:?--keep needs a folder}; shift 2 ;;
     --only) only+=("${2:?--only needs a row}"); shift 2 ;;
     --tuned) tuned=true; shift ;;
@@ -99,8 +103,8 @@ while [ $# -gt 0 ]; do
     *) echo "compare: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
 done
-case "$seconds$rounds$texts$sorted$day_memory_mib$day_load$flush_delay$base" in
-  *[!0-9]*) fail "--seconds, --rounds, --texts, --sorted, --day-memory, --day-load, --flush-delay-ms and --port-base take numbers" ;;
+case "$seconds$rounds$texts$sorted$day_memory_mib$day_load$large_mb$flush_delay$base" in
+  *[!0-9]*) fail "--seconds, --rounds, --texts, --sorted, --day-memory, --day-load, --large-mb, --flush-delay-ms and --port-base take numbers" ;;
 esac
 [ "$rounds" -gt 0 ] && [ "$texts" -ge 100 ] && [ "$sorted" -ge 100 ] || fail "there must be one round, 100 texts and 100 sorted messages at least"
 : "${day_mail_mib:=$((16 * day_memory_mib))}" # both servers store it in about two thirds of that
@@ -108,9 +112,9 @@ for r in "${only[@]}"; do
   compgen -W "$(rows_names)" -X "!$r" >/dev/null || fail "no row '$r'; --list prints them"
 done
 for s in "${without[@]}"; do
-  [[ " $(rows | cut -d'|' -f4 | xargs) " == *" $s "* ]] || fail "no server '$s' can be left out; bench/README.md lists the servers"
+  [[ " ${ours[*]} $(rows | cut -d'|' -f4 | xargs) " == *" $s "* ]] || fail "no server '$s' can be left out; bench/README.md lists the servers"
 done
-if [ -z "$before_bin" ]; then without+=(before); elif [ ! -x "$before_bin" ]; then fail "$before_bin is no program"; fi
+if [ -z "$before_bin" ]; then without+=(before cluster_before); elif [ ! -x "$before_bin" ]; then fail "$before_bin is no program"; fi
 [ "$tuned" = true ] || without+=(dovecot_tuned)
 [ "$(id -u)" = 0 ] || fail "needs root (Dovecot and Postfix change users)"
 
@@ -131,6 +135,7 @@ results=${json:-$data/results.jsonl}
 
 . "$here/support/servers.sh"
 . "$here/support/day.sh"
+. "$here/support/large.sh"
 trap servers_stop EXIT
 trap 'exit 130' INT TERM
 
@@ -214,13 +219,13 @@ for name in $(rows_names); do
   wanted "$name" || continue
   row_of "$name"
   # shellcheck disable=SC2086
-  mapfile -t taking_part < <(servers_of pillarbox before $row_servers)
+  mapfile -t taking_part < <(servers_of "${ours[@]}" $row_servers)
   if [[ $name == disk || $name == sort_answers ]]; then once corpora corpora_generate; fi
   if [ "$row_work" = order ]; then once order order_begin; fi
   if [ "$row_work" = disk ]; then
     disk_rows "${taking_part[@]}"
-  elif [ "$row_work" = day ]; then
-    day_row
+  elif [[ $row_work == day || $row_work == large ]]; then
+    "${row_work}_row"
   else
     measure_row "${taking_part[@]}"
   fi

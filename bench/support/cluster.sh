@@ -9,7 +9,7 @@ imap=$((port_base + 143))
 bars=()
 missed=0
 
-dev() { PILLARBOX_DEV_DIR=$data/$running PB_BIN=$bin PB_LOG_LEVEL=warn timeout --foreground 400 "$dev" "$@"; }
+dev() { PILLARBOX_DEV_DIR=$data/$running PB_BIN=$bin PB_LOG_LEVEL=warn timeout --foreground 400 "$dev_cluster" "$@"; }
 
 cluster_start() { # cluster_start NAME ARGUMENT...
   running=$1
@@ -61,15 +61,7 @@ settle() { # settle SECONDS
   done
 }
 
-# Leadership goes to its preferred nodes 10 s after they came up; a measurement should not see that.
-is_spread() {
-  dev status --json | grep -o '"leads":[0-9]*' |
-    awk -F: '{ all += $2; most = $2 > most ? $2 : most } END { exit !(most * NR <= all + 2 * NR) }'
-}
-spread() {
-  local end=$((SECONDS + 60))
-  until is_spread || [ $SECONDS -ge $end ]; do sleep 0.5; done
-}
+spread() { leaders_spread "$data/$running"; }
 
 # --- loads ---
 

@@ -123,31 +123,13 @@ part_rpc() {
   if [ -n "$before_bin" ]; then as_before cluster_down; fi
 }
 
-# disk_of_three CORPUS: as disk_of_pillarbox, for a new cluster.
-disk_of_three() {
-  local empty sent full
-  cluster_down
-  cluster_start disk --users 1
-  dev stop >/dev/null 2>&1
-  empty=$(disk nodes "$data/disk"/node-*/data)
-  cluster_start disk
-  sent=$(disk deliver "$lmtp" "u0001@$domain" "${1#*=}")
-  settle 60
-  cluster_index_build
-  dev stop >/dev/null 2>&1
-  full=$(disk nodes "$data/disk"/node-*/data)
-  disk_result "$1" three_nodes "\"sent\": $sent, \"empty\": $empty, \"full\": $full"
-  cluster_down
-  rm -rf "$data/disk"
-}
-
 part_disk() {
   local corpus results=$data/disk.jsonl
   corpora_generate
   for corpus in "${corpora[@]}"; do
     say "disk of ${corpus%%=*}"
     disk_of_pillarbox pillarbox "$corpus"
-    disk_of_three "$corpus"
+    disk_of_pillarbox cluster "$corpus"
   done
   python3 "$here/support/table.py" "$results"
 }

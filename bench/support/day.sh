@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# The row `day`. Its servers, pillarbox_day and dovecot_day, are filled once. The stores lie in $day_kept, and each run gets a copy.
+# The row `day`. Its servers, pillarbox_day, cluster_day and dovecot_day, are filled once. The stores lie in $day_kept, and each run gets a copy.
 
 day_real=("${corpora[@]}") # those of --mail; other rows add generated ones
 day_kind=$(IFS=+ && echo "${day_real[*]%%=*}")
@@ -13,14 +13,16 @@ day_certificate() {
 }
 
 # Pillarbox checks no senders and asks no DNSBL, since the peer does not.
-day_start_pillarbox() {
-  local incoming=() name=pillarbox_day
-  pillarbox_start $name --set smtp.verify=false --set "tls.certificate=$data/day.crt" --set "tls.key=$data/day.key" \
-    --set "imaps.listen=127.0.0.1:$(port_of $name 993)" --set "pop3s.listen=127.0.0.1:$(port_of $name 995)" \
-    --set "submissions.listen=127.0.0.1:$(port_of $name 465)"
-  pid_of[$name]=$!
-  wait_port "$(port_of $name 993)" $name
+day_start_ours() {
+  local incoming=()
+  pillarbox_start "$1" --set smtp.verify=false --set "tls.certificate=$data/day.crt" --set "tls.key=$data/day.key" \
+    --set "imaps.listen=127.0.0.1:$(port_of "$1" 993)" --set "pop3s.listen=127.0.0.1:$(port_of "$1" 995)" \
+    --set "submissions.listen=127.0.0.1:$(port_of "$1" 465)"
+  started_as "$1"
+  wait_port "$(port_of "$1" 993)" "$1"
 }
+day_start_pillarbox() { day_start_ours pillarbox_day; }
+day_start_cluster() { day_start_ours cluster_day; }
 
 # What dovecot_start adds for dovecot_day. README.md gives the reasons.
 day_dovecot_settings() {
@@ -118,6 +120,18 @@ day_fill_pillarbox() {
   day_keep "$data/$name" pillarbox
 }
 
+# It grows from the single process's store, which has the passwords.
+day_fill_cluster() {
+  local name=cluster_day
+  say "cluster: two more copies of that store"
+  three_nodes_seed $name "$day_kept/pillarbox"
+  day_start_cluster
+  ctl $name index build --wait >&2
+  server_down $name
+  rm "$data/$name/cluster.env" # it names files of this run
+  day_keep "$data/$name" cluster
+}
+
 # A compiled script names its file, so the scripts are not copied for a run.
 day_fill_dovecot() {
   local name=dovecot_day day_fsync=never script user
@@ -137,7 +151,8 @@ day_in_parallel() { find "$1" -mindepth 1 -maxdepth 1 -print0 | xargs -0 -P 16 -
 
 # day_measure SERVER
 day_measure() {
-  local server=$1 name=$1_day store=$data/$1_day started=() members store_kib
+  local server=$1 name=$1_day store=$data/$1_day started=() members store_kib limit_mib
+  limit_mib=$((day_memory_mib * $(stores_of "$name" | wc -l)))
   local arguments=(--seconds "${day_seconds:-10}" --steps "$day_steps")
   [ -z "$day_load" ] || arguments+=(--steps 1 --rate "$day_load")
   say "$server: copy the store"
@@ -146,14 +161,14 @@ day_measure() {
   day_in_parallel "$day_kept/$server" cp -a -t "$store"
   store_kib=$(du -sk "$store" | cut -f1)
   day evict "$store" "$day_kept/scripts"
-  memory_limit "$name" $((day_memory_mib << 20))
+  memory_limit "$name" $((limit_mib << 20))
   "day_start_$server"
   say "$server: process ${pid_of[$name]}"
   members=$("$load" day --port "$(port_of "$name" 993)" --smtp-port "$(port_of "$name" 525)" --pop3-port "$(port_of "$name" 995)" \
     --submit-port "$(port_of "$name" 465)" --delivered-port "$sink_port" --domain "$domain" --day "$day_kept" --warm 2 "${arguments[@]}" \
     --cgroup "$(cgroup_of "$name")" --memory-cgroup "$(memory_group_of "$name")") || members='{"failed": true}'
   printf '{"row": "day", "server": "%s", "mail": "%s", "store_mib": %s, "limit_mib": %s, %s\n' \
-    "$server" "${day_kind:-generated}" $((store_kib >> 10)) "$day_memory_mib" "${members#\{}" >>"$results"
+    "$server" "${day_kind:-generated}" $((store_kib >> 10)) "$limit_mib" "${members#\{}" >>"$results"
   kill -TERM "${pid_of[$name]}" "${started[@]}" 2>/dev/null || true
   unset "pid_of[$name]"
   group_stop "$name"
@@ -167,6 +182,6 @@ day_row() {
   mkdir -p "$day_kept/scripts"
   day_certificate
   [ -e "$day_kept/pool" ] || day pool "$day_kept" $((2000 / corpus_divisor)) "${day_real[@]}"
-  for server in pillarbox $(servers_of dovecot); do [ -d "$day_kept/$server" ] || "day_fill_$server"; done
-  for server in $(servers_of pillarbox dovecot); do day_measure "$server"; done
+  for server in pillarbox $(servers_of cluster dovecot); do [ -d "$day_kept/$server" ] || "day_fill_$server"; done
+  for server in $(servers_of pillarbox cluster dovecot); do day_measure "$server"; done
 }

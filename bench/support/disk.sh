@@ -25,20 +25,22 @@ disk_result() { printf '{"row": "disk_%s", "server": "%s", %s}\n' "${1%%=*}" "$2
 
 # disk_of_pillarbox SERVER CORPUS. The server must not be up.
 disk_of_pillarbox() {
-  local server=$1 d=$data/$1 empty sent full indexed=
+  local server=$1 stores empty sent full indexed=
+  mapfile -t stores < <(stores_of "$server")
   server_up "$server"
   sleep 2 # a new store gets its checksums after the start, and mail that is there by then splits its pages
   server_down "$server"
-  empty=$(disk nodes "$d")
+  empty=$(disk nodes "${stores[@]}")
   server_up "$server"
   sent=$(disk deliver "$(port_of "$server" 424)" "u0001@$domain" "${2#*=}")
+  if is_cluster "$server"; then sleep 2; fi # a follower applies the last entries at the next heartbeat
   if index_build "$server"; then
-    indexed=$(ctl "$server" index status --json | grep -o '"indexed": *[0-9]*'),
+    indexed=$(ctl "$server" index status --json | grep -o '"indexed": *[0-9]*' | sed -n 1p),
   fi
   server_down "$server"
-  full=$(disk nodes "$d")
+  full=$(disk nodes "${stores[@]}")
   disk_result "$2" "$server" "$indexed \"sent\": $sent, \"empty\": $empty, \"full\": $full"
-  rm -rf "$d"
+  rm -rf "${data:?}/$server"
 }
 
 # disk_of_dovecot SERVER CORPUS

@@ -17,9 +17,9 @@ fill_scripts() {
   local user
   say "$1: users with scripts"
   for user in $(seq -f 'u%04g' 201 300); do
-    case "$1" in
-      pillarbox | before) ctl "$1" sieve put "$user@$domain" "$here/support/rules.sieve" --activate --no-wait >/dev/null ;;
-      dovecot*)
+    case $(family_of "$1") in
+      pillarbox) ctl "$1" sieve put "$user@$domain" "$here/support/rules.sieve" --activate --no-wait >/dev/null ;;
+      dovecot)
         install -d -o 65534 -g 65534 "$data/$1/mail/$user"
         install -o 65534 -g 65534 "$here/support/rules.sieve" "$data/$1/mail/$user/.dovecot.sieve"
         ;;

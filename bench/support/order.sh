@@ -10,7 +10,7 @@ dovecot_index_of() { echo "$data/$1/mail/u0404/mdbox/mailboxes/INBOX/dbox-Mails"
 order_begin() {
   local server
   export PILLARBOX_STORAGE_TEXT_INDEX=false
-  for server in pillarbox before; do [ -z "${pid_of[$server]:-}" ] || server_down "$server"; done
+  for server in "${ours[@]}"; do [ -z "${pid_of[$server]:-}" ] || server_down "$server"; done
 }
 
 fill_list() {

@@ -8,8 +8,9 @@ to_sink=(relay.enabled=true "relay.smarthost=127.0.0.1:$sink_port" relay.tls=off
 incoming=(abuse.{connections_max,connections_per_minute,messages_per_minute,bad_recipients_per_minute}=1000000 abuse.greylist=true
   "abuse.tarpit=5 s" abuse.dns_lists=list.example "reports.sender=u0001@$domain")
 
-program_of() { if [ "$1" = before ]; then echo "$before_bin"; else echo "$bin"; fi; }
-ctl() { "$(program_of "$1")" ctl --data "$data/$1" "${@:2}"; } # ctl SERVER ARGUMENT...
+program_of() { if [[ $1 == *before ]]; then echo "$before_bin"; else echo "$bin"; fi; }
+stores_of() { if is_cluster "$1"; then printf '%s\n' "$data/$1"/node-{1,2,3}/data; else echo "$data/$1"; fi; }
+ctl() { "$(program_of "$1")" ctl --data "$(stores_of "$1" | sed -n 1p)" "${@:2}"; } # ctl SERVER ARGUMENT...
 
 # pillarbox_start [SERVER [OPTION]...]
 pillarbox_start() {
@@ -22,6 +23,10 @@ pillarbox_start() {
     environment+=("PILLARBOX_${key^^}=${setting#*=}")
   done
   mkdir -p "$d"
+  if is_cluster "$name"; then
+    three_nodes_start "$@"
+    return
+  fi
   local args=(--set "data_dir=$d" --set hostname=mail.$domain --set auth.insecure=true --set log_level=warn
     --set "storage.flush_delay_ms=$flush_delay" --set "storage.copy_rate=${copy_rate:-64} MiB" --set "submission.listen=127.0.0.1:$(port_of "$name" 587)" --set submissions.listen= --set pop3s.listen=
     --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of "$name" 525)"
@@ -32,7 +37,7 @@ pillarbox_start() {
 
 # pillarbox_users [SERVER]
 pillarbox_users() {
-  ctl "${1:-pillarbox}" domain add "$domain" >/dev/null
+  is_cluster "${1:-pillarbox}" || ctl "${1:-pillarbox}" domain add "$domain" >/dev/null
   printf 'pw\n' | ctl "${1:-pillarbox}" user add-many "$domain" 420 >/dev/null
 }
 
@@ -40,7 +45,7 @@ has_index() { [[ $("$1" ctl --help 2>&1) == *"index build"* ]]; } # has_index PR
 
 # index_build SERVER: waits until all of its mail is in its text index. False if it keeps none.
 index_build() {
-  [[ ($1 == pillarbox || $1 == before) && ${PILLARBOX_STORAGE_TEXT_INDEX:-} != false ]] && has_index "$(program_of "$1")" || return 1
+  [[ ($1 == pillarbox || $1 == before || $1 == cluster*) && ${PILLARBOX_STORAGE_TEXT_INDEX:-} != false ]] && has_index "$(program_of "$1")" || return 1
   ctl "$1" index build --wait || fail "$1 cannot build its text index"
 }
 

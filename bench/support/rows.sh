@@ -1,13 +1,15 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 unsigned=unsigned.test # a domain without DKIM keys
+ours=(pillarbox before cluster cluster_before)
 
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.
-# Pillarbox and the older program of --before take part in every row, beside the servers that it names.
+# Ours take part in every row, beside the servers that it names.
 rows() {
   local all="dovecot dovecot_tuned" sync="dovecot dovecot_fsync" key words
   cat <<EOT
 disk|disk||dovecot dovecot_zstd|
-day|day||pillarbox dovecot|
+day|day||dovecot|
+large|large|||
 lmtp_4k_1|lmtp|users|$sync|--connections 1 --users 200
 lmtp_4k_16|lmtp|users|$sync dovecot_zstd|--connections 16 --users 200
 lmtp_4k_128|lmtp|users|$sync|--connections 128 --users 200

@@ -2,18 +2,25 @@
 # A server stays up once a row has needed it, but only one is loaded at a time.
 
 servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd dovecot_xapian dovecot_sieve
-  pillarbox_day dovecot_day)
+  pillarbox_day dovecot_day cluster cluster_before cluster_day pillarbox_large)
 declare -A pid_of=() # of the servers that server_up has started
 started=()           # other process ids
 sink_port=$((base + 26)) # where all mail for other domains goes
 sink=                    # its process id
 
-# Every server has 100 ports: base + 100 * its place + the well-known number modulo 100 (imap 43, pop3 10, lmtp 24, smtp 25).
-port_of() {
+place_of() {
   local i
   for i in "${!servers[@]}"; do
-    if [ "${servers[$i]}" = "$1" ]; then echo $((base + 100 * i + $2 % 100)); return; fi
+    if [ "${servers[$i]}" = "$1" ]; then echo "$i"; fi
   done
+}
+
+# Every server has 100 ports: base + 100 * its place + the well-known number modulo 100 (imap 43, pop3 10, lmtp 24, smtp 25).
+# The clusters have the numbers of dev_cluster.sh, interleaved above those.
+port_of() {
+  local place
+  place=$(place_of "$1")
+  if is_cluster "$1"; then echo $((base + 1100 + 10 * place + $2)); else echo $((base + 100 * place + $2 % 100)); fi
 }
 
 cgroup_of() { echo "$cgroups/pillarbox-bench-$$-$1"; }
@@ -82,6 +89,7 @@ wait_port() {
 }
 
 . "$here/support/pillarbox.sh"
+. "$here/support/three_nodes.sh"
 . "$here/support/dovecot.sh"
 . "$here/support/postfix.sh"
 
@@ -99,20 +107,27 @@ resolver_start() {
   wait_port $((base + 53)) "the resolver"
 }
 
+# started_as SERVER: notes the process that has just been started; of a cluster, the frontend.
+started_as() { if is_cluster "$1"; then pid_of[$1]=$(cat "$data/$1/frontend-1/pid"); else pid_of[$1]=$!; fi; }
+
 # server_up SERVER: starts a Pillarbox or a Dovecot unless it runs. A new store gets its users.
 server_up() {
   local new=true
   [ -z "${pid_of[$1]:-}" ] || return 0
   [ ! -d "$data/$1" ] || new=false
   "$(family_of "$1")_start" "$1"
-  pid_of[$1]=$!
+  started_as "$1"
   wait_port "$(port_of "$1" 143)" "$1"
   if $new && [ "$(family_of "$1")" = pillarbox ]; then pillarbox_users "$1"; fi
 }
 
 server_down() {
-  kill -TERM "${pid_of[$1]}"
-  wait "${pid_of[$1]}" || fail "$1 did not stop cleanly: $(tail -n 3 "$data/$1.log")"
+  if is_cluster "$1"; then
+    "$dev_cluster" stop --dir "$data/$1"
+  else
+    kill -TERM "${pid_of[$1]}"
+    wait "${pid_of[$1]}" || fail "$1 did not stop cleanly: $(tail -n 3 "$data/$1.log")"
+  fi
   unset "pid_of[$1]"
 }
 
@@ -129,6 +144,7 @@ pids_of() { cat "$(cgroup_of "$1")/cgroup.procs" 2>/dev/null || true; }
 # group_stop SERVER: after a TERM. What is left in its control group, which nobody else is in, gets a KILL.
 group_stop() {
   local pid i
+  if is_cluster "$1"; then pids_of "$1" | xargs -r kill -TERM 2>/dev/null || true; fi
   for i in $(seq 1 100); do
     [ -n "$(pids_of "$1")" ] || break
     if [ "$i" -gt 50 ]; then for pid in $(pids_of "$1"); do kill -KILL "$pid" 2>/dev/null || true; done; fi

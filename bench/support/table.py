@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 Line = dict[str, Any]
 Row = dict[str, list[Line]]  # the rounds of each server
 
-OURS = "pillarbox"
+OURS, CLUSTER = "pillarbox", "cluster"
 NOT_SLOWER = ("rate", "before", 1)
 GROWTH = ("growth", "", 15)
 # row: (what, against which server, figure). "rate" is ops_per_s, "cpu" is CPU per operation the other way round, both as Pillarbox
@@ -52,6 +52,15 @@ BARS: dict[str, list[tuple[str, str, float]]] = {
     "qresync_again": [("cpu", "dovecot", 4), GROWTH],
     "sort_hold": [("hold_ms", "", 10)],
 }
+# The same for the cluster. These are meant for a run whose --before is the release 67970693.
+CLUSTER_BARS: dict[str, tuple[str, str, float]] = {
+    "fetch_body": ("cpu", "dovecot", 1),
+    "fetch_list": ("cpu", "cluster_before", 2),
+    "lmtp_4k_16": ("cpu", "cluster_before", 1.67),
+    "lmtp_64k_16": ("cpu", "cluster_before", 1.43),
+    "append_4k_1": ("rate", "dovecot", 1),
+    "store_4_mailboxes": ("cpu", "cluster_before", 2),
+}
 BOUNDS = {"notice_p99_ms": "{} ms", "pss_per_watcher_kib": "{} KiB", "hold_ms": "{} ms", "growth": "{}x"}
 BOUND_NAMES = {"hold_ms": " of waiting", "growth": " the CPU of a tenth"}
 DISK_BARS = {"disk_real": 1.0, "disk_newsletter": 0.35, "disk_attach": 0.8}  # bytes a byte of mail
@@ -59,10 +68,12 @@ INDEX_PERCENT_MAX = 25
 DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
 RATE_FORM = "{:23} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
 DISK_FORM = "{:16} {:14} {:>8} {:>7}" + " {:>8}" * len(DISK_COLUMNS)
-DAY_FACTOR = 5
+DAY_FACTORS = {OURS: 5, CLUSTER: 2}
 DAY_STORE_FACTOR = 10
 DAY_USAGE = {"cores": "cores", "load_cores": "load's", "memory_mib": "MiB", "anonymous_mib": "anon", "read_mb_per_s": "read MB/s",
              "written_mb_per_s": "written"}
+LARGE_COLUMNS = {"used_mb": "used MB", "file_mb": "file MB", "p50_ms": "p50 ms", "max_ms": "longest ms", "idle_percent": "idle % CPU"}
+LARGE_WAIT_MS, LARGE_IDLE_NOISE_PERCENT, LARGE_REUSE_PERCENT = 200, 0.2, 90
 
 
 class Verdict(NamedTuple):
@@ -118,12 +129,12 @@ def rate_lines(name: str, row: Row) -> Iterator[str]:
         yield from (f"{'':38} {remark}" for remark in remarks(rounds))
 
 
-def rate_verdict(what: str, against: str, factor: float, row: Row) -> Verdict:
+def rate_verdict(what: str, against: str, factor: float, row: Row, server: str = OURS) -> Verdict:
     bar = f"{factor}x {'the rate of' if what == 'rate' else 'less CPU than'} {against}"
     if failed(row[against]):
         return Verdict(bar, "failed", False)
-    reached = ratio(what, row[OURS], row[against])
-    each = [ratio(what, [ours], [theirs]) for ours, theirs in zip(row[OURS], row[against])]
+    reached = ratio(what, row[server], row[against])
+    each = [ratio(what, [ours], [theirs]) for ours, theirs in zip(row[server], row[against])]
     return Verdict(bar, f"{reached:.2f}x", reached >= factor, f"rounds {min(each):.2f} to {max(each):.2f}" if len(each) > 1 else "")
 
 
@@ -136,7 +147,7 @@ def rate_verdicts(name: str, row: Row) -> Iterator[Verdict]:
         elif against in row:
             yield rate_verdict(what, against, figure, row)
     if "wrong" in row[OURS][0]:
-        wrong = wrong_answers(row[OURS] + row.get("pillarbox_scan", []))
+        wrong = wrong_answers(row[OURS] + row.get("pillarbox_scan", []) + row.get(CLUSTER, []))
         yield Verdict("no wrong answer", str(len(wrong)), not wrong)
     if "answers" in row[OURS][0] and "dovecot" in row:
         other = [command for ours, theirs in zip(row[OURS], row["dovecot"])
@@ -198,16 +209,33 @@ def day_lines(row: Row) -> Iterator[str]:
         yield from (f"highest load: {'' if line['searched'] else 'at least '}{line['load']}/s", "")
 
 
-def day_verdicts(row: Row) -> Iterator[Verdict]:
-    ours = row[OURS][0]
+def day_verdicts(row: Row, server: str = OURS) -> Iterator[Verdict]:
+    ours, factor = row[server][0], DAY_FACTORS[server]
     store = min(line["store_mib"] / line["limit_mib"] for line, *_ in row.values())
     yield Verdict(f"a store of {DAY_STORE_FACTOR}x the memory", f"{store:.1f}x", store >= DAY_STORE_FACTOR)
     for theirs in row.get("dovecot", []):
-        bar = f"{DAY_FACTOR}x the load of dovecot"
+        bar = f"{factor}x the load of dovecot"
         if theirs.get("searched") and theirs["load"]:
-            yield Verdict(bar, f"{ours['load'] / theirs['load']:.2f}x", ours["load"] >= DAY_FACTOR * theirs["load"])
+            yield Verdict(bar, f"{ours['load'] / theirs['load']:.2f}x", ours["load"] >= factor * theirs["load"])
         else:
             yield Verdict(bar, "unknown", False, "its highest load was not found")
+
+
+def large_lines(row: Row) -> Iterator[str]:
+    for line in row.get(OURS, []):
+        yield f"{'large':12}" + "".join(f"{title:>12}" for title in LARGE_COLUMNS.values())
+        for name, state in line.get("states", {}).items():
+            yield f"{name:12}" + "".join(f"{state[key]:12,.1f}" for key in LARGE_COLUMNS if key in state)
+        yield ""
+
+
+def large_verdicts(states: dict[str, dict[str, float]]) -> Iterator[Verdict]:
+    longest_ms, idle = states["expunging"]["max_ms"], states["expunged"]["idle_percent"]
+    grown, added = (states["refilled"][key] - states["expunged"][key] for key in ("file_mb", "used_mb"))
+    reused = 100 * (1 - grown / added)
+    yield Verdict(f"no delivery waits {LARGE_WAIT_MS} ms", f"{longest_ms:.0f} ms", longest_ms < LARGE_WAIT_MS)
+    yield Verdict("as idle as a new server", f"{idle:.1f} %", idle <= states["new"]["idle_percent"] + LARGE_IDLE_NOISE_PERCENT)
+    yield Verdict(f"{LARGE_REUSE_PERCENT} % of new mail in freed pages", f"{reused:.0f} %", reused >= LARGE_REUSE_PERCENT)
 
 
 def verdicts(name: str, row: Row) -> Iterable[Verdict]:
@@ -215,7 +243,20 @@ def verdicts(name: str, row: Row) -> Iterable[Verdict]:
         return [Verdict("a figure", "failed", False)] if OURS in row else []
     if name == "day":
         return day_verdicts(row)
+    if name == "large":
+        return large_verdicts(row[OURS][0]["states"])
     return disk_verdicts(name, row) if name.startswith("disk_") else rate_verdicts(name, row)
+
+
+def cluster_verdicts(name: str, row: Row) -> Iterator[Verdict]:
+    if CLUSTER not in row:
+        return
+    if failed(row[CLUSTER]):
+        yield Verdict("a figure", "failed", False)
+    elif name == "day":
+        yield from day_verdicts(row, CLUSTER)
+    elif name in CLUSTER_BARS and CLUSTER_BARS[name][1] in row:
+        yield rate_verdict(*CLUSTER_BARS[name], row, CLUSTER)
 
 
 def table(lines: Iterable[Line]) -> Iterator[str]:
@@ -223,17 +264,19 @@ def table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
     disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
-    rates = [text for name, row in rows.items() if not name.startswith(("day", "disk_", "sort_answers", "sort_hold"))
+    rates = [text for name, row in rows.items() if not name.startswith(("day", "large", "disk_", "sort_answers", "sort_hold"))
              for text in rate_lines(name, row)]
     yield from day_lines(rows.get("day", {}))
+    yield from large_lines(rows.get("large", {}))
     if disk:
         yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
     if rates:
         yield from (RATE_FORM.format("row", "server", "rate", "p50 ms", "p99 ms", "CPU us/op", "PSS MiB", "our rate", "our CPU"), *rates, "")
-    yield f"{'row':23} {'bar':34} {'reached':>10}"
-    for name, row in rows.items():
-        for verdict in verdicts(name, row):
-            yield f"{name:23} {verdict.bar:34} {verdict.reached:>10}   {'met' if verdict.met else 'missed':6}   {verdict.remark}"
+    for title, evaluate in ("bar", verdicts), ("bar of the cluster", cluster_verdicts):
+        found = [f"{name:23} {verdict.bar:34} {verdict.reached:>10}   {'met' if verdict.met else 'missed':6}   {verdict.remark}"
+                 for name, row in rows.items() for verdict in evaluate(name, row)]
+        if found:
+            yield from (f"{'row':23} {title:34} {'reached':>10}", *found, "")
 
 
 def main() -> None:

@@ -16,7 +16,7 @@ site_pkgs=(mkdocs python3-cmarkgfm)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 basic_pkgs=(libgtest-dev mold python3 python3-dkim python3-authres python3-nacl) # no server and no browser
 test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
-  neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
+  neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables iptables faketime
   shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
@@ -25,7 +25,7 @@ test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-
 release_pkgs=(buildah unbound dns-root-data python3 "${site_pkgs[@]}")
 arm64_pkgs=("${basic_pkgs[@]}" g++-aarch64-linux-gnu qemu-user)
 desktop_pkgs=(thunderbird xvfb imagemagick fonts-dejavu-core fonts-inter)
-bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound time python3 python3-dkim python3-authres "${text_pkgs[@]}")
+bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound iptables time python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A tiny day of bench/compare.sh, against the real program and against Postfix with Dovecot. No time is checked."""
+"""A tiny day of bench/compare.sh, against one process, a cluster, and against Postfix with Dovecot. No time is checked."""
 # Covers: bench bench/load/** bench/support
 
 import json
@@ -15,14 +15,14 @@ import pillarbox
 
 
 class Day(unittest.TestCase):
-    def test_both_servers_answer_every_kind_of_client(self):
+    def test_all_servers_answer_every_kind_of_client(self):
         with tempfile.NamedTemporaryFile("r") as results:
             table = subprocess.check_output(
                 ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-", Path(pillarbox.ROOT) / "bench/compare.sh", "--quick",
                  "--only", "day", "--bin", pillarbox.binary(), "--day-load", "30", "--seconds", "8", "--day-memory", "1024", "--json", results.name],
-                text=True, timeout=280)
+                text=True, timeout=560)
             lines = [json.loads(line) for line in results]
-        self.assertEqual([line["server"] for line in lines], ["pillarbox", "dovecot"])
+        self.assertEqual([line["server"] for line in lines], ["pillarbox", "cluster", "dovecot"])
         for line in lines:
             self.assertIn(f"day of {line['server']}: generated mail", table)
             (step,) = line["steps"]

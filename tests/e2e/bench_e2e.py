@@ -113,9 +113,20 @@ class Table(unittest.TestCase):
         for other in ({"searched": False}, {"load": 0}):
             self.assertEqual(verdicts(ours, {**theirs, **other})["5x the load of dovecot"], ("unknown", False))
 
+    def test_the_cluster_is_evaluated_by_its_own_figures(self):
+        costs = {"pillarbox": 10, "cluster": 100, "cluster_before": 150}
+        lines = [{"row": "fetch_list", "server": server, "server_cpu_us_per_op": us} for server, us in costs.items()]
+        self.assertRegex("\n".join(table.table(lines)), r"bar of the cluster.*\nfetch_list +2x less CPU than cluster_before +1\.50x +missed")
+
+    def test_a_large_store_is_evaluated_by_waiting_idling_and_growth(self):
+        states = {"new": {"idle_percent": 1}, "expunging": {"max_ms": 199}, "expunged": {"idle_percent": 8, "used_mb": 50, "file_mb": 100},
+                  "refilled": {"used_mb": 75, "file_mb": 105}}
+        self.assertEqual(list(verdicts({"row": "large", "server": "pillarbox", "states": states}).values()),
+                         [("199 ms", True), ("8.0 %", False), ("80 %", False)])
+
     def test_every_bar_has_a_row(self):
         rows = subprocess.run([BENCH / "compare.sh", "--list"], check=True, capture_output=True, text=True).stdout.split()
-        self.assertLessEqual(set(table.BARS), set(rows))
+        self.assertLessEqual({*table.BARS, *table.CLUSTER_BARS}, set(rows))
 
 
 class Rows(unittest.TestCase):

@@ -121,7 +121,7 @@ def select(build: str) -> tuple[list[str], list[str]]:
             names.append(name)
     if any(re.match("e2e_|cluster_|console_tasks|console_site|kubernetes_|package_", name) for name in names):
         targets |= {"pillarbox", "pillarbox-ldap"}
-    if "e2e_bench_day" in names:
+    if any(name.startswith("e2e_bench_") for name in names):
         targets.add("pb_bench_load")
     return sorted(targets), names
 
