@@ -2,6 +2,7 @@
  * number of seeds, and without a bug nothing may be found. Each seed runs in a process of its own. PB_SIM_FROM: the
  * first seed; PB_SIM_SEEDS: how many; PB_SIM_ALL=1: go on after the first seed that finds the bug;
  * PB_SIM_CLIENTS_ONLY=1: only clients check; PB_SIM_SWARM=1: with the faults of sim_mail. */
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -113,12 +114,19 @@ void simulate(uint64_t seed, const LongTimeFaults &)
     long_time::Combined(seed, o).run_with_restore();
 }
 
+/* By the clock, a slow seed on a busy machine would pass for a find. */
+void limit_cpu_time(unsigned seconds)
+{
+    const itimerval once = {{0, 0}, {seconds, 0}};
+    EXPECT_EQ(setitimer(ITIMER_PROF, &once, nullptr), 0);
+}
+
 struct ArchiveFaults {
 };
 
 void simulate(uint64_t seed, const ArchiveFaults &)
 {
-    alarm(6 * SECONDS_MAX); /* on a busy machine a slow seed must not pass for a find */
+    limit_cpu_time(6 * SECONDS_MAX);
     archiving::run(seed);
 }
 
@@ -133,7 +141,7 @@ template <class F> std::string run(uint64_t seed, enum plant plant, const F &fau
         dup2(pipe_fds[1], STDOUT_FILENO);
         dup2(pipe_fds[1], STDERR_FILENO);
         close(pipe_fds[0]);
-        alarm(SECONDS_MAX); /* a run that does not end counts as found */
+        limit_cpu_time(SECONDS_MAX); /* a run that does not end counts as found */
         plant_active = plant;
         simulate(seed, faults);
         fflush(stdout);
