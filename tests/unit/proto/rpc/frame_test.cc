@@ -117,14 +117,18 @@ TEST(Frame, WrongMagicVersionOrSizeIsCorrupt)
     f = sample_frame();
     f[4] = 2;
     EXPECT_EQ(ERR_CORRUPT, decode(f, &h, &meta, &attach));
-    f.assign(RPC_FRAME_BYTES_MAX + 1, 0);
-    memcpy(f.data(), sample_frame().data(), RPC_HEAD_BYTES);
-    put_le32(f.data() + 52, 0);
-    put_le32(f.data() + 56, RPC_FRAME_BYTES_MAX + 1 - RPC_HEAD_BYTES);
-    EXPECT_EQ(ERR_CORRUPT, decode(f, &h, &meta, &attach));
-    f.resize(RPC_FRAME_BYTES_MAX);
-    put_le32(f.data() + 56, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES);
-    EXPECT_EQ(OK, decode(f, &h, &meta, &attach));
+    for (const bool is_reply : {false, true}) {
+        const uint32_t most = is_reply ? RPC_LARGE_REPLY_BYTES_MAX : RPC_FRAME_BYTES_MAX;
+        f.assign(most + 1, 0);
+        memcpy(f.data(), sample_frame().data(), RPC_HEAD_BYTES);
+        f[5] = is_reply;
+        put_le32(f.data() + 52, 0);
+        put_le32(f.data() + 56, most + 1 - RPC_HEAD_BYTES);
+        EXPECT_EQ(ERR_CORRUPT, decode(f, &h, &meta, &attach));
+        f.resize(most);
+        put_le32(f.data() + 56, most - RPC_HEAD_BYTES);
+        EXPECT_EQ(OK, decode(f, &h, &meta, &attach));
+    }
 }
 
 TEST(Frame, AnUnknownStatusIsNotTakenForAKnownOne)
