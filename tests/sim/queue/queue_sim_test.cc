@@ -176,7 +176,7 @@ TEST(QueueSim, AnOrphanedLeaseThatArrivesAfterAllDoublesNothing)
 
 TEST(QueueSim, TheProofOfDeathOvertakesNoResultThatIsLate)
 {
-    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+    Happened happened = run(STORY_SEEDS + 4, [](uint64_t seed) {
         Options o = sending::calm(seed);
         o.ms = 15000;
         o.lease_ms = 60000;
@@ -223,7 +223,7 @@ TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
 TEST(QueueSim, ABlockedSiteDelaysNoNewMessage)
 {
     Options o = sending::calm(1);
-    o.ms = 10000;
+    o.ms = 15000;
     o.newsletter_percent = 20;
     o.recipients_max = 1;
     Sending w(1, o);

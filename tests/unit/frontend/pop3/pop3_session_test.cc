@@ -169,7 +169,7 @@ class Pop3Session : public testing::Test
         Pb__ReadBodyResult out = PB__READ_BODY_RESULT__INIT;
         out.size = (uint32_t)m->second.size();
         *meta = pack(out);
-        *attach = m->second.substr(r->offset, r->length);
+        *attach = m->second.substr(r->offset, std::min(r->length, 128u << 10)); /* it has no large replies */
         body_reads++;
         body_octets += (int)attach->size();
         if (on_body) {
