@@ -231,8 +231,8 @@ def large_lines(row: Row) -> Iterator[str]:
 
 def large_verdicts(states: dict[str, dict[str, float]]) -> Iterator[Verdict]:
     longest_ms, idle = states["expunging"]["max_ms"], states["expunged"]["idle_percent"]
-    grown, added = (states["refilled"][key] - states["expunged"][key] for key in ("file_mb", "used_mb"))
-    reused = 100 * (1 - grown / added)
+    grown, added = states["refilled"]["file_mb"] - states["full"]["file_mb"], states["refilled"]["used_mb"] - states["expunged"]["used_mb"]
+    reused = 100 * max(1 - grown / added, 0)
     yield Verdict(f"no delivery waits {LARGE_WAIT_MS} ms", f"{longest_ms:.0f} ms", longest_ms < LARGE_WAIT_MS)
     yield Verdict("as idle as a new server", f"{idle:.1f} %", idle <= states["new"]["idle_percent"] + LARGE_IDLE_NOISE_PERCENT)
     yield Verdict(f"{LARGE_REUSE_PERCENT} % of new mail in freed pages", f"{reused:.0f} %", reused >= LARGE_REUSE_PERCENT)

@@ -21,10 +21,10 @@ def program():
     return os.environ.get("PB_RELEASE_BIN") or pillarbox.binary()
 
 
-def compare(*options):
+def compare(*options, **environment):
     with tempfile.NamedTemporaryFile("r") as results:
         subprocess.run(["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-", BENCH / "compare.sh", "--quick", "--seconds", "1",
-                        "--bin", program(), "--json", results.name, *options], check=True, timeout=560)
+                        "--bin", program(), "--json", results.name, *options], env=os.environ | environment, check=True, timeout=560)
         return [json.loads(line) for line in results]
 
 
@@ -45,7 +45,7 @@ class Zones(unittest.TestCase):
 
 class Large(unittest.TestCase):
     def test_expunging_frees_pages_and_new_mail_takes_them(self):
-        states = compare("--only", "large")[0]["states"]
+        states = compare("--only", "large", "--large-mb", "100", PILLARBOX_STORAGE_SHARDS="2")[0]["states"]  # the logs of 64 would hold all mail
         self.assertLess(states["expunged"]["used_mb"], 0.9 * states["full"]["used_mb"])
         self.assertLess(*(states["refilled"][size] - states["expunged"][size] for size in ("file_mb", "used_mb")))
 

@@ -119,8 +119,8 @@ class Table(unittest.TestCase):
         self.assertRegex("\n".join(table.table(lines)), r"bar of the cluster.*\nfetch_list +2x less CPU than cluster_before +1\.50x +missed")
 
     def test_a_large_store_is_evaluated_by_waiting_idling_and_growth(self):
-        states = {"new": {"idle_percent": 1}, "expunging": {"max_ms": 199}, "expunged": {"idle_percent": 8, "used_mb": 50, "file_mb": 100},
-                  "refilled": {"used_mb": 75, "file_mb": 105}}
+        states = {"new": {"idle_percent": 1}, "expunging": {"max_ms": 199}, "expunged": {"idle_percent": 8, "used_mb": 50, "file_mb": 103},
+                  "full": {"file_mb": 100}, "refilled": {"used_mb": 75, "file_mb": 105}}
         self.assertEqual(list(verdicts({"row": "large", "server": "pillarbox", "states": states}).values()),
                          [("199 ms", True), ("8.0 %", False), ("80 %", False)])
 
