@@ -9,6 +9,7 @@
 #define CLEANUP_ROWS_PER_ENTRY 3   /* and for each entry of it: cleanup keeps pace with the load */
 #define CLEANUP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
 #define CLEANUP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
+#define CLEANUP_READING_MAX 4      /* groups whose pages are read ahead: more would push each other's out of memory */
 #define PEERS_RETRY_MS 100         /* after a failed transaction of a group of several servers */
 #define REPAIR_RETRY_MS 20
 #define LARGE_BYTES 4096     /* a group with more for the disk waits twice as long */
@@ -105,16 +106,17 @@ static enum err write_batch(struct volume *v, struct kv_txn *t, struct turn *tur
 
 static enum err cleanup_groups(struct volume *v, struct kv_txn *t, struct turn *turn, size_t *rows_left)
 {
-    LIST_FOREACH_SAFE (it, &v->cleanup) {
+    size_t reading = 0;
+    LIST_FOREACH (it, &v->cleanup) {
         struct group *g = LIST_ENTRY(it, struct group, cleanup);
         struct kv_tracker tracker;
         bool changed = false;
-        if (*rows_left == 0) {
+        if (*rows_left == 0 || reading == CLEANUP_READING_MAX) {
             break;
         }
         size_t rows = group_cleanup_rows(g, &v->prefetcher, turn->now_ms, turn->wall_ms, *rows_left);
         if (rows == 0) {
-            list_remove(&g->cleanup); /* until volume_prefetched */
+            reading++;
             continue;
         }
         if (list_empty(&g->batch)) {
@@ -223,6 +225,15 @@ static void answer_group(struct volume *v, struct group *g, size_t n, bool alone
     }
 }
 
+/* A group keeps its place until it has used the pages that are read for it. */
+static void cleanup_requeue(struct volume *v, struct group *g)
+{
+    if (!group_wants_cleanup(g) || (g->cleanup_gate.job == NULL && g->cleanup_gate.rows == 0)) {
+        list_remove(&g->cleanup);
+    }
+    volume_cleanup(v, g);
+}
+
 /* First raft and the state machines, then the answers: whoever is answered finds everything in place. */
 static void turn_committed(struct volume *v, const struct turn *turn)
 {
@@ -236,10 +247,7 @@ static void turn_committed(struct volume *v, const struct turn *turn)
             list_push_back(&v->counting, &g->count);
         }
         v->purge_at_ms = u64_min(v->purge_at_ms, g->purge_at_ms);
-        list_remove(&g->cleanup);
-        if (group_wants_cleanup(g)) {
-            list_push_back(&v->cleanup, &g->cleanup);
-        }
+        cleanup_requeue(v, g);
     }
     for (struct list *it = list_pop_front(&v->batch); it != NULL; it = list_pop_front(&v->batch)) {
         struct group *g = LIST_ENTRY(it, struct group, batch);

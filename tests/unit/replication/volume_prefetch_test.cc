@@ -128,6 +128,36 @@ TEST_F(Prefetch, OldEntriesAreSentAfterTheDryRun)
     EXPECT_EQ(state(3), state(1));
 }
 
+class PrefetchOfManyShards : public VolumeTest
+{
+};
+
+TEST_F(PrefetchOfManyShards, FourAtATimeReadAheadForCleanupAndAllGetTheirTurn)
+{
+    constexpr uint32_t SHARDS = 12;
+    std::vector<struct repl_prefetch *> jobs;
+    config.sole_entries_max = 8;
+    start(SHARDS);
+    auto submit = [](void *ctx, struct repl_prefetch *job) { static_cast<decltype(jobs) *>(ctx)->push_back(job); };
+    volume_prefetch_by(volume, {submit, &jobs});
+    for (uint32_t i = 0; i < 20 * SHARDS; i++) {
+        ASSERT_EQ(one(i % SHARDS, "entry"), OK);
+    }
+    EXPECT_EQ(jobs.size(), 4u);
+    for (int i = 0; i < 100; i++) {
+        for (struct repl_prefetch *job : std::exchange(jobs, {})) {
+            volume_prefetched(volume, job);
+        }
+        turn();
+        EXPECT_LE(jobs.size(), 4u);
+    }
+    for (uint32_t shard = 0; shard < SHARDS; shard++) {
+        struct volume_status s;
+        ASSERT_EQ(volume_status(volume, {shard}, &s), OK);
+        EXPECT_LE(s.log_last - s.log_first, 10u) << shard;
+    }
+}
+
 class PrefetchCopy : public Prefetch
 {
   protected:
