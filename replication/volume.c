@@ -199,6 +199,7 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
     list_init(&v->starting);
     list_init(&v->counting);
     list_init(&v->windows);
+    list_init(&v->deferred);
     buf_init(&v->scratch, REPL_ENTRY_BYTES_MAX);
     buf_init(&v->message, REPL_MESSAGE_BYTES_MAX + REPL_ENTRY_BYTES_MAX);
     buf_init(&v->body, REPL_ENTRY_BYTES_MAX);
@@ -223,6 +224,9 @@ void volume_close(struct volume *v)
     prefetch_gate_fini(&v->garbage_gate);
     for (size_t i = 0; i < VOLUME_TABLE_PAGES; i++) {
         mem_free(v->table[i]);
+    }
+    for (size_t i = 0; i < VOLUME_FOLLOWERS_MAX; i++) {
+        buf_fini(&v->followers[i].batch);
     }
     for (size_t i = 0; i < v->n_slots; i++) {
         buf_fini(&v->slots[i].result);

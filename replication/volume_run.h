@@ -4,6 +4,7 @@
  *   volume_unsound.c  a replica is marked as unsound
  *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
  *   volume_floor.c    the free space that other nodes cannot fill
+ *   volume_defer.c    entries for voters that no commit waits for, in batches
  *   volume_send.c     messages that raft wants sent: now, or after the commit
  *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
@@ -39,6 +40,17 @@
 #define VOLUME_MISSING_MAX 256
 #define VOLUME_TABLE_PAGES 1024
 #define VOLUME_TABLE_PAGE_GROUPS 256
+#define VOLUME_DEFER_MS 20 /* between two batches for a follower */
+#define VOLUME_FOLLOWERS_MAX 1024
+
+/* A node that follows this one in any group. */
+struct volume_follower {
+    struct node_id node;
+    uint64_t rank;        /* the higher, the more recently it has acknowledged an entry before its commit */
+    struct buf batch;     /* for each message: bytes(4) message */
+    uint64_t due_ms;      /* monotonic: when the next batch may leave */
+    struct list deferred; /* in volume.deferred, unless the batch is empty */
+};
 
 struct volume {
     struct volume_config cfg;
@@ -69,6 +81,10 @@ struct volume {
     struct list starting; /* groups that do not run yet */
     struct list counting; /* groups whose rows have to be counted */
     struct list windows;  /* of the nodes that have followers behind (volume_catch_up.c) */
+    struct list deferred; /* followers with a batch */
+
+    struct volume_follower followers[VOLUME_FOLLOWERS_MAX]; /* by the id's low bits; one node may evict another */
+    uint64_t last_rank;
 
     size_t entries_max; /* of the next transaction: halved by ERR_FULL until the proposal that does not fit is alone */
     struct group_slot *slots; /* results of the transaction's proposals */
@@ -91,6 +107,13 @@ struct volume {
     uint64_t bytes_since_check;
     uint64_t free_bytes;       /* at the last look, less what peers have sent and the store did not have then */
     struct volume_stats stats; /* written with relaxed atomics */
+};
+
+/* A step of raft for one group. */
+struct volume_step {
+    struct volume *v;
+    struct group *g;
+    uint64_t now_ms;
 };
 
 /* --- volume.c --- */
@@ -118,6 +141,12 @@ static inline void volume_answer(struct proposal *p, enum err status)
     const struct slice nothing = {NULL, 0};
     p->done(p, status, nothing);
 }
+static inline void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message)
+{
+    if (v->cfg.send != NULL) {
+        v->cfg.send(v->cfg.send_ctx, to, bulk, message);
+    }
+}
 static inline void volume_count(uint64_t *counter, uint64_t n)
 {
     __atomic_store_n(counter, *counter + n, __ATOMIC_RELAXED);
@@ -132,18 +161,23 @@ bool volume_refuses_growth(const struct volume *v, const struct group *g, uint64
 /* False: a peer's message is to be dropped. Otherwise its bytes count as taken, or it has lost its entries. */
 MUST_CHECK bool volume_floor_admits(struct volume *v, const struct group *g, struct repl_message *m, uint64_t now_ms);
 
+/* --- volume_defer.c --- */
+
+/* Before raft gets a follower's APPEND_RESULT. */
+void volume_defer_acknowledged(struct volume *v, const struct group *g, const struct repl_message *m);
+/* For an APPEND with new entries. False: it is to be sent now. */
+MUST_CHECK bool volume_defer(const struct volume_step *s, struct node_id to, struct slice message);
+/* Before a message that must not overtake the node's batch. */
+void volume_defer_flush(struct volume *v, struct node_id to);
+/* Sends the batches that are due. */
+void volume_defer_serve(struct volume *v, uint64_t now_ms);
+uint64_t volume_defer_wait_ms(const struct volume *v, uint64_t now_ms);
+
 /* --- volume_send.c --- */
 
 /* The read transaction of this turn, begun if there is none. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
 void volume_end_reader(struct volume *v);
-void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message);
-/* A step of raft for one group. */
-struct volume_step {
-    struct volume *v;
-    struct group *g;
-    uint64_t now_ms;
-};
 /* Sends what raft wants sent, or keeps it until the commit. Raft repeats what could not be sent. */
 void volume_send_wanted(const struct volume_step *s, const struct repl_message *wanted);
 /* Sends the entries of an APPEND until about bytes_max are sent; *io then names those that are left. Returns the bytes,

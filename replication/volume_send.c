@@ -26,13 +26,6 @@ void volume_end_reader(struct volume *v)
     }
 }
 
-void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message)
-{
-    if (v->cfg.send != NULL) {
-        v->cfg.send(v->cfg.send_ctx, to, bulk, message);
-    }
-}
-
 static void keep_late(struct group *g, struct node_id to, struct slice message)
 {
     uint8_t *p;
@@ -67,10 +60,18 @@ static bool has_new_change(const struct group *g)
 }
 
 /* Only AppendEntries of a group without a new term, vote or configuration may leave before the commit. */
+static bool may_precede_commit(const struct group *g, const struct repl_message *m)
+{
+    return m->type == REPL_MESSAGE_APPEND && !g->hard_state && !has_new_change(g);
+}
+
 static void send_or_keep(const struct volume_step *s, const struct repl_message *m, struct slice bytes)
 {
     bool early = planted(PLANT_EARLY_ACK) && m->type == REPL_MESSAGE_APPEND_RESULT;
-    if ((m->type == REPL_MESSAGE_APPEND && !s->g->hard_state && !has_new_change(s->g)) || early) {
+    if (m->type != REPL_MESSAGE_APPEND_RESULT) {
+        volume_defer_flush(s->v, m->to);
+    }
+    if (may_precede_commit(s->g, m) || early) {
         volume_send(s->v, m->to, false, bytes);
     } else {
         keep_late(s->g, m->to, bytes);
@@ -139,7 +140,11 @@ struct appends {
 
 static void send_message(const struct volume_step *s, struct appends *a)
 {
-    send_or_keep(s, &a->m, buf_slice(&s->v->message));
+    const struct slice bytes = buf_slice(&s->v->message);
+    const bool is_new = a->in_message > 0 && a->m.index >= a->m.commit;
+    if (!is_new || !may_precede_commit(s->g, &a->m) || !volume_defer(s, a->m.to, bytes)) {
+        send_or_keep(s, &a->m, bytes);
+    }
     if (a->in_message > 0) {
         a->m.index += a->in_message;
         a->m.index_term = s->v->message_term;

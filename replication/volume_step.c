@@ -194,6 +194,9 @@ static enum err step_received(const struct volume_step *s, const struct repl_mes
     struct source from = {.entries = entries, .first = m->index + 1, .received = received};
     struct raft_driver_update u;
     TRY(commit_earlier_change(s, m, entries));
+    if (m->type == REPL_MESSAGE_APPEND_RESULT) {
+        volume_defer_acknowledged(s->v, s->g, m);
+    }
     TRY(raft_driver_receive(s->g->raft, s->now_ms, m, entries, &u));
     TRY(take_update(s, &u, &from));
     if (m->type == REPL_MESSAGE_APPEND_RESULT) {

@@ -205,6 +205,7 @@ static uint64_t wait_ms(const struct volume *v, const struct turn *turn)
         wait = u64_min(wait, u64_max(pause, v->stats.logs_cut ? CLEANUP_HURRIED_MS : CLEANUP_IDLE_MS));
     }
     wait = u64_min(wait, volume_catch_up_wait_ms(v, turn->now_ms));
+    wait = u64_min(wait, volume_defer_wait_ms(v, turn->now_ms));
     wait = u64_min(wait, volume_space_wait_ms(v, turn));
     wait = u64_min(wait, volume_health_wait_ms(v, turn->now_ms));
     wait = u64_min(wait, copy_out_wait_ms(&v->copies, turn->now_ms));
@@ -251,6 +252,7 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
     check_timers(v, turn.now_ms);
     copy_out_backups_tick(&v->copies, turn.now_ms);
     serve_replicas(v, turn.now_ms);
+    volume_defer_serve(v, turn.now_ms);
     volume_end_reader(v);
     if (!list_empty(&v->starting)) {
         volume_start_groups(v, turn.now_ms);
