@@ -366,10 +366,10 @@ static void peers_reap(struct stream_server *ss)
     unlock_and_resume(ss);
 }
 
-static void peer_run(struct peer *p, bool hangup)
+static void peer_run(struct peer *p, struct rpc_poll_event event)
 {
     struct stream_server *ss = p->ss;
-    if (rpc_stream_run(p->stream, hangup)) {
+    if (rpc_stream_run(p->stream, event)) {
         return;
     }
     const char *why = rpc_stream_tls_failure(p->stream);
@@ -448,7 +448,7 @@ static void *io_main(void *arg)
             if (*(enum source_kind *)ev[i].source == SOURCE_PORT) {
                 port_accept(ss, ev[i].source);
             } else {
-                peer_run(ev[i].source, ev[i].hangup);
+                peer_run(ev[i].source, ev[i]);
             }
         }
         unidentified_expire(ss);

@@ -168,9 +168,9 @@ Frames stream_run(const Kind &kind, const std::string &bytes, size_t piece)
         ssize_t sent = write(fd[1], bytes.data() + at, n);
         must(sent > 0);
         at += static_cast<size_t>(sent);
-        alive = rpc_stream_run(s, false);
+        alive = rpc_stream_run(s, {s, false, false});
     }
-    must(!alive || !rpc_stream_run(s, true));
+    must(!alive || !rpc_stream_run(s, {s, true, true}));
     rpc_stream_free(s);
     rpc_poller_close(&poller);
     (void)close(fd[1]);

@@ -314,9 +314,9 @@ static void port_accept(struct rpc_links *l)
     }
 }
 
-static void accepted_run(struct links_accepted *a, bool hangup)
+static void accepted_run(struct links_accepted *a, struct rpc_poll_event event)
 {
-    if (a->closed || rpc_stream_run(a->stream, hangup)) {
+    if (a->closed || rpc_stream_run(a->stream, event)) {
         return;
     }
     const char *why = rpc_stream_tls_failure(a->stream);
@@ -384,7 +384,7 @@ static void *io_main(void *arg)
         int n = rpc_poller_wait(&l->poller, ev, EVENTS_MAX, io_wait_ms(l, ips));
         for (int i = 0; i < n; i++) {
             if (ev[i].source != NULL && ev[i].source != l) {
-                accepted_run(ev[i].source, ev[i].hangup);
+                accepted_run(ev[i].source, ev[i]);
             } else if (ev[i].source == l) {
                 port_accept(l);
             }

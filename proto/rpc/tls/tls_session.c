@@ -16,6 +16,7 @@
 
 #define IN_BYTES (32 * 1024)     /* read ahead, since BoringSSL asks separately for each record's head and body */
 #define RECORD_BYTES (16 * 1024) /* of plain text in one record of TLS */
+#define GATHERED_BYTES_MAX (64 * 1024)
 #define FAILURE_BYTES 160
 
 struct rpc_tls_session {
@@ -23,8 +24,10 @@ struct rpc_tls_session {
     SSL *ssl;
     struct rpc_tls_peer peer;
     int fd;
-    int send_flags; /* MSG_MORE while a record is written that others follow */
+    int send_flags;      /* MSG_MORE while a record is written that others follow */
+    struct buf gathered; /* such records, to be sent with one system call */
     size_t in_from, in_to;
+    bool emptied_socket;         /* during the last read */
     char failure[FAILURE_BYTES]; /* "": none */
     uint8_t in[IN_BYTES];
 };
@@ -47,6 +50,7 @@ static int session_recv(struct tls_io *io, BIO *bio, void *p, size_t n)
         }
         t->in_from = 0;
         t->in_to = (size_t)got;
+        t->emptied_socket = got < IN_BYTES;
     }
     size_t have = t->in_to - t->in_from;
     size_t some = size_min(n, have);
@@ -55,13 +59,31 @@ static int session_recv(struct tls_io *io, BIO *bio, void *p, size_t n)
     return (int)some;
 }
 
+/* Sends what is gathered, and p behind it. */
+static ssize_t gathered_send(struct rpc_tls_session *t, const void *p, size_t n)
+{
+    const struct slice gathered = buf_slice(&t->gathered);
+    struct iovec iov[] = {{(void *)(uintptr_t)gathered.p, gathered.n}, {(void *)(uintptr_t)p, n}};
+    const ssize_t sent =
+        sendmsg(t->fd, &(struct msghdr){.msg_iov = iov, .msg_iovlen = 2}, MSG_NOSIGNAL | t->send_flags);
+    if (sent < 0) {
+        return sent;
+    }
+    buf_consume(&t->gathered, size_min((size_t)sent, gathered.n));
+    buf_shrink(&t->gathered);
+    return (ssize_t)u64_minus((size_t)sent, gathered.n);
+}
+
 static int session_send(struct tls_io *io, BIO *bio, const void *p, size_t n)
 {
-    const struct rpc_tls_session *t = (struct rpc_tls_session *)io;
+    struct rpc_tls_session *t = (struct rpc_tls_session *)io;
     ssize_t sent;
+    if (t->send_flags == MSG_MORE && buf_append(&t->gathered, p, n) == OK) {
+        return (int)n;
+    }
     do {
-        sent = send(t->fd, p, n, MSG_NOSIGNAL | t->send_flags);
-    } while (sent < 0 && errno == EINTR);
+        sent = gathered_send(t, p, n);
+    } while (sent == 0 || (sent < 0 && errno == EINTR));
     if (sent < 0 && errno == EAGAIN) {
         BIO_set_retry_write(bio);
     }
@@ -75,6 +97,7 @@ enum err rpc_tls_session_new(const struct rpc_tls *tls, int fd, bool accepted, s
     struct rpc_tls_session *t = mem_zalloc(sizeof(*t));
     TRY_ALLOC(t);
     t->fd = fd;
+    buf_init(&t->gathered, GATHERED_BYTES_MAX);
     t->io = (struct tls_io){session_recv, session_send};
     t->ssl = rpc_tls_ssl_new(tls, &t->io, accepted, &t->peer);
     if (t->ssl == NULL) {
@@ -91,6 +114,7 @@ void rpc_tls_session_free(struct rpc_tls_session *t)
         return;
     }
     SSL_free(t->ssl);
+    buf_fini(&t->gathered);
     mem_free(t);
 }
 
@@ -138,14 +162,15 @@ static int session_fail(struct rpc_tls_session *t)
 /* Maps BoringSSL's result to that of read and write. */
 static int tls_session_result(struct rpc_tls_session *t, int r)
 {
+    if (r > 0) {
+        return r;
+    }
     int error = SSL_get_error(t->ssl, r);
     if (error == SSL_ERROR_SSL) {
         return session_fail(t);
     }
     ERR_clear_error();
     switch (error) {
-    case SSL_ERROR_NONE:
-        return r;
     case SSL_ERROR_WANT_READ:
     case SSL_ERROR_WANT_WRITE:
         errno = EAGAIN;
@@ -157,7 +182,6 @@ static int tls_session_result(struct rpc_tls_session *t, int r)
 
 enum err rpc_tls_session_handshake(struct rpc_tls_session *t)
 {
-    ERR_clear_error();
     int r = tls_session_result(t, SSL_do_handshake(t->ssl));
     if (r > 0) {
         return OK;
@@ -176,8 +200,13 @@ ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n)
     if (!rpc_tls_peer_trusted(&t->peer)) {
         return session_fail(t);
     }
-    ERR_clear_error();
+    t->emptied_socket = false;
     return tls_session_result(t, SSL_read(t->ssl, p, (int)size_min(n, INT_MAX)));
+}
+
+bool rpc_tls_session_is_drained(const struct rpc_tls_session *t)
+{
+    return t->emptied_socket && t->in_from == t->in_to && SSL_pending(t->ssl) == 0;
 }
 
 /* A record at a time, and all but the last with MSG_MORE: the peer is then woken for full packets, not for each record.
@@ -187,7 +216,6 @@ ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n
     if (!rpc_tls_peer_trusted(&t->peer)) {
         return session_fail(t);
     }
-    ERR_clear_error();
     t->send_flags = more || n > RECORD_BYTES ? MSG_MORE : 0;
     int r = tls_session_result(t, SSL_write(t->ssl, p, (int)size_min(n, RECORD_BYTES)));
     t->send_flags = 0;

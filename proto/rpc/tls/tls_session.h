@@ -26,5 +26,7 @@ void rpc_tls_session_subject(const struct rpc_tls_session *t, char *out, size_t 
  * writes again at once, so the kernel may wait with its last packet. */
 ssize_t rpc_tls_session_read(struct rpc_tls_session *t, void *p, size_t n);
 ssize_t rpc_tls_session_write(struct rpc_tls_session *t, const void *p, size_t n, bool more);
+/* Whether the last read has itself emptied the socket, and has left nothing in a buffer. */
+bool rpc_tls_session_is_drained(const struct rpc_tls_session *t);
 /* Why it failed; NULL when TLS did not. */
 const char *rpc_tls_session_failure(const struct rpc_tls_session *t);

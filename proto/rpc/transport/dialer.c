@@ -207,9 +207,9 @@ static enum err stream_open(struct rpc_dial *d)
 }
 
 /* False: the attempt has ended. */
-static bool attempt_event(struct rpc_dial *d, bool hangup)
+static bool attempt_event(struct rpc_dial *d, struct rpc_poll_event event)
 {
-    const bool alive = d->stream != NULL ? rpc_stream_run(d->stream, hangup) : !hangup && stream_open(d) == OK;
+    const bool alive = d->stream != NULL ? rpc_stream_run(d->stream, event) : !event.hangup && stream_open(d) == OK;
     if (!alive) {
         attempt_end(d);
     }
@@ -353,7 +353,7 @@ static void *dialer_main(void *arg)
         const int wait_ms = (int)u64_min(u64_minus(next_ms, clock_mono_ms(clock_system())), INT32_MAX);
         const int n = rpc_poller_wait(&all->poller, ev, EVENTS_MAX, wait_ms);
         for (int i = 0; i < n; i++) {
-            if (ev[i].source == NULL || !attempt_event(ev[i].source, ev[i].hangup)) {
+            if (ev[i].source == NULL || !attempt_event(ev[i].source, ev[i])) {
                 next_ms = 0;
             }
         }

@@ -76,6 +76,7 @@ int rpc_poller_wait(struct rpc_poller *p, struct rpc_poll_event *out, int max, i
     for (int i = 0; i < n; i++) {
         out[i].source = ev[i].data.ptr;
         out[i].hangup = (ev[i].events & (EPOLLHUP | EPOLLERR)) != 0;
+        out[i].has_end = (ev[i].events & EPOLLRDHUP) != 0;
         if (out[i].source == NULL) {
             uint64_t count;
             ssize_t got = read(p->event, &count, sizeof(count));

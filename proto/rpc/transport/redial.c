@@ -86,7 +86,7 @@ static void redial_serve(struct rpc_redial *r, struct rpc_stream *s, struct rpc_
         int n = rpc_poller_wait(poller, ev, 2, up ? -1 : GREETING_MS);
         for (int i = 0; i < n; i++) {
             if (ev[i].source != NULL) {
-                alive = rpc_stream_run(s, ev[i].hangup);
+                alive = rpc_stream_run(s, ev[i]);
             }
         }
         if (!rpc_redial_is_up(r) && clock_mono_ms(clock_system()) >= greet_until) {

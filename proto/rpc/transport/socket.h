@@ -34,7 +34,7 @@ MUST_CHECK int rpc_socket_check(const char *url);
  * goes to why (may be NULL). */
 enum err rpc_socket_error(int error, const char *what, const char *url, struct buf *why);
 
-/* Edge-triggered for reading, writing and hang-up: a source reads until EAGAIN or re-arms itself. */
+/* Edge-triggered for reading, writing and hang-up: a source reads all that has come, or re-arms itself. */
 struct rpc_poller {
     int epoll;
     int event;
@@ -43,6 +43,7 @@ struct rpc_poller {
 struct rpc_poll_event {
     void *source; /* NULL: rpc_poller_wake */
     bool hangup;
+    bool has_end; /* the peer has closed its side: no further event will tell of that */
 };
 
 MUST_CHECK int rpc_poller_open(struct rpc_poller *p);

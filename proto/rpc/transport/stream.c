@@ -41,6 +41,7 @@ struct rpc_stream {
     uint64_t tag;
     nng_msg *msg; /* being filled */
     size_t msg_have;
+    bool is_drained; /* the last read has taken all that the socket had */
 
     bool secured; /* the TLS handshake is done, or there is none to do */
 
@@ -172,6 +173,7 @@ static ssize_t tls_read(struct rpc_stream *s, const struct iovec *iov)
 {
     (void)pthread_mutex_lock(&s->mutex);
     ssize_t got = rpc_tls_session_read(s->tls, iov->iov_base, iov->iov_len);
+    s->is_drained = rpc_tls_session_is_drained(s->tls);
     (void)pthread_mutex_unlock(&s->mutex);
     return got;
 }
@@ -195,6 +197,9 @@ static ssize_t in_read(struct rpc_stream *s)
     iov[n].iov_base = s->in + s->in_to;
     iov[n++].iov_len = IN_BYTES - s->in_to;
     ssize_t got = s->tls == NULL ? readv(s->fd, iov, n) : tls_read(s, iov);
+    if (s->tls == NULL) {
+        s->is_drained = (size_t)got < direct + IN_BYTES - s->in_to;
+    }
     if (got > 0) {
         size_t to_msg = size_min((size_t)got, direct);
         s->msg_have += to_msg;
@@ -204,7 +209,7 @@ static ssize_t in_read(struct rpc_stream *s)
 }
 
 /* False: the connection has ended. */
-static bool in_run(struct rpc_stream *s)
+static bool in_run(struct rpc_stream *s, bool has_end)
 {
     /* A pause may have left frames in the buffer. */
     if (!in_parse(s)) {
@@ -223,6 +228,9 @@ static bool in_run(struct rpc_stream *s)
         }
         if (!in_parse(s)) {
             return false;
+        }
+        if (n > 0 && s->is_drained && !has_end) {
+            return true; /* more bytes bring another event */
         }
     }
     rpc_poller_rearm(s->poller, s->fd, s->source);
@@ -495,11 +503,11 @@ void rpc_stream_limit(struct rpc_stream *s, size_t queued_bytes_max)
     s->queued_bytes_max = queued_bytes_max;
 }
 
-bool rpc_stream_run(struct rpc_stream *s, bool hangup)
+bool rpc_stream_run(struct rpc_stream *s, struct rpc_poll_event event)
 {
     if (!s->secured) {
         enum err e = secure_run(s);
-        if (e != OK && (hangup || e != ERR_TIMEOUT)) {
+        if (e != OK && (event.hangup || e != ERR_TIMEOUT)) {
             rpc_stream_shut(s);
             return false;
         }
@@ -508,9 +516,9 @@ bool rpc_stream_run(struct rpc_stream *s, bool hangup)
         }
     }
     out_resume(s);
-    bool alive = !hangup && in_run(s);
-    if (hangup && !stream_flag(s, &s->paused)) {
-        (void)in_run(s); /* frames that came before the hang-up */
+    bool alive = !event.hangup && in_run(s, event.has_end);
+    if (event.hangup && !stream_flag(s, &s->paused)) {
+        (void)in_run(s, true); /* frames that came before the hang-up */
     }
     if (!alive) {
         rpc_stream_shut(s);

@@ -49,7 +49,7 @@ void rpc_stream_limit(struct rpc_stream *s, size_t queued_bytes_max);
 /* Closes. Nobody uses the stream any more. */
 void rpc_stream_free(struct rpc_stream *s);
 /* Reads, delivers and writes what is possible now. False: the connection has ended. */
-bool rpc_stream_run(struct rpc_stream *s, bool hangup);
+bool rpc_stream_run(struct rpc_stream *s, struct rpc_poll_event event);
 
 /* Takes m when OK. ERR_CLOSED; ERR_OVERLOAD when queued_max frames wait already (0: no bound), or as rpc_stream_limit
  * says; ERR_NOMEM. */

@@ -133,7 +133,7 @@ struct OldNode {
             EXPECT_EQ(OK, rpc_stream_secure(stream, tls, true));
         }
         struct rpc_poll_event event;
-        while (!stop && (rpc_poller_wait(poller, &event, 1, 10) == 0 || rpc_stream_run(stream, event.hangup))) {
+        while (!stop && (rpc_poller_wait(poller, &event, 1, 10) == 0 || rpc_stream_run(stream, event))) {
         }
         rpc_stream_free(stream);
     }
