@@ -16,6 +16,7 @@
 #include "proto/base/log.h"
 #include "proto/base/rng.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 /* While there are commits, a checkpoint is made at least this often. LMDB does not reuse the pages of the last
  * checkpoint's state until the next one is made, so the file grows meanwhile. */
@@ -27,10 +28,13 @@
 #define BYTES_MAX_LEAST ((uint64_t)1 << 20)
 /* When the log reaches this many times its bound while a checkpoint is being made, the writer waits for the disk. */
 #define BYTES_MAX_FACTOR 4
-/* The volume's file is written in pieces of this size, or in PARTS_MAX larger ones: a flush of the log waits for
+/* The volume's file is written in pieces of this size, or in fewer and larger ones: a flush of the log waits for
  * whatever is in the disk's queue before it. In pieces, LMTP and APPEND are 8 to 14 % faster than in one piece. */
 #define PART_BYTES ((off_t)1 << 20)
 #define PARTS_MAX 65536
+#define WAL_BYTES_PER_PART                                                                                             \
+    1024 /* a piece is a system call, so their number follows the writes, not the file's size                          \
+          */
 /* A replay commits after this fraction of the log's bound. */
 #define REPLAY_PARTS 4
 
@@ -75,7 +79,8 @@ static void pages_write(const struct lmdb_kv *kv)
     if (fstat(kv->lock_fd, &st) != 0) {
         return;
     }
-    off_t part = st.st_size / PARTS_MAX > PART_BYTES ? st.st_size / PARTS_MAX : PART_BYTES;
+    const uint64_t parts = u64_min(kv->checkpointer.wal_bytes / WAL_BYTES_PER_PART + 1, PARTS_MAX);
+    const off_t part = (st.st_size / (off_t)parts / PART_BYTES + 1) * PART_BYTES;
     for (off_t at = 0; at < st.st_size; at += part) {
         int rc = sync_file_range(kv->lock_fd, at, part,
                                  SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
@@ -169,6 +174,7 @@ static void checkpoint_begin(struct lmdb_kv *kv)
     if (!checkpoint_capture(kv)) {
         return;
     }
+    c->wal_bytes = wal_bytes(kv->wal);
     wal_switch(kv->wal);
     c->began_ms = clock_mono_ms(clock_system());
     if (c->inline_only) {

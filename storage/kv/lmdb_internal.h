@@ -42,9 +42,10 @@ struct lmdb_checkpointer {
     struct checkpoint_file file;
     struct checkpoint last;
     struct checkpoint next;
-    MDB_txn *pin;      /* keeps the pages of `last` */
-    MDB_txn *pin_next; /* of `next` */
-    uint64_t began_ms; /* when the log's current file was begun */
+    MDB_txn *pin;       /* keeps the pages of `last` */
+    MDB_txn *pin_next;  /* of `next` */
+    uint64_t began_ms;  /* when the log's current file was begun */
+    uint64_t wal_bytes; /* of the file before it */
     uint64_t bytes_max;
     bool inline_only; /* no thread: the writer makes them */
     pthread_t thread;

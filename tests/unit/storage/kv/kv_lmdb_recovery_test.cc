@@ -1,13 +1,24 @@
 /* What a store finds when it is opened again: after a crash of the process, and with files that do not belong
  * together. */
+#include <fcntl.h>
 #include <lmdb.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include <atomic>
 #include <fstream>
 
 #include "disk_sim.h"
 #include "kv_fixture.h"
+
+static std::atomic<int> ranges_written;
+
+extern "C" int sync_file_range(int fd, off64_t at, off64_t n, unsigned flags)
+{
+    ranges_written++;
+    return static_cast<int>(syscall(SYS_sync_file_range, fd, at, n, flags));
+}
 
 namespace
 {
@@ -150,6 +161,18 @@ TEST_F(Recovery, TheLogStaysSmallHoweverMuchIsWritten)
         EXPECT_LE(std::filesystem::file_size(dir.file() + wal), 1u << 20) << wal;
     }
     EXPECT_EQ(value_after_a_crash("k9"), "499");
+}
+
+TEST_F(Recovery, ASmallCheckpointOfALargeFileTakesFewSystemCalls)
+{
+    open(OFTEN);
+    std::filesystem::resize_file(dir.file(), uint64_t{8} << 30);
+    ranges_written = 0;
+    for (int i = 0; i < 20; i++) {
+        put(kv, "k", std::to_string(i));
+    }
+    EXPECT_GT(ranges_written, 20);
+    EXPECT_LT(ranges_written, 200);
 }
 
 /* By the thread, too, and while it works. */
