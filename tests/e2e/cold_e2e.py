@@ -45,6 +45,21 @@ class Cold(case.ServerCase):
         self.assertGreater(writer + prefetch, 6 * len(USERS), "the store's file system keeps it in memory")
         self.assertLess(writer, prefetch / 10, (writer, prefetch))
 
+    def test_writes_to_pages_in_memory_soon_get_no_dry_runs(self):
+        def dry_runs_of(writes):
+            def count():
+                return sum(map(int, re.findall(r"(?m)^pillarbox_store_dry_runs_total (\d+)", self.server.get("/metrics")[1])))
+            before = count()
+            for n in range(writes):
+                c.must(f"STORE 1 {'+-'[n % 2]}FLAGS.SILENT (\\Flagged)")
+            return count() - before
+
+        self.deliver(USERS[0], mail(0))
+        self.restart_without_page_cache()
+        c = self.wire_imap(USERS[0], "INBOX")
+        self.assertGreater(dry_runs_of(1200), 0)
+        self.assertLess(dry_runs_of(300), 200)
+
 
 if __name__ == "__main__":
     case.main()

@@ -17,11 +17,16 @@
 #define BUCKETS 256
 #define ACTIVE_MS_PER_MISS 250
 #define ACTIVE_MS_MAX 10000
+#define RUNS_PER_MISS 16 /* they take about as long as a read from a slow disk */
+#define RUNS_MAX 1024
+#define COUNT_US 4000 /* between looks at the writer's misses, each of which is a system call */
 
 METRIC_COUNTER(metric_writer_misses, "pillarbox_store_writer_misses_total",
                "Pages that the writer had to read from the disk; all writes wait for each");
 METRIC_COUNTER(metric_prefetch_misses, "pillarbox_store_prefetch_misses_total",
                "Pages that other threads have read from the disk for the writer");
+METRIC_COUNTER(metric_dry_runs, "pillarbox_store_dry_runs_total",
+               "Dry runs that other threads have made for the writer");
 
 /* What a thread has taken: one of the two. */
 struct work {
@@ -40,8 +45,10 @@ struct prefetcher {
     struct prefetcher_events on;
     struct pool *pool;
     uint64_t active_until_ms; /* atomic */
+    uint64_t runs_left;       /* atomic; an update may be lost */
     uint32_t n_writes;        /* atomic: in the buckets */
     int64_t writer_misses;    /* so far */
+    uint64_t count_at_us;
 
     /* under the pool's lock */
     struct list buckets[BUCKETS]; /* all writes, in the order of arrival */
@@ -57,7 +64,14 @@ static _Thread_local struct work taken;
 
 static bool is_active(struct prefetcher *p)
 {
-    return clock_perf_us() / 1000 < __atomic_load_n(&p->active_until_ms, __ATOMIC_RELAXED);
+    return __atomic_load_n(&p->runs_left, __ATOMIC_RELAXED) > 0 &&
+           clock_perf_us() / 1000 < __atomic_load_n(&p->active_until_ms, __ATOMIC_RELAXED);
+}
+
+static void runs_count(struct prefetcher *p, uint64_t more, uint64_t done)
+{
+    const uint64_t left = u64_minus(__atomic_load_n(&p->runs_left, __ATOMIC_RELAXED) + more, done);
+    __atomic_store_n(&p->runs_left, u64_min(left, RUNS_MAX), __ATOMIC_RELAXED);
 }
 
 /* Returns the calling thread's misses since *io_total was counted. */
@@ -72,6 +86,7 @@ static int64_t misses_count(struct prefetcher *p, int64_t *io_total)
         const uint64_t left = u64_minus(__atomic_load_n(&p->active_until_ms, __ATOMIC_RELAXED), now);
         const uint64_t more = (uint64_t)misses * ACTIVE_MS_PER_MISS;
         __atomic_store_n(&p->active_until_ms, now + u64_min(left + more, ACTIVE_MS_MAX), __ATOMIC_RELAXED);
+        runs_count(p, (uint64_t)misses * RUNS_PER_MISS, 0);
     }
     return misses;
 }
@@ -154,7 +169,11 @@ static void job_submit(void *ctx, struct repl_prefetch *job)
 
 struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p)
 {
-    metric_add(&metric_writer_misses, misses_count(p, &p->writer_misses));
+    const uint64_t now_us = clock_perf_us();
+    if (now_us >= p->count_at_us) {
+        p->count_at_us = now_us + COUNT_US;
+        metric_add(&metric_writer_misses, misses_count(p, &p->writer_misses));
+    }
     return (struct repl_prefetcher){is_active(p) ? job_submit : NULL, p};
 }
 
@@ -225,6 +244,8 @@ static void work_run(void *owner, void *memory, void *work)
     if (is_active(p)) {
         (void)!dry_run(p, w); /* the volume meets the same error, and knows what to do */
         metric_add(&metric_prefetch_misses, misses_count(p, memory));
+        metric_inc(&metric_dry_runs);
+        runs_count(p, 0, 1);
     }
     if (w->job != NULL) {
         job_end(p, w->job);
