@@ -1,6 +1,7 @@
 #include "proto/base/pool.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <unistd.h>
 
 #include "proto/base/mem.h"
@@ -10,10 +11,8 @@ struct pool_thread {
     struct pool *pool;
     void *memory;
     pthread_t id;
-    pthread_cond_t wake;
-    /* Under the pool's lock. */
-    struct pool_thread *next_idle;
-    bool idle;
+    sem_t wake;                    /* posted once each time that it is taken from the idle ones */
+    struct pool_thread *next_idle; /* under the pool's lock */
 };
 
 /* Idle threads cost nothing, however many there are. The one that has worked last is woken first, so the others leave
@@ -35,12 +34,12 @@ static void thread_wait(struct pool_thread *t)
 {
     struct pool *p = t->pool;
     p->n_to_wake = 0;
-    t->idle = true;
     t->next_idle = p->idle;
     p->idle = t;
-    while (t->idle) {
-        pthread_cond_wait(&t->wake, &p->lock);
+    pthread_mutex_unlock(&p->lock);
+    while (sem_wait(&t->wake) != 0) {
     }
+    pthread_mutex_lock(&p->lock);
     p->waking = false;
 }
 
@@ -48,7 +47,6 @@ static struct pool_thread *idle_pop(struct pool *p)
 {
     struct pool_thread *t = p->idle;
     p->idle = t->next_idle;
-    t->idle = false;
     return t;
 }
 
@@ -87,11 +85,11 @@ static enum err thread_start(struct pool *p)
 {
     struct pool_thread *t = &p->threads[p->n_threads];
     t->pool = p;
-    pthread_cond_init(&t->wake, NULL);
+    sem_init(&t->wake, 0, 0);
     t->memory = mem_zalloc(p->cfg.memory_bytes + 1);
     if (t->memory == NULL || thread_create(p->cfg.name, thread_run, t, &t->id) != OK) {
         mem_free(t->memory);
-        pthread_cond_destroy(&t->wake);
+        sem_destroy(&t->wake);
         return ERR_NOMEM;
     }
     p->n_threads++;
@@ -123,14 +121,14 @@ void pool_close(struct pool *p)
     pool_lock(p);
     p->stop = true;
     while (p->idle != NULL) {
-        pthread_cond_signal(&idle_pop(p)->wake);
+        sem_post(&idle_pop(p)->wake);
     }
     pool_unlock(p);
     for (uint32_t i = 0; i < p->n_threads; i++) {
         pthread_join(p->threads[i].id, NULL);
     }
     for (uint32_t i = 0; i < p->n_threads; i++) { /* threads signal each other until they end */
-        pthread_cond_destroy(&p->threads[i].wake);
+        sem_destroy(&p->threads[i].wake);
         mem_free(p->threads[i].memory);
     }
     pthread_mutex_destroy(&p->lock);
@@ -153,7 +151,7 @@ void pool_unlock(struct pool *p)
     }
     pthread_mutex_unlock(&p->lock);
     if (t != NULL) {
-        pthread_cond_signal(&t->wake);
+        sem_post(&t->wake);
     }
 }
 

@@ -17,7 +17,7 @@
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
-#define QUIET_MS 10       /* commits are published when no more have come for so long */
+#define QUIET_MS 50       /* commits are published after such a pause, which exceeds VOLUME_DEFER_MS */
 #define STOP_TURN_MS 20   /* while the node stops: between looks whether the thread may end */
 #define HAND_OVER_MS 2000 /* for others to take over; there may be none */
 
@@ -37,12 +37,12 @@ struct writer {
     struct gather gather;
     bool pulls_ended;     /* atomic: no more are taken */
     uint32_t writes_open; /* atomic: proposals that are not answered */
-    pthread_mutex_t lock; /* only for sleeping and waking */
-    pthread_cond_t wake;
-    bool leaving;       /* other nodes are to lead */
-    bool led_by_others; /* they do, or the time for that is over */
+    sem_t wake;
+    bool leaving;         /* atomic: other nodes are to lead */
+    bool stop;            /* atomic */
+    pthread_mutex_t lock; /* of the next two */
+    bool led_by_others;   /* or the time for that is over */
     pthread_cond_t handed_over;
-    bool stop;
 
     /* this thread */
     struct shards *shards;
@@ -58,14 +58,10 @@ struct writer {
 
 /* --- what comes, on any thread --- */
 
-/* The lock waits out a thread that has looked at its inbox and is not yet asleep. Signalled under the lock, the thread
- * would wake only to wait for that. */
 static void writer_wake(void *ctx)
 {
     struct writer *w = ctx;
-    pthread_mutex_lock(&w->lock);
-    pthread_mutex_unlock(&w->lock);
-    pthread_cond_signal(&w->wake);
+    (void)sem_post(&w->wake);
 }
 
 static void inbox_push(struct writer *w, struct queue *q, struct queue_node *node)
@@ -212,33 +208,34 @@ static uint64_t publish_if_due(struct writer *w)
     return UINT64_MAX;
 }
 
+/* Before a look at the inbox. Whatever comes after that look ends the next sleep. */
+static void wakes_drop(struct writer *w)
+{
+    while (sem_trywait(&w->wake) == 0) {
+    }
+}
+
 /* Sleeps until something came, `ms` have passed, a publish is due, damage is found, or the node stops. True: it stops.
- * A reader notes the damage before it takes the lock to wake this thread. So no wake-up is lost. */
+ */
 static bool inbox_wait(struct writer *w, uint64_t ms)
 {
     ms = u64_min(ms, publish_if_due(w));
-    pthread_mutex_lock(&w->lock);
-    if (w->leaving) {
+    wakes_drop(w);
+    if (__atomic_load_n(&w->leaving, __ATOMIC_RELAXED)) {
         ms = u64_min(ms, STOP_TURN_MS);
     }
     if (inbox_is_empty(w) && ms > 0 && !volume_has_new_damage(w->node->volume)) {
-        cond_wait_ms(&w->wake, &w->lock, ms);
+        semaphore_wait_until_us(&w->wake, clock_perf_us() + ms * 1000);
     }
-    bool stop = w->stop;
-    pthread_mutex_unlock(&w->lock);
-    return stop;
+    return __atomic_load_n(&w->stop, __ATOMIC_ACQUIRE);
 }
 
 /* A message of another node ends the wait, since that node waits for the answer. */
 static void batch_wait(struct writer *w)
 {
     const uint64_t until_us = gather_begin(&w->gather, clock_perf_us());
-    if (until_us != 0) {
-        pthread_mutex_lock(&w->lock);
-        while (!gather_is_complete(&w->gather) && queue_is_empty(&w->received) && clock_perf_us() < until_us) {
-            cond_wait_until_us(&w->wake, &w->lock, until_us);
-        }
-        pthread_mutex_unlock(&w->lock);
+    while (!gather_is_complete(&w->gather) && queue_is_empty(&w->received) && clock_perf_us() < until_us) {
+        semaphore_wait_until_us(&w->wake, until_us);
     }
     gather_end(&w->gather, until_us != 0);
 }
@@ -364,7 +361,7 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
     queue_init(&w->pulls);
     queue_init(&w->prefetched);
     pthread_mutex_init(&w->lock, NULL);
-    pthread_cond_init(&w->wake, NULL);
+    sem_init(&w->wake, 0, 0);
     pthread_cond_init(&w->handed_over, NULL);
     enum err e = parts_new(w, dedupe_ms);
     if (e != OK) {
@@ -390,7 +387,7 @@ void writer_hand_over(struct writer *w)
     }
     pthread_mutex_lock(&w->lock);
     __atomic_store_n(&w->leaving, true, __ATOMIC_RELAXED);
-    pthread_cond_signal(&w->wake);
+    writer_wake(w);
     while (!w->led_by_others) {
         pthread_cond_wait(&w->handed_over, &w->lock);
     }
@@ -403,10 +400,8 @@ void writer_stop(struct writer *w)
         return;
     }
     writer_hand_over(w);
-    pthread_mutex_lock(&w->lock);
-    w->stop = true;
-    pthread_cond_signal(&w->wake);
-    pthread_mutex_unlock(&w->lock);
+    __atomic_store_n(&w->stop, true, __ATOMIC_RELEASE);
+    writer_wake(w);
     pthread_join(w->thread, NULL);
     w->started = false;
 }
@@ -424,7 +419,7 @@ void writer_free(struct writer *w)
     hints_free(w->hints);
     shards_close(w->shards);
     pthread_cond_destroy(&w->handed_over);
-    pthread_cond_destroy(&w->wake);
+    sem_destroy(&w->wake);
     pthread_mutex_destroy(&w->lock);
     mem_free(w);
 }
