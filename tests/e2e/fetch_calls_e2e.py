@@ -98,6 +98,12 @@ class WithMemory(Stored):
 
     def test_a_longer_one_takes_a_call_for_each_mib(self):
         self.assertEqual(self.fetch_calls("7 BODY[]"), 5)
+        self.assertLessEqual(self.fetch_calls("7 BINARY[2]"), 9)
+
+    def test_a_decoded_range_ends_in_the_middle_of_a_large_reply(self):
+        file = sections_of(MAIL[6])["BINARY[2]"]
+        for offset, length in ((900_000, 400_000), (1, 700_000), (1_500_000, 131_072), (2_000_000, MIB)):
+            self.assertTrue(literals(self.c.must(f"FETCH 7 BINARY[2]<{offset}.{length}>")[0]) == [file[offset:offset + length]], offset)
 
     def test_an_attachment_between_two_texts_is_not_sent_with_them(self):
         self.assertEqual([self.fetch_calls(f"{n} (BODY[1] BODY[3])") for n in (1, 4)], [1, 3])

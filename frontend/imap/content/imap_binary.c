@@ -95,6 +95,9 @@ static enum err pass_chunk(void *user, struct slice bytes)
 {
     struct binary *b = user;
     uint32_t first = b->decoder.place.decoded;
+    if (first >= b->to) {
+        return OK; /* the rest of a large reply */
+    }
     buf_reset(&b->decoded);
     while (bytes.n > 0) {
         size_t n = 1;

@@ -71,7 +71,6 @@ static struct slice range_in_row(const struct imap_row *row, uint32_t uid, struc
 struct chunk_reader {
     uint32_t uid;
     enum imap_read how;
-    bool takes_many; /* chunks in one step */
     imap_chunk_fn fn;
     void *user;
 };
@@ -97,7 +96,8 @@ static enum err chunks_read(struct imap_fetch_run *run, const struct chunk_reade
     req.mailbox = run->view->mailbox.v;
     req.uid = r->uid;
     req.offset = io_range->from;
-    req.large = r->takes_many && io_range->length > CHUNK_BYTES && imap_body_reserve_large(run);
+    const bool may_be_large = run->row != NULL && run->row->content.n <= CHUNK_BYTES; /* one at a time */
+    req.large = may_be_large && io_range->length > CHUNK_BYTES && imap_body_reserve_large(run);
     req.length = body_step(io_range->from, io_range->length, req.large ? LARGE_CONTENT_MAX : CHUNK_BYTES);
     req.until_hole = r->how == IMAP_READ_LAZY;
     req.cached_only = r->how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
@@ -116,14 +116,14 @@ static enum err chunks_read(struct imap_fetch_run *run, const struct chunk_reade
 enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range, enum imap_read how,
                               imap_chunk_fn fn, void *user)
 {
-    return chunks_read(run, &(struct chunk_reader){uid, how, false, fn, user}, io_range);
+    return chunks_read(run, &(struct chunk_reader){uid, how, fn, user}, io_range);
 }
 
-/* `fn` gets the range chunk by chunk, never an empty one. A command holds one large reply at most. */
+/* `fn` gets the range chunk by chunk, never an empty one. */
 static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct msg_range range, imap_chunk_fn fn,
                            void *user)
 {
-    struct chunk_reader r = {uid, IMAP_READ_FIRST, run->row != NULL && run->row->content.n <= CHUNK_BYTES, fn, user};
+    struct chunk_reader r = {uid, IMAP_READ_FIRST, fn, user};
     for (; range.length > 0; r.how = IMAP_READ_NEXT) {
         TRY(chunks_read(run, &r, &range));
     }

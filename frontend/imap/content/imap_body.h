@@ -17,7 +17,7 @@ enum imap_read {
 
 /* Whether the next call may ask for a large reply. It does not block. */
 bool imap_body_reserve_large(struct imap_fetch_run *run);
-/* Reads the next chunk of a range, never an empty one, and gives it to fn: *io_range becomes what is left. */
+/* Makes one call at most, and gives its chunks to fn, never an empty one: *io_range becomes what is left. */
 MUST_CHECK enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range,
                                          enum imap_read how, imap_chunk_fn fn, void *user);
 /* Reads a row that has only the stored record. It points into the arena and the reply. ERR_EXPUNGED. */
