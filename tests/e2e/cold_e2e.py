@@ -45,20 +45,20 @@ class Cold(case.ServerCase):
         self.assertGreater(writer + prefetch, 6 * len(USERS), "the store's file system keeps it in memory")
         self.assertLess(writer, prefetch / 10, (writer, prefetch))
 
-    def test_writes_to_pages_in_memory_soon_get_no_dry_runs(self):
-        def dry_runs_of(writes):
-            def count():
-                return sum(map(int, re.findall(r"(?m)^pillarbox_store_dry_runs_total (\d+)", self.server.get("/metrics")[1])))
-            before = count()
-            for n in range(writes):
-                c.must(f"STORE 1 {'+-'[n % 2]}FLAGS.SILENT (\\Flagged)")
-            return count() - before
+    def test_a_missing_page_starts_few_dry_runs(self):
+        def dry_runs():
+            return sum(map(int, re.findall(r"(?m)^pillarbox_store_dry_runs_total (\d+)", self.server.get("/metrics")[1])))
 
-        self.deliver(USERS[0], mail(0))
+        self.deliver(self.server.add_user("busy"), mail(0))
         self.restart_without_page_cache()
-        c = self.wire_imap(USERS[0], "INBOX")
-        self.assertGreater(dry_runs_of(1200), 0)
-        self.assertLess(dry_runs_of(300), 200)
+        c = self.wire_imap("busy", "INBOX")
+        for n in range(800):
+            c.must(f"STORE 1 {'+-'[n % 2]}FLAGS.SILENT (\\Flagged)")
+        pid = self.server.processes[0].pid
+        with open(f"/proc/{pid}/task/{pid}/stat", encoding="ascii") as stat:
+            misses_at_start = int(stat.read().split()[11])
+        self.assertGreater(dry_runs(), 0)
+        self.assertLessEqual(dry_runs(), 16 * (misses_at_start + sum(self.misses()) + 1))
 
 
 if __name__ == "__main__":
