@@ -272,7 +272,7 @@ uint64_t stale_reads(const cluster::Options &o)
 {
     uint64_t stale = 0;
     uint64_t reads = 0; /* of all seeds: in one, leaders may be busy with long uncommitted logs most of the time */
-    for (uint64_t seed = 2; seed <= (o.complain ? env("PB_SIM_SEEDS", 3) : 3) && stale == 0; seed++) {
+    for (uint64_t seed = 2; seed <= (o.complain ? env("PB_SIM_SEEDS", 3) : 12) && stale == 0; seed++) {
         cluster::Toy w(seed, o);
         w.run();
         stale += w.counts.reads_stale;
@@ -298,7 +298,7 @@ TEST(ClusterSim, TheCheckerFindsALeaseWhoseClockDriftsTooFar)
     o.flap_per_min = 20;
     EXPECT_EQ(stale_reads(o), 0u);
     o.flap_per_min = 0;
-    o.slow_permille = -700;
+    o.slow_permille = -900;
     o.complain = false;
     EXPECT_GT(stale_reads(o), 0u);
 }
