@@ -68,40 +68,34 @@ static struct slice range_in_row(const struct imap_row *row, uint32_t uid, struc
     return slice_make(row->content.p + (range.from - row->content_offset), range.length);
 }
 
-struct chunk_reader {
-    uint32_t uid;
-    enum imap_read how;
-    imap_chunk_fn fn;
-    void *user;
-};
-
-static enum err chunks_give(const struct chunk_reader *r, struct slice bytes, struct msg_range *io_range)
+static enum err chunks_give(imap_chunk_fn fn, void *user, struct slice bytes, struct msg_range *io_range)
 {
     io_range->from += (uint32_t)bytes.n;
     io_range->length -= (uint32_t)bytes.n;
     for (size_t at = 0; at < bytes.n; at += CHUNK_BYTES) {
-        TRY(r->fn(r->user, slice_sub(bytes, at, at + CHUNK_BYTES)));
+        TRY(fn(user, slice_sub(bytes, at, at + CHUNK_BYTES)));
     }
     return OK;
 }
 
-static enum err chunks_read(struct imap_fetch_run *run, const struct chunk_reader *r, struct msg_range *io_range)
+enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range, enum imap_read how,
+                              imap_chunk_fn fn, void *user)
 {
-    const struct slice have = range_in_row(run->row, r->uid, *io_range);
+    const struct slice have = range_in_row(run->row, uid, *io_range);
     if (have.n > 0) {
-        return chunks_give(r, slice_sub(have, 0, CHUNK_BYTES), io_range);
+        return chunks_give(fn, user, slice_sub(have, 0, CHUNK_BYTES), io_range);
     }
     Pb__ReadBody req = PB__READ_BODY__INIT;
     req.account = imap_view_account(run->s, run->view)->id.v;
     req.mailbox = run->view->mailbox.v;
-    req.uid = r->uid;
+    req.uid = uid;
     req.offset = io_range->from;
     const bool may_be_large = run->row != NULL && run->row->content.n <= CHUNK_BYTES; /* one at a time */
     req.large = may_be_large && io_range->length > CHUNK_BYTES && imap_body_reserve_large(run);
     req.length = body_step(io_range->from, io_range->length, req.large ? LARGE_CONTENT_MAX : CHUNK_BYTES);
-    req.until_hole = r->how == IMAP_READ_LAZY;
-    req.cached_only = r->how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
-    if (r->how == IMAP_READ_FIRST && io_range->length > CHUNK_BYTES) {
+    req.until_hole = how == IMAP_READ_LAZY;
+    req.cached_only = how != IMAP_READ_NEXT && run->failed_ms >= FAILED_MS_MAX;
+    if (how == IMAP_READ_FIRST && io_range->length > CHUNK_BYTES) {
         req.end = io_range->from + io_range->length;
     }
     SCOPED_ARENA(arena, 4096);
@@ -110,22 +104,15 @@ static enum err chunks_read(struct imap_fetch_run *run, const struct chunk_reade
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
         return ERR_CORRUPT;
     }
-    return chunks_give(r, reply.attach, io_range);
-}
-
-enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_range *io_range, enum imap_read how,
-                              imap_chunk_fn fn, void *user)
-{
-    return chunks_read(run, &(struct chunk_reader){uid, how, fn, user}, io_range);
+    return chunks_give(fn, user, reply.attach, io_range);
 }
 
 /* `fn` gets the range chunk by chunk, never an empty one. */
 static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct msg_range range, imap_chunk_fn fn,
                            void *user)
 {
-    struct chunk_reader r = {uid, IMAP_READ_FIRST, fn, user};
-    for (; range.length > 0; r.how = IMAP_READ_NEXT) {
-        TRY(chunks_read(run, &r, &range));
+    for (enum imap_read how = IMAP_READ_FIRST; range.length > 0; how = IMAP_READ_NEXT) {
+        TRY(imap_body_read_chunk(run, uid, &range, how, fn, user));
     }
     return OK;
 }
