@@ -32,9 +32,8 @@
  * whatever is in the disk's queue before it. In pieces, LMTP and APPEND are 8 to 14 % faster than in one piece. */
 #define PART_BYTES ((off_t)1 << 20)
 #define PARTS_MAX 65536
-#define WAL_BYTES_PER_PART                                                                                             \
-    1024 /* a piece is a system call, so their number follows the writes, not the file's size                          \
-          */
+/* A piece is a system call, so their number follows the writes, not the file's size. */
+#define WAL_BYTES_PER_PART 1024
 /* A replay commits after this fraction of the log's bound. */
 #define REPLAY_PARTS 4
 
