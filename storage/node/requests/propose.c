@@ -152,18 +152,12 @@ static bool makes_handoffs(unsigned method)
     return method == METHOD_DELIVER || method == METHOD_SEND;
 }
 
-/* From the entry's header (storage/apply/context/entry.h). */
-static unsigned write_method(const struct node_write *w)
-{
-    return get_le16(w->data + 2);
-}
-
 static void write_count(const struct node_write *w, struct slice result)
 {
     const struct node_common *n = w->proposer->node;
     const uint64_t now_ms = clock_wall_ms(n->clock);
     activity_count_write(n->activity, now_ms, clock_perf_us() - w->began_us);
-    activity_count_mail(n->activity, now_ms, write_method(w),
+    activity_count_mail(n->activity, now_ms, w->write.method,
                         slice_sub(w->write.proposal.data, ENTRY_HEAD_BYTES, w->write.proposal.data.n), result);
 }
 
@@ -185,14 +179,14 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     if (status == OK) {
         write_count(w, result);
     }
-    if (status == OK && makes_handoffs(write_method(w)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
+    if (status == OK && makes_handoffs(w->write.method) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx,
                             (struct shard_id){w->write.proposal.shard}); /* made by apply: for accounts that moved */
     }
-    if (status == OK && write_method(w) == METHOD_CROSS_COPY_START) {
+    if (status == OK && w->write.method == METHOD_CROSS_COPY_START) {
         p->on.cross_copy_started(p->on.ctx);
     }
-    if (status == OK && (write_method(w) == METHOD_RESTORE || write_method(w) == METHOD_LATE_MAIL)) {
+    if (status == OK && (w->write.method == METHOD_RESTORE || w->write.method == METHOD_LATE_MAIL)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->write.proposal.shard}); /* they may be among its rows */
     }
     w->done(w, status, result);
@@ -235,6 +229,7 @@ static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_
     if (w != NULL) {
         w->proposer = p;
         w->write.account = account;
+        w->write.method = method;
         w->began_us = clock_perf_us();
         w->write.proposal.shard = shard;
         w->write.proposal.grows = storage_op_grows(method);

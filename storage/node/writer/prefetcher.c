@@ -14,7 +14,6 @@
 
 #define THREADS 16
 #define BULK_THREADS_MAX 4 /* for jobs that are not urgent: they are long, and may be many */
-#define BUCKETS 256
 #define ACTIVE_MS_PER_MISS 250
 #define ACTIVE_MS_MAX 10000
 #define RUNS_PER_MISS 16 /* they take about as long as a read from a slow disk */
@@ -46,13 +45,12 @@ struct prefetcher {
     struct pool *pool;
     uint64_t active_until_ms; /* atomic */
     uint64_t runs_left;       /* atomic; an update may be lost */
-    uint32_t n_writes;        /* atomic: in the buckets */
+    uint32_t n_writes;        /* atomic: in the queue */
     int64_t writer_misses;    /* so far */
     uint64_t count_at_us;
 
     /* under the pool's lock */
-    struct list buckets[BUCKETS]; /* all writes, in the order of arrival */
-    struct list ready;            /* the first one of each account, until a thread takes it */
+    struct write_queue writes;
     struct jobs urgent;
     struct jobs bulk;
     uint32_t bulk_running;
@@ -93,23 +91,6 @@ static int64_t misses_count(struct prefetcher *p, int64_t *io_total)
 
 /* --- the order of work, under the pool's lock --- */
 
-static struct list *bucket_of(struct prefetcher *p, const struct account_write *w)
-{
-    return &p->buckets[(w->account.v + w->proposal.shard) % BUCKETS];
-}
-
-/* The oldest write of the same account and shard. NULL: there is none. */
-static struct account_write *first_like(struct prefetcher *p, const struct account_write *w)
-{
-    LIST_FOREACH (it, bucket_of(p, w)) {
-        struct account_write *other = LIST_ENTRY(it, struct account_write, in_bucket);
-        if (other->account.v == w->account.v && other->proposal.shard == w->proposal.shard) {
-            return other;
-        }
-    }
-    return NULL;
-}
-
 static struct repl_prefetch *job_take(struct jobs *from)
 {
     struct repl_prefetch *job = from->first;
@@ -127,12 +108,10 @@ static void *work_take(void *owner)
         p->bulk_running++;
     } else if (p->urgent.first != NULL) {
         taken.job = job_take(&p->urgent);
-    } else if (!list_empty(&p->ready)) {
-        taken.write = LIST_ENTRY(list_pop_front(&p->ready), struct account_write, in_ready);
     } else {
-        return NULL;
+        taken.write = write_queue_take(&p->writes);
     }
-    return &taken;
+    return taken.job != NULL || taken.write != NULL ? &taken : NULL;
 }
 
 void prefetcher_submit(struct prefetcher *p, struct account_write *w)
@@ -143,11 +122,9 @@ void prefetcher_submit(struct prefetcher *p, struct account_write *w)
     }
     __atomic_add_fetch(&p->n_writes, 1, __ATOMIC_RELAXED);
     pool_lock(p->pool);
-    if (first_like(p, w) == NULL) {
-        list_push_back(&p->ready, &w->in_ready);
+    if (write_queue_add(&p->writes, w)) {
         pool_wake(p->pool);
     }
-    list_push_back(bucket_of(p, w), &w->in_bucket);
     pool_unlock(p->pool);
 }
 
@@ -218,10 +195,7 @@ static enum err dry_run(const struct prefetcher *p, const struct work *w)
 static void write_end(struct prefetcher *p, struct account_write *w)
 {
     pool_lock(p->pool);
-    list_remove(&w->in_bucket);
-    struct account_write *next = first_like(p, w);
-    if (next != NULL) {
-        list_push_back(&p->ready, &next->in_ready);
+    if (write_queue_done(&p->writes, w)) {
         pool_wake(p->pool);
     }
     p->on.write_ready(p->on.ctx, &w->proposal);
@@ -264,10 +238,7 @@ enum err prefetcher_new(const struct node_common *n, uint64_t dedupe_ms, const s
     p->node = n;
     p->dedupe_ms = dedupe_ms;
     p->on = *on;
-    list_init(&p->ready);
-    for (size_t i = 0; i < BUCKETS; i++) {
-        list_init(&p->buckets[i]);
-    }
+    write_queue_init(&p->writes);
     const struct pool_config cfg = {.name = "pb-prefetch",
                                     .threads = THREADS,
                                     .memory_bytes = sizeof(int64_t), /* its misses */

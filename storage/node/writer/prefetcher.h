@@ -1,21 +1,14 @@
 /* The threads that read pages for the volume's thread (replication/group/group_prefetch.h). A write waits here for its
- * own pages, and for the earlier writes of its account.
+ * own pages, and for earlier writes of its account (write_queue.h).
  *
  * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
  * cache, by the volume's thread or by these, turns them on for a moment longer. */
 #pragma once
 
-#include "proto/base/list.h"
 #include "storage/node/local/node_common.h"
+#include "storage/node/writer/write_queue.h"
 
 struct prefetcher;
-
-struct account_write {
-    struct proposal proposal; /* first */
-    struct account_id account;
-    struct list in_bucket; /* the prefetcher's */
-    struct list in_ready;
-};
 
 /* What has had its dry run, or needs none. On any thread. */
 struct prefetcher_events {
