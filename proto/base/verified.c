@@ -10,6 +10,7 @@
 struct entry {
     struct hmap_node node;
     struct list lru;
+    uint64_t use;   /* the number of its last use */
     unsigned wrong; /* wrong digests asked for since the last right one */
     struct verified v;
 };
@@ -18,6 +19,7 @@ struct verified_table {
     pthread_mutex_t lock; /* held for a look-up only */
     struct hmap map;
     struct list lru; /* oldest first */
+    uint64_t uses;
     uint32_t entries_max;
     uint64_t lifetime_ms;
 };
@@ -88,12 +90,18 @@ static bool digest_equal(const uint8_t *a, const uint8_t *b)
     return diff == 0;
 }
 
+static void entry_use(struct verified_table *t, struct entry *e)
+{
+    e->wrong = 0;
+    e->use = ++t->uses;
+    list_remove(&e->lru);
+    list_push_back(&t->lru, &e->lru);
+}
+
 static enum verified_match entry_match(struct verified_table *t, struct entry *e, const struct verified *asked)
 {
     if (digest_equal(e->v.digest, asked->digest)) {
-        e->wrong = 0;
-        list_remove(&e->lru);
-        list_push_back(&t->lru, &e->lru);
+        entry_use(t, e);
         return VERIFIED_SAME;
     }
     if (++e->wrong >= VERIFIED_WRONG_MAX) {
@@ -141,7 +149,7 @@ static void keys_bound(struct verified_table *t, struct account_id a)
     unsigned n = 0;
     for (struct hmap_node *h = hmap_first(&t->map, a.v); h != NULL; h = hmap_next(h)) {
         struct entry *e = HMAP_ENTRY(h, struct entry, node);
-        if (oldest == NULL || e->v.since_ms < oldest->v.since_ms) {
+        if (oldest == NULL || e->use < oldest->use) {
             oldest = e;
         }
         n++;
@@ -179,9 +187,7 @@ void verified_put(struct verified_table *t, const struct verified *v)
     }
     if (e != NULL && e->v.version <= v->version) {
         e->v = *v;
-        e->wrong = 0;
-        list_remove(&e->lru);
-        list_push_back(&t->lru, &e->lru);
+        entry_use(t, e);
     }
     pthread_mutex_unlock(&t->lock);
 }

@@ -134,6 +134,16 @@ TEST_F(Verified, AnAccountHasAnEntryForEachOfItsLastKeys)
     EXPECT_EQ(version(2, 1), 7u);
 }
 
+TEST_F(Verified, APasswordInUseOutlastsTheAddressesOfItsLogins)
+{
+    open(1000, 100000);
+    put(login(1, 7, 1));
+    for (uint64_t address = 2; address < 3 * VERIFIED_KEYS_MAX; address++) {
+        ASSERT_EQ(version(1, 1, address), 7u) << address;
+        put(login(1, 7, 2, address, address));
+    }
+}
+
 TEST_F(Verified, AListHasEveryAccountOnce)
 {
     open(10000);
