@@ -133,7 +133,12 @@ void Promises::sent(const World &w, const struct repl_message &m)
         return;
     }
     Replica &r = replicas_[{m.from.v, m.shard.v}];
-    EXPECT_GE(m.term, r.term) << "the term of node " << m.from.v << " has gone back in shard " << m.shard.v;
+    /* Entries for a spare voter leave late: messages to other nodes pass them, and so do acknowledgements. */
+    EXPECT_GE(m.term, m.type == REPL_MESSAGE_APPEND ? r.told[m.to.v] : r.term)
+        << "the term of node " << m.from.v << " has gone back in shard " << m.shard.v;
+    if (m.type != REPL_MESSAGE_APPEND_RESULT) {
+        r.told[m.to.v] = m.term;
+    }
     if (m.term > r.term) {
         r.term = m.term;
         r.vote = 0;
@@ -153,6 +158,7 @@ void Promises::rolled_back(uint64_t node)
     for (auto &[who, r] : replicas_) {
         if (who.first == node) {
             r.term = r.vote = 0;
+            r.told.clear();
         }
     }
 }

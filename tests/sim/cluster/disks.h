@@ -30,6 +30,7 @@ class Promises
         uint64_t term = 0;
         uint64_t vote = 0;                         /* in that term */
         std::map<uint64_t, uint64_t> acknowledged; /* term of a leader -> highest index */
+        std::map<uint64_t, uint64_t> told;         /* node -> term of the last message, without acknowledgements */
         std::map<uint64_t, Position> stood;        /* term -> where its log ended when it asked for votes */
     };
     void voted(const World &w, const struct repl_message &m, Replica *r);
