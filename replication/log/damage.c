@@ -61,7 +61,8 @@ static bool is_known(const struct damage_list *l, enum damage_kind kind, struct 
     return false;
 }
 
-static bool note_locked(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near)
+static bool note_locked(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near,
+                        uint32_t sound_chunks)
 {
     if (l->n == DAMAGE_MAX || is_known(l, kind, key)) {
         return false;
@@ -71,6 +72,7 @@ static bool note_locked(struct damage_list *l, enum damage_kind kind, struct sli
         return false;
     }
     d->kind = kind;
+    d->sound_chunks = sound_chunks;
     d->id = ++l->ids;
     damage_key_set(&d->key, key);
     damage_key_set(&d->near, near);
@@ -86,7 +88,15 @@ static bool note_locked(struct damage_list *l, enum damage_kind kind, struct sli
 bool damage_note(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near)
 {
     pthread_mutex_lock(&l->lock);
-    const bool is_new = note_locked(l, kind, key_bounded(key), key_bounded(near));
+    const bool is_new = note_locked(l, kind, key_bounded(key), key_bounded(near), 0);
+    pthread_mutex_unlock(&l->lock);
+    return is_new;
+}
+
+bool damage_note_missing(struct damage_list *l, struct slice key, uint32_t sound_chunks)
+{
+    pthread_mutex_lock(&l->lock);
+    const bool is_new = note_locked(l, DAMAGE_MISSING, key, key, sound_chunks);
     pthread_mutex_unlock(&l->lock);
     return is_new;
 }
@@ -101,7 +111,7 @@ bool damage_note_place(struct damage_list *l, struct slice key, struct slice nea
     if (had_no_place) {
         damage_key_set(&known->near, near);
     }
-    const bool is_new = had_no_place || note_locked(l, DAMAGE_ROW, key, near);
+    const bool is_new = had_no_place || note_locked(l, DAMAGE_ROW, key, near, 0);
     pthread_mutex_unlock(&l->lock);
     return is_new;
 }

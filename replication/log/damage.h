@@ -28,6 +28,7 @@ struct damage {
     enum damage_kind kind;
     struct damage_key key;
     struct damage_key near; /* a row beside it: a search for a damaged key may lead elsewhere */
+    uint32_t sound_chunks;  /* DAMAGE_MISSING: body_sound_chunks, as the reader saw it */
     /* Set under the lock. */
     enum damage_state state;
     bool has_shard;
@@ -73,6 +74,7 @@ void damage_on_new(struct damage_list *l, void (*wake)(void *ctx), void *ctx);
 
 /* The chunks of one body count as one. False: it was known, or there is no room or memory. */
 bool damage_note(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near);
+bool damage_note_missing(struct damage_list *l, struct slice key, uint32_t sound_chunks);
 /* Whether it is known, and its repair has come to that state at least. What a full list has no room for is waiting. */
 bool damage_is_at(struct damage_list *l, struct slice key, enum damage_state state);
 bool damage_any_repairing(struct damage_list *l);

@@ -57,17 +57,28 @@ enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struc
     return checked_fail(t, DAMAGE_ROW, r->key, before.key);
 }
 
-void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key)
+static void report_count(struct kv_checked *s, struct kv_txn *t, bool is_new)
 {
-    struct kv_checked *s = kv_checked_of(t->kv);
-    if (s == NULL) {
-        return;
-    }
-    const bool is_new = damage_note(&s->damage, kind, key, key);
     if (t->ops == s->base.ops) {
         checked_txn_of(t)->noted += is_new;
     } else {
         s->refused++; /* only the writer's transactions are wrapped */
+    }
+}
+
+void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key)
+{
+    struct kv_checked *s = kv_checked_of(t->kv);
+    if (s != NULL) {
+        report_count(s, t, damage_note(&s->damage, kind, key, key));
+    }
+}
+
+void kv_checked_report_missing(struct kv_txn *t, struct slice key, uint32_t sound_chunks)
+{
+    struct kv_checked *s = kv_checked_of(t->kv);
+    if (s != NULL) {
+        report_count(s, t, damage_note_missing(&s->damage, key, sound_chunks));
     }
 }
 

@@ -98,6 +98,7 @@ void checked_within(struct kv_cursor *base, struct slice prefix);
 struct kv_checked *kv_checked_of(struct kv *kv);
 /* Notes damage that the reader of a row has found. For any transaction. */
 void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key);
+void kv_checked_report_missing(struct kv_txn *t, struct slice key, uint32_t sound_chunks);
 /* From now on cursors of t pass over damaged rows whose repair has come to `state`; with DAMAGE_REPAIRING over none.
  * Returns how many were passed since the last call. For a transaction that kv_begin gave, of any store. */
 uint32_t kv_checked_skip(struct kv_txn *t, enum damage_state state);

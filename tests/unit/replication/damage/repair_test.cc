@@ -44,6 +44,48 @@ TEST_F(Repair, ABodyThatIsReportedMissingComesFromAPeer)
     EXPECT_EQ(health(2).rebuilt, 0u);
 }
 
+/* Nothing in such a body shows that it is whole. */
+class FullChunks : public Repair
+{
+  protected:
+    void SetUp() override
+    {
+        Repair::SetUp();
+        begin();
+        mail = store("mail", body);
+    }
+    void report_missing()
+    {
+        SCOPED_TXN(t);
+        ASSERT_EQ(kv_begin(nodes[2]->kv, false, &t), OK);
+        repl_body_report(t, nodes[2]->machine.prefix, mail, 0);
+    }
+
+    const std::string body = pattern(2 * REPL_BODY_CHUNK_DATA, 3);
+    uint64_t mail = 0;
+};
+
+TEST_F(FullChunks, ABodyIsNotLostIfItsMissingChunkHasComeBackSinceTheRead)
+{
+    for (uint32_t chunk = 0; chunk < 2; chunk++) {
+        const std::string row = on_disk(2, chunk_key(mail, chunk));
+        to_disk(2, chunk_key(mail, chunk), "");
+        report_missing();
+        to_disk(2, chunk_key(mail, chunk), row);
+        ASSERT_TRUE(heals(2));
+        EXPECT_EQ(read_body(2, mail, body), OK);
+    }
+}
+
+TEST_F(FullChunks, ABodyIsLostIfNoServerHasItsLastChunk)
+{
+    for (uint64_t id = 1; id <= 3; id++) {
+        to_disk(id, chunk_key(mail, 1), "");
+    }
+    report_missing();
+    EXPECT_TRUE(first_damage_becomes(2, VOLUME_DAMAGE_LOST));
+}
+
 TEST_F(Repair, AScrubFindsAGapInABodyThatNoRowNames)
 {
     begin();
