@@ -95,6 +95,7 @@ class FirstCluster(machine.PageCase):
             said = self.follow("4. Look at the cluster", check=False)
             return said.count("member") == 3 and re.search(r"mail.example.org\s+valid", said) and said
         print(eventually(ready, "three members and a certificate"))
+        eventually(lambda: "handshake" not in sh("curl -sS imaps://mail.example.org", check=False), "the frontend to load it")
         records = self.follow("5. Add a customer")
         self.assertRegex(records, r"(?s)v=DMARC1.*rua=mailto:postmaster@acme.example.*v=TLSRPTv1")
         sh(r"printf 'Subject: Hello\r\n\r\n' | curl -sS -T - smtp://mail.example.org/localhost --mail-rcpt postmaster")
