@@ -9,7 +9,7 @@ incoming=(abuse.{connections_max,connections_per_minute,messages_per_minute,bad_
   "abuse.tarpit=5 s" abuse.dns_lists=list.example "reports.sender=u0001@$domain")
 
 program_of() { if [[ $1 == *before ]]; then echo "$before_bin"; else echo "$bin"; fi; }
-stores_of() { if is_cluster "$1"; then printf '%s\n' "$data/$1"/node-{1,2,3}/data; else echo "$data/$1"; fi; }
+stores_of() { if is_cluster "$1"; then seq -f "${data//%/%%}/$1/node-%g/data" "$(nodes_of "$1")"; else echo "$data/$1"; fi; }
 ctl() { "$(program_of "$1")" ctl --data "$(stores_of "$1" | sed -n 1p)" "${@:2}"; } # ctl SERVER ARGUMENT...
 
 # pillarbox_start [SERVER [OPTION]...]

@@ -4,6 +4,7 @@
 dev_cluster=$root/deploy/scripts/dev_cluster.sh
 
 is_cluster() { [[ $1 == cluster* ]]; }
+nodes_of() { if [ "$1" = cluster ]; then echo "${cluster_nodes:-3}"; else echo 3; fi; }
 
 # leaders_spread FOLDER: leadership goes to its preferred nodes 10 s after they came up, and a measurement should not see that.
 leaders_spread() {
@@ -16,7 +17,7 @@ leaders_spread() {
 three_nodes_start() {
   local d=$data/$1
   in_cgroup "$1" "$d.log" env "${environment[@]}" PB_BIN="$(realpath "$(program_of "$1")")" PB_LOG_LEVEL=warn "$dev_cluster" start --dir "$d" \
-    --nodes 3 --frontends 1 --insecure-auth --net "127.57.$(place_of "$1")" --port-base "$(port_of "$1" 0)" --flush-delay-ms "$flush_delay" \
+    --nodes "$(nodes_of "$1")" --frontends 1 --insecure-auth --net "127.57.$(place_of "$1")" --port-base "$(port_of "$1" 0)" --flush-delay-ms "$flush_delay" \
     --set "dns.servers=127.0.0.1:$((base + 53))" "${@:2}"
   wait $! || fail "$1 does not start: $(tail -n 3 "$d.log")"
   leaders_spread "$d"
