@@ -307,7 +307,7 @@ static void directory_count(const struct model *m, struct model_shard *s)
 static void shard_count(struct model *m, struct model_shard *s)
 {
     electable_find(m, s);
-    struct model_node *leader = electable_named(s, s->row.n == 2 ? 0 : s->row.leader);
+    struct model_node *leader = s->row.n == 2 ? NULL : electable_named(s, s->row.leader);
     if (s->row.n == 2 || (leader != NULL && model_id(leader) == s->pin->leader)) {
         s->n_electable = 0;
     }

@@ -73,6 +73,15 @@ TEST(Planner, WhereAllNodesHaveAllShardsTheyLeadInTurn)
     }
 }
 
+TEST(Planner, AShardOnTwoNodesGetsNoLeaderEvenByAPin)
+{
+    PlannedCluster c(1, 2, 4);
+    c.pins[1].leader = 2;
+    c.settle();
+    EXPECT_EQ(2u, c.plans[1].n);
+    EXPECT_EQ(0u, c.plans[1].leader);
+}
+
 TEST(Planner, TwoDoubleDisksEndAsFullAsTheOthersAndLeadAsMuch)
 {
     for (uint64_t seed = 1; seed <= seeds(12) && !HasFailure(); seed++) {
