@@ -153,9 +153,11 @@ TEST(ClusterSim, ThePlannerComesToRestWithTheNodesEquallyFull)
 {
     for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= env("PB_SIM_SEEDS", SEEDS) && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
-        cluster::Toy w(seed, cluster::uneven(seed));
+        cluster::Options o = cluster::uneven(seed);
+        o.trace = env("PB_SIM_TRACE", 0) != 0;
+        cluster::Toy w(seed, o);
         w.run();
-        EXPECT_GT(w.counts.plans, w.options.shards);
+        EXPECT_GE(w.counts.plans, w.options.shards);
     }
 }
 

@@ -114,6 +114,9 @@ TEST(Failover, TheOtherNodesShareTheShardsOfADeadProcessAtOnce)
     uint32_t shards = SEEDS * 10; /* in the first run */
     each_seed([&](cluster::Options *o) { o->shards = std::exchange(shards, 20); },
               [](Scene &w) {
+                  const auto ops_per_s = std::exchange(w.options.ops_per_s, 0);
+                  w.step_ms(50); /* a spare voter that lacks its last batch cannot win */
+                  w.options.ops_per_s = ops_per_s;
                   w.kill(1, 5000);
                   expect_one_quick_election(w);
                   for (uint64_t id = 2; id <= w.options.nodes; id++) {
