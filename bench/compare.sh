@@ -233,4 +233,5 @@ for name in $(rows_names); do
   fi
 done
 
+[ "$(nodes_of cluster)" = 3 ] || sed -i 's/"server": "cluster"/"server": "one_node"/' "$results" # the cluster's bars are for three copies
 python3 "$here/support/table.py" "$results"

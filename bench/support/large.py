@@ -88,13 +88,20 @@ class Store:
     def sizes(self) -> dict[str, float]:
         return {"used_mb": self.size("used") / 1e6, "file_mb": self.size("file") / 1e6}
 
+    def idle_percent(self) -> float:
+        """Of a time in which nothing is deleted: the dedupe records of earlier writes expire in bursts, minutes apart."""
+        for _ in range(WORK_S_MAX // self.seconds):
+            used, before_us = self.size("used"), cpu_us(self.cgroup)
+            time.sleep(self.seconds)
+            percent = (cpu_us(self.cgroup) - before_us) / self.seconds / 1e4
+            if self.size("used") >= used:
+                return percent
+        raise SystemExit("the server does not come to rest")
+
     def at_rest(self) -> dict[str, float]:
         subprocess.run([*self.ctl, "index", "build", "--wait"], stdout=sys.stderr, check=True)
         self.await_purge()
-        before_us = cpu_us(self.cgroup)
-        time.sleep(self.seconds)
-        idle = {"idle_percent": (cpu_us(self.cgroup) - before_us) / self.seconds / 1e4}
-        return idle | self.deliveries_during(partial(time.sleep, self.seconds))
+        return {"idle_percent": self.idle_percent()} | self.deliveries_during(partial(time.sleep, self.seconds))
 
 
 def main() -> None:

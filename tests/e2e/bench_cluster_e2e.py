@@ -42,6 +42,12 @@ class Zones(unittest.TestCase):
         lines = compare("--only", "fetch_list", "--without", "dovecot")
         self.assertEqual([(line["server"], line["server_cpu_us_per_op"] > 0) for line in lines], [("pillarbox", True), ("cluster", True)])
 
+    def test_one_node_keeps_one_copy(self):
+        lines = compare("--only", "lmtp_4k_1", "--one-node", "--before", program(),
+                        *(word for server in ("pillarbox", "before", "dovecot", "dovecot_fsync") for word in ("--without", server)))
+        cpu_us = {line["server"]: line["server_cpu_us_per_op"] for line in lines}
+        self.assertLess(cpu_us["one_node"], 0.75 * cpu_us["cluster_before"])
+
 
 class Large(unittest.TestCase):
     def test_expunging_frees_pages_and_new_mail_takes_them(self):
