@@ -44,10 +44,12 @@ class Pair(case.ServerCase):
     def fetched(self, user, folder, items):
         with self.wire_imap(user) as c:
             c.must(f'EXAMINE "{folder}"')
-            return [re.sub(rb"\\Recent ?| \\Recent", b"", line) for line in c.must(f"UID FETCH 1:* ({items})")]
+            lines = c.must(f"UID FETCH 1:* ({items})")
+        # A copy or a move that ends meanwhile adds EXISTS, FLAGS and EXPUNGE responses.
+        return [re.sub(rb"\\Recent ?| \\Recent", b"", line) for line in lines if re.match(rb"\* \d+ FETCH ", line)]
 
     def subjects(self, user, folder):
-        return [re.search(rb"Subject: (\S+)", line)[1].decode() for line in self.fetched(user, folder, "BODY.PEEK[HEADER.FIELDS (Subject)]")]
+        return re.findall(r"Subject: (\S+)", b"\n".join(self.fetched(user, folder, "BODY.PEEK[HEADER.FIELDS (Subject)]")).decode())
 
     def flags(self, user, folder):
         return [set(re.search(rb"FLAGS \((.*?)\)", line)[1].decode().split()) for line in self.fetched(user, folder, "FLAGS")]

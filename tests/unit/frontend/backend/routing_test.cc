@@ -293,6 +293,8 @@ TEST_F(ClusterTest, ALongCallToANodeThatAnswersIsNotTakenBack)
     start(nodes[1]->url);
     ASSERT_TRUE(eventually([&] { return call(1) == 2; }));
     int before = nodes[2]->calls(METHOD_ACCOUNT);
+    int others =
+        nodes[1]->calls(METHOD_ACCOUNT) + nodes[3]->calls(METHOD_ACCOUNT); /* the first call may precede the map */
     nodes[2]->pause(FakeNode::BUT_MAP);
     PENDING(p, 1, 20000);
     std::this_thread::sleep_for(std::chrono::milliseconds(6000));
@@ -300,7 +302,7 @@ TEST_F(ClusterTest, ALongCallToANodeThatAnswersIsNotTakenBack)
     nodes[2]->resume();
     EXPECT_EQ(2u, p.finish());
     EXPECT_EQ(before + 1, nodes[2]->calls(METHOD_ACCOUNT));
-    EXPECT_EQ(0, nodes[1]->calls(METHOD_ACCOUNT) + nodes[3]->calls(METHOD_ACCOUNT));
+    EXPECT_EQ(others, nodes[1]->calls(METHOD_ACCOUNT) + nodes[3]->calls(METHOD_ACCOUNT));
 }
 
 TEST_F(ClusterTest, ALeaderThatIsTooBusyForTheMapStillServes)
