@@ -7,7 +7,6 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "replication/copy/copy_row.h"
-#include "replication/log/body_run.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
 #include "replication/volume_run.h"
@@ -186,16 +185,13 @@ static enum err body_look(struct repair *r, enum body_condition *out, bool *out_
     uint8_t prefix[5];
     struct kv_txn *t;
     uint64_t staged_bytes = 0;
+    uint32_t sound_chunks;
     key_state_prefix(replica, prefix);
     TRY(volume_reader(r->v, &t));
     TRY(body_is_dead(t, replica, body_index(r->d), body_ordinal(r->d), out_dead));
-    TRY(body_examine(t, replica, body_index(r->d), body_ordinal(r->d), out));
-    if (*out == BODY_ENDS_FULL) {
-        uint32_t sound_chunks;
-        TRY(body_sound_chunks(t, replica, body_index(r->d), body_ordinal(r->d), &sound_chunks));
-        if (sound_chunks > r->d->sound_chunks) { /* another repair has brought back what the reader missed */
-            *out = BODY_WHOLE;
-        }
+    TRY(body_examine(t, replica, body_index(r->d), body_ordinal(r->d), out, &sound_chunks));
+    if (*out == BODY_ENDS_FULL && sound_chunks > r->d->sound_chunks) {
+        *out = BODY_WHOLE; /* another repair has brought back what the reader missed */
     }
     if (*out == BODY_ABSENT) {
         TRY(repl_body_bytes(t, prefix, body_index(r->d), body_ordinal(r->d), &staged_bytes));

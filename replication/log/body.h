@@ -97,8 +97,9 @@ enum body_condition {
     BODY_ENDS_FULL, /* all are sound, but the last one is full: more may be missing */
     BODY_WHOLE,
 };
+/* out_sound: how many are sound, up to the first one that is damaged or missing. */
 MUST_CHECK enum err body_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal,
-                                 enum body_condition *out);
+                                 enum body_condition *out, uint32_t *out_sound);
 
 /* The data of a CHUNK entry: whose bytes these are. 16 bytes, or 20 for a packed piece. */
 struct body_piece {

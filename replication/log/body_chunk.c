@@ -86,7 +86,8 @@ void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index,
 {
     const struct repl_key k = key_chunk(get_be32(prefix), index, ordinal, 0);
     uint32_t sound_chunks;
-    const enum err e = body_sound_chunks(t, get_be32(prefix), index, ordinal, &sound_chunks);
+    enum body_condition condition;
+    const enum err e = body_examine(t, get_be32(prefix), index, ordinal, &condition, &sound_chunks);
     kv_checked_report_missing(t, key_slice(&k), e == OK ? sound_chunks : UINT32_MAX);
 }
 
@@ -193,8 +194,8 @@ enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index,
     return OK;
 }
 
-static enum err chunks_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal,
-                               enum body_condition *out, uint32_t *out_sound)
+enum err body_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, enum body_condition *out,
+                      uint32_t *out_sound)
 {
     const struct repl_key from = key_chunk(replica, index, ordinal, 0);
     uint32_t n = 0;
@@ -214,18 +215,6 @@ static enum err chunks_examine(struct kv_txn *t, uint32_t replica, uint64_t inde
     }
     *out_sound = n - (*out == BODY_DAMAGED);
     return OK;
-}
-
-enum err body_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, enum body_condition *out)
-{
-    uint32_t sound;
-    return chunks_examine(t, replica, index, ordinal, out, &sound);
-}
-
-enum err body_sound_chunks(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint32_t *out)
-{
-    enum body_condition condition;
-    return chunks_examine(t, replica, index, ordinal, &condition, out);
 }
 
 enum err body_chunks_delete(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal, size_t *rows_left,

@@ -13,9 +13,6 @@ MUST_CHECK enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint6
 /* Bytes of a body's own chunks, 0 = none. */
 MUST_CHECK enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal,
                                      uint64_t *out_bytes);
-/* How many of a body's own chunks are sound, up to the first one that is damaged or missing. */
-MUST_CHECK enum err body_sound_chunks(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal,
-                                      uint32_t *out);
 /* Deletes all chunks of one body, also when *rows_left ends before: they are an entry's at most, and no body may be
  * half there. */
 MUST_CHECK enum err body_chunks_delete(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal,

@@ -28,7 +28,7 @@ struct damage {
     enum damage_kind kind;
     struct damage_key key;
     struct damage_key near; /* a row beside it: a search for a damaged key may lead elsewhere */
-    uint32_t sound_chunks;  /* DAMAGE_MISSING: body_sound_chunks, as the reader saw it */
+    uint32_t sound_chunks;  /* DAMAGE_MISSING: of body_examine, as the reader saw it */
     /* Set under the lock. */
     enum damage_state state;
     bool has_shard;
