@@ -20,6 +20,8 @@ import budgets
 
 UNSTEADY = Path(__file__).with_name("unsteady.txt")
 OUTPUT_BYTES_MAX = 16 << 20
+REASON_LINES_MAX = 6
+REASON_CHARACTERS_MAX = 240
 
 
 def causes(text: str) -> dict[str, str]:
@@ -70,6 +72,12 @@ def attempt(tests: Path, options: list[str], logs: Path) -> tuple[dict[str, str]
     return results, "".join(shown)
 
 
+def reasons(output: str) -> list[str]:
+    """The lines that say where and why a test has failed. A CI service may show only the end of a run."""
+    found = re.findall(r'(?m)^(?:(?:FAIL|ERROR): .*|  File ".*/tests/.*|[\w.]+(?:Error|Exception|Expired).*|.*: Failure|SUMMARY: .*)', output)
+    return [line[:REASON_CHARACTERS_MAX] for line in found[:REASON_LINES_MAX]]
+
+
 def count(results: dict[str, str]) -> str:
     n = collections.Counter(results.values())
     return f"{n['passed']} passed, {n['failed']} failed" + (f", {n['skipped']} skipped" if n["skipped"] else "")
@@ -94,6 +102,8 @@ def main() -> int:
             print(f"Unsteady, passed only the second time: {name}: {unsteady[name]}")
     over, far_over = budgets.compare(shown)
     print(*over, sep="", end="")
+    for output in sorted(logs.glob("*/output.txt")):
+        print(f"Failed: {output.parent.name}", *reasons(output.read_text(encoding="utf-8")), sep="\n  ")
     if logs.exists():
         print(f"The output and the logs of what failed are in {a.logs}")
     a.count.write_text(count(results) + "\n")

@@ -10,7 +10,7 @@ from typing import NamedTuple
 TIMEOUT_S = 60
 
 
-class Closed(Exception):
+class Closed(EOFError):
     """The server closed the connection."""
 
 
