@@ -6,6 +6,7 @@
 #include <yaml.h>
 
 #include "deploy/config/config_load.h"
+#include "proto/base/file_open.h"
 
 #define YAML_DEPTH_MAX 4
 
@@ -193,7 +194,8 @@ static bool is_lost(struct config_loader *l, const char *file, FILE *f)
 enum err config_file_load(struct config_loader *l, const char *file)
 {
     yaml_parser_t parser;
-    FILE *f = fopen(file, "re");
+    const int fd = file_open_read(file);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "r");
     if (f == NULL) {
         config_problem(l, file, strerror(errno));
         return ERR_IO;

@@ -44,8 +44,9 @@ static bool is_of_a_service(struct slice name)
 static bool env_known(struct slice variable)
 {
     char name[128];
-    static const char *const keyless[] = {"PILLARBOX_FAULT", "PILLARBOX_ETC", "PILLARBOX_QUIET",
-                                          "PILLARBOX_FALLBACK_DIR", "PILLARBOX_FALLBACK_REASON"};
+    static const char *const keyless[] = {"PILLARBOX_FAULT",           "PILLARBOX_ETC",
+                                          "PILLARBOX_QUIET",           "PILLARBOX_FALLBACK_DIR",
+                                          "PILLARBOX_FALLBACK_REASON", "PILLARBOX_MAIN_PID"};
     for (size_t i = 0; i < sizeof(keyless) / sizeof(keyless[0]); i++) {
         if (slice_eq_str(variable, keyless[i])) {
             return true;

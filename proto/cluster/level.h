@@ -99,3 +99,4 @@
 #define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
 #define LEVEL_FAILOVER 10         /* a standby site follows backups, is promoted, and takes late mail */
 #define LEVEL_ARCHIVE 10          /* old attachments lie in a bucket */
+#define LEVEL_RESTRICTED 10       /* a staged body belongs to one kind of caller; relays sign for MX frontends */

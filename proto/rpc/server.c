@@ -1,5 +1,10 @@
 #include "proto/rpc/server_internal.h"
 
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
 #include <time.h>
 
 #include "proto/base/assert.h"
@@ -48,13 +53,32 @@ static enum err inproc_listen(struct rpc_server *srv, const char *url, struct in
 static enum err listen_one(struct rpc_server *srv, const char *url, bool pub, struct buf *why)
 {
     if (!rpc_url_is_inproc(url)) {
-        int error = server_stream_listen(srv, url, pub);
+        int error = server_stream_listen(srv, url, pub, RPC_CALLER_LOCAL);
         if (error == 0) {
             return OK;
         }
         return rpc_socket_error(error, "listen", url, why);
     }
     return inproc_listen(srv, url, pub ? &srv->hints : &srv->port, why);
+}
+
+static enum err listen_in_folder(struct rpc_server *srv, const struct rpc_socket_folder *folder, const char *name,
+                                 struct buf *why)
+{
+    static const char scheme[] = "ipc://";
+    char url[PATH_MAX];
+    if (slice_str(folder->path).n == 0) {
+        return OK;
+    }
+    (void)snprintf(url, sizeof(url), "%s%s/%s", scheme, folder->path, name); /* no socket has a path that is cut */
+    int error = server_stream_listen(srv, url, strcmp(name, "events") == 0, folder->caller);
+    if (error == 0 && chmod(url + strlen(scheme), 0660) != 0) {
+        error = errno;
+    }
+    if (error != 0) {
+        return rpc_socket_error(error, "listen", url, why);
+    }
+    return OK;
 }
 
 static enum err listen_all(struct rpc_server *srv, const struct rpc_server_config *cfg, struct buf *why)
@@ -64,6 +88,10 @@ static enum err listen_all(struct rpc_server *srv, const struct rpc_server_confi
     }
     for (size_t i = 0; i < cfg->n_urls; i++) {
         TRY(listen_one(srv, cfg->urls[i], false, why));
+    }
+    for (size_t i = 0; i < cfg->n_folders; i++) {
+        TRY(listen_in_folder(srv, &cfg->folders[i], "events", why));
+        TRY(listen_in_folder(srv, &cfg->folders[i], "rpc", why));
     }
     if (server_stream_start(srv) != 0) {
         return ERR_NOMEM;

@@ -31,6 +31,13 @@ struct rpc_request {
     /* The handler may set it. It is called once, on the thread that replies, before the reply is sent. */
     void (*on_reply)(void *user, const struct rpc_request *r, enum err status);
     void *on_reply_user;
+    enum err refusal; /* the handler's: the answer to a write, unless it was carried out before */
+};
+
+/* A folder for the unix sockets `rpc` and `events`, which its group may use too. */
+struct rpc_socket_folder {
+    const char *path; /* NULL or "": none */
+    enum rpc_caller caller;
 };
 
 struct rpc_server_config {
@@ -43,6 +50,8 @@ struct rpc_server_config {
     void (*on_request)(void *user, struct rpc_request *r);
     const struct rpc_tls *tls; /* for tcp:// of both kinds, outlives the server; NULL: plain */
     uint32_t greeting_ms;      /* time limit for TLS and greeting of a new connection. Default 5,000 */
+    const struct rpc_socket_folder *folders;
+    size_t n_folders;
 };
 
 MUST_CHECK enum err rpc_server_open(const struct rpc_server_config *cfg, struct rpc_server **out, struct buf *why);

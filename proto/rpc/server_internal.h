@@ -38,7 +38,7 @@ struct rpc_server {
 void server_request_run(struct server_request *r);
 
 /* --- server_stream.c --- errno */
-MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, bool pub);
+MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum rpc_caller unix_caller);
 /* Once, after the last server_stream_listen. */
 MUST_CHECK int server_stream_start(struct rpc_server *srv);
 void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n);

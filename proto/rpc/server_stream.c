@@ -38,6 +38,7 @@ struct port {
     bool pub;
     bool secure;
     bool local; /* a unix socket */
+    enum rpc_caller unix_caller;
     struct rpc_refusal refusal;
     bool starved; /* accepting failed for want of descriptors or memory: tried again a little later */
 };
@@ -233,7 +234,7 @@ static void peer_frame(void *user, uint64_t tag, nng_msg *m)
         return;
     }
     q->r.req.server = ss->srv;
-    q->r.req.caller = p->port->local ? RPC_CALLER_LOCAL : rpc_stream_peer(p->stream);
+    q->r.req.caller = p->port->local ? p->port->unix_caller : rpc_stream_peer(p->stream);
     q->r.req.peer = &p->who;
     q->r.req.carries_large = rpc_stream_protocol(p->stream) != RPC_PROTOCOL_OLD;
     q->r.msg = m;
@@ -482,7 +483,7 @@ static int streams_open(struct rpc_server *srv)
     return 0;
 }
 
-int server_stream_listen(struct rpc_server *srv, const char *url, bool pub)
+int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum rpc_caller unix_caller)
 {
     int error;
     if (srv->streams == NULL && (error = streams_open(srv)) != 0) {
@@ -495,6 +496,7 @@ int server_stream_listen(struct rpc_server *srv, const char *url, bool pub)
     struct port *port = &ss->ports[ss->n_ports];
     port->kind = SOURCE_PORT;
     port->pub = pub;
+    port->unix_caller = unix_caller;
     port->local = !rpc_url_is_tcp(url);
     port->secure = srv->cfg.tls != NULL && rpc_url_is_tcp(url);
     if ((error = rpc_socket_listen(url, &port->fd)) != 0) {

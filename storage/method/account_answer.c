@@ -19,7 +19,7 @@ static enum err fill_secret(struct read_context *rc, const struct secret *secret
     /* Older programs made verifiers for SCRAM, too. No frontend needs them, and they are quick to guess against. */
     credentials->scram_salt = credentials->scram_sha256_stored = credentials->scram_sha256_server =
         credentials->scram_sha1_stored = credentials->scram_sha1_server = pb_bytes(slice_make(NULL, 0));
-    if (!known) {
+    if (!known && rc->caller == RESTRICTED_NONE) {
         answer->credentials = credentials;
     }
     return OK;

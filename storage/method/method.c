@@ -1,7 +1,11 @@
 #include "storage/method/method.h"
 
+#include "proto/mail/actor.h"
+#include "storage/apply/context/op.h"
 #include "storage/apply/restoring.h"
 #include "storage/method/read.h"
+
+#define FRONT_FIELD_MIN 2000
 
 static const struct storage_method *method_find(unsigned method)
 {
@@ -31,13 +35,59 @@ bool storage_method_volume(unsigned method)
     return m != NULL && m->volume;
 }
 
+/* NULL: nothing is granted to this caller. */
+static const struct grant *grant_find(unsigned method, enum restricted caller)
+{
+    const struct storage_op *op = storage_op_find(method);
+    const struct storage_method *m = method_find(method);
+    if (op == NULL && m == NULL) {
+        return NULL;
+    }
+    const struct grant *g = op != NULL ? &op->grant : &m->grant;
+    if ((caller == RESTRICTED_MX && g->mx) || (caller == RESTRICTED_RELAY && g->relay)) {
+        return g;
+    }
+    return NULL;
+}
+
+/* The fields that stand in front of requests have high numbers, and some write to the audit log. A lower unknown one
+ * comes from a later release. */
+static bool has_only_actor_in_front(const ProtobufCMessage *req)
+{
+    for (unsigned i = 0; i < req->n_unknown_fields; i++) {
+        if (req->unknown_fields[i].tag >= FRONT_FIELD_MIN && req->unknown_fields[i].tag != ACTOR_FIELD) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum err storage_method_grant(unsigned method, struct slice request, struct grant_context *io)
+{
+    ProtobufCMessage *req;
+    const struct storage_method *m = method_find(method);
+    const struct grant *g = grant_find(method, io->caller);
+    if (g == NULL) {
+        return ERR_PERM;
+    }
+    if (m != NULL && m->check != NULL) {
+        TRY(m->check(request));
+    }
+    TRY(pb_unpack(method_info(method)->request, request, io->arena, &req));
+    TRY(grant_if(has_only_actor_in_front(req)));
+    if (g->check == NULL) {
+        return OK;
+    }
+    return g->check(io, req);
+}
+
 enum err storage_method_run(struct read_context *rc, unsigned method, struct slice req_meta, struct buf *meta,
                             struct buf *attach)
 {
     ProtobufCMessage *req;
     const struct store s = method_store(rc);
     const struct storage_method *m = method_find(method);
-    if (m == NULL || m->volume) {
+    if (m == NULL || m->run == NULL) {
         return ERR_UNSUPPORTED;
     }
     if (!m->local) {

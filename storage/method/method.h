@@ -8,6 +8,7 @@
 #include "proto/base/kv.h"
 #include "proto/rpc/method.h"
 #include "proto/rpc/transport/frame.h"
+#include "storage/mailbox/grant.h"
 
 struct abuse_sums;
 struct activity;
@@ -50,6 +51,7 @@ struct read_context {
     struct archive_orders *archive_orders; /* storage/archive/archive_orders.h */
     bool carries_large;                    /* the caller's connection could carry a large reply */
     bool is_large;                         /* the method's: it can, and the request asks for one */
+    enum restricted caller;
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */
@@ -58,6 +60,8 @@ bool storage_method_local(unsigned method);
 bool storage_method_by_replica(unsigned method);
 /* Whether the volume's thread answers the method, from its own state. */
 bool storage_method_volume(unsigned method);
+/* Whether the descriptor of the method or operation grants a packed request. ERR_PERM, ERR_INVAL, ERR_LIMIT. */
+MUST_CHECK enum err storage_method_grant(unsigned method, struct slice request, struct grant_context *io);
 /* Decodes the request, runs its method and encodes the reply. ERR_UNSUPPORTED: a number that no method has, or one that
  * the volume's thread answers. */
 MUST_CHECK enum err storage_method_run(struct read_context *rc, unsigned method, struct slice req_meta,

@@ -159,7 +159,7 @@ enum err process_table_put(struct process_table *t, const Pb__Process *report, u
                             .heard_ms = now_ms,
                             .report_bytes = pb__process__get_packed_size(report)};
     if (report->role != PB__PROCESS__ROLE__FRONTEND && report->role != PB__PROCESS__ROLE__RELAY &&
-        report->role != PB__PROCESS__ROLE__API) {
+        report->role != PB__PROCESS__ROLE__API && report->role != PB__PROCESS__ROLE__MX) {
         return ERR_INVAL;
     }
     if (fresh.report_bytes > PROCESS_REPORT_BYTES_MAX) {

@@ -24,6 +24,7 @@ struct storage_method {
     bool volume;               /* storage_method_volume: run is NULL */
     bool by_replica;           /* storage_method_by_replica */
     struct access_rule access; /* what a guest needs; it is checked before run */
+    struct grant grant;
     /* May be NULL. Looks at the packed request before it is unpacked (nesting). */
     enum err (*check)(struct slice packed);
     /* req: the unpacked request message. Appends the packed reply message to meta and raw bytes to attach. */

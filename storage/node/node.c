@@ -345,7 +345,8 @@ static enum err requests_make(struct node *n)
                                        .balancer = {.ctx = n, .take = balancer_called},
                                        .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
                                        .operators = n->cfg->operators,
-                                       .frontend_here = n->cfg->frontend_here};
+                                       .frontend_here = n->cfg->frontend_here,
+                                       .mx = n->cfg->mx};
     return requests_open(&n->requests, &rc);
 }
 
@@ -364,13 +365,17 @@ static enum err server_open(struct node *n)
     for (size_t i = 0; i < n->cfg->n_rpc_urls && count < URLS_MAX; i++) {
         urls[count++] = n->cfg->rpc_urls[i];
     }
+    const struct rpc_socket_folder folders[] = {{n->cfg->mx_sockets, RPC_CALLER_MX},
+                                                {n->cfg->relay_sockets, RPC_CALLER_RELAY}};
     struct rpc_server_config rc = {.urls = urls,
                                    .n_urls = count,
                                    .pub_urls = n->cfg->pub_urls,
                                    .n_pub_urls = n->cfg->n_pub_urls,
                                    .user = &n->requests,
                                    .on_request = requests_take,
-                                   .tls = n->cfg->rpc_tls};
+                                   .tls = n->cfg->rpc_tls,
+                                   .folders = folders,
+                                   .n_folders = sizeof(folders) / sizeof(folders[0])};
     return rpc_server_open(&rc, &n->rpc, n->why);
 }
 

@@ -1,6 +1,6 @@
 #include "deploy/config/connections/cluster_tls.h"
 
-#define CAS_MAX 4
+#include "deploy/config/config_load.h"
 
 static bool is_set(const char *value)
 {
@@ -14,31 +14,41 @@ static enum err incomplete(struct buf *why, const char *set, const char *missing
     return ERR_INVAL;
 }
 
+static const char *const ca_keys[RPC_CALLER_CAS] = {
+    [RPC_CALLER_NODE] = "cluster.node_ca",         [RPC_CALLER_FRONTEND] = "cluster.frontend_ca",
+    [RPC_CALLER_OPERATOR] = "cluster.operator_ca", [RPC_CALLER_API] = "cluster.api_ca",
+    [RPC_CALLER_RELAY] = "cluster.relay_ca",       [RPC_CALLER_MX] = "cluster.mx_ca"};
+
+const char *cluster_tls_ca_key(enum rpc_caller caller)
+{
+    return ca_keys[caller];
+}
+
+const char *cluster_tls_ca_path(const struct config *c, enum rpc_caller caller)
+{
+    return config_text(c, config_key_find(ca_keys[caller]));
+}
+
 enum err cluster_tls_keys_check(const struct config *c, struct buf *why)
 {
-    const struct {
-        const char *key, *value;
-        bool optional;
-    } rest[] = {{"cluster.key", c->cluster_key, false},
-                {"cluster.node_ca", c->cluster_node_ca, false},
-                {"cluster.frontend_ca", c->cluster_frontend_ca, true},
-                {"cluster.operator_ca", c->cluster_operator_ca, true},
-                {"cluster.api_ca", c->cluster_api_ca, true}};
-    bool certificate = is_set(c->cluster_certificate);
-    for (size_t i = 0; i < sizeof(rest) / sizeof(rest[0]); i++) {
-        if (!certificate && is_set(rest[i].value)) {
-            return incomplete(why, rest[i].key, "cluster.certificate");
-        }
-        if (certificate && !is_set(rest[i].value) && !rest[i].optional) {
-            return incomplete(why, "cluster.certificate", rest[i].key);
+    const bool certificate = is_set(c->cluster_certificate);
+    if (certificate && !(is_set(c->cluster_key) && is_set(c->cluster_node_ca))) {
+        return incomplete(why, "cluster.certificate", is_set(c->cluster_key) ? "cluster.node_ca" : "cluster.key");
+    }
+    if (!certificate && is_set(c->cluster_key)) {
+        return incomplete(why, "cluster.key", "cluster.certificate");
+    }
+    for (enum rpc_caller caller = RPC_CALLER_NODE; caller < RPC_CALLER_CAS; caller++) {
+        if (!certificate && is_set(cluster_tls_ca_path(c, caller))) {
+            return incomplete(why, ca_keys[caller], "cluster.certificate");
         }
     }
     return OK;
 }
 
 struct ca_files {
-    const char *paths[CAS_MAX];
-    enum rpc_caller callers[CAS_MAX];
+    const char *paths[RPC_CALLER_CAS];
+    enum rpc_caller callers[RPC_CALLER_CAS];
 };
 
 /* The result points into c and cas. */
@@ -46,17 +56,11 @@ static struct rpc_tls_config side_config(const struct config *c, enum cluster_si
 {
     size_t n = 1;
     *cas = (struct ca_files){{c->cluster_node_ca}, {RPC_CALLER_NODE}};
-    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_frontend_ca)) {
-        cas->callers[n] = RPC_CALLER_FRONTEND;
-        cas->paths[n++] = c->cluster_frontend_ca;
-    }
-    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_operator_ca)) {
-        cas->callers[n] = RPC_CALLER_OPERATOR;
-        cas->paths[n++] = c->cluster_operator_ca;
-    }
-    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_api_ca)) {
-        cas->callers[n] = RPC_CALLER_API;
-        cas->paths[n++] = c->cluster_api_ca;
+    for (enum rpc_caller caller = RPC_CALLER_FRONTEND; caller < RPC_CALLER_CAS; caller++) {
+        if (side == CLUSTER_SIDE_RPC && is_set(cluster_tls_ca_path(c, caller))) {
+            cas->callers[n] = caller;
+            cas->paths[n++] = cluster_tls_ca_path(c, caller);
+        }
     }
     return (struct rpc_tls_config){.certificate = c->cluster_certificate,
                                    .key = c->cluster_key,

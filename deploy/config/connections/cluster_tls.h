@@ -1,5 +1,5 @@
 /* The mutual TLS of a cluster's connections (deploy/docs/CLUSTER.md, "Links") from the keys cluster.certificate, key,
- * node_ca, frontend_ca, operator_ca and api_ca. */
+ * and *_ca. */
 #pragma once
 
 #include "deploy/config/config.h"
@@ -11,6 +11,10 @@ enum cluster_side {
     CLUSTER_SIDE_PEER,     /* storage nodes among themselves */
     CLUSTER_SIDE_FRONTEND, /* a frontend, or ctl, to storage nodes */
 };
+
+/* The key that names the CAs of a kind of caller below RPC_CALLER_CAS, and its value. */
+const char *cluster_tls_ca_key(enum rpc_caller caller);
+const char *cluster_tls_ca_path(const struct config *c, enum rpc_caller caller);
 
 /* If some keys of TLS are set, the others must be too: such a configuration must not run in plain text. ERR_INVAL. */
 MUST_CHECK enum err cluster_tls_keys_check(const struct config *c, struct buf *why);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/config/connections/cluster_tls.h"
 #include "frontend/net/tls_identity.h"
 #include "proto/base/calendar.h"
 #include "proto/base/clock.h"
@@ -153,16 +154,12 @@ struct certificate_counts expiry_review_clients(struct tls_context *tls, struct 
 
 void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
 {
-    static const char *const ca_keys[] = {[RPC_CALLER_NODE] = "cluster.node_ca",
-                                          [RPC_CALLER_FRONTEND] = "cluster.frontend_ca",
-                                          [RPC_CALLER_OPERATOR] = "cluster.operator_ca",
-                                          [RPC_CALLER_API] = "cluster.api_ca"};
     struct review r = {.now_s = clock_wall_s(clock_system())};
     struct rpc_tls_period p = rpc_tls_own_period(tls);
     review_add(&r, "cluster.certificate", p.from_s, p.until_s);
-    for (enum rpc_caller caller = RPC_CALLER_NODE; caller <= RPC_CALLER_API; caller++) {
+    for (enum rpc_caller caller = RPC_CALLER_NODE; caller < RPC_CALLER_CAS; caller++) {
         if (rpc_tls_cas_period(tls, caller, &p)) {
-            review_add(&r, ca_keys[caller], p.from_s, p.until_s);
+            review_add(&r, cluster_tls_ca_key(caller), p.from_s, p.until_s);
         }
     }
     export_soonest(&metric_cluster_expiry, &r.all);

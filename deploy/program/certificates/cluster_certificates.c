@@ -4,10 +4,10 @@
 
 static void files_change_token(const struct config *c, struct file_change_token *s)
 {
-    const char *const paths[] = {c->cluster_certificate, c->cluster_key,         c->cluster_node_ca,
-                                 c->cluster_frontend_ca, c->cluster_operator_ca, c->cluster_api_ca};
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        file_change_token_add(s, paths[i]);
+    file_change_token_add(s, c->cluster_certificate);
+    file_change_token_add(s, c->cluster_key);
+    for (enum rpc_caller caller = RPC_CALLER_NODE; caller < RPC_CALLER_CAS; caller++) {
+        file_change_token_add(s, cluster_tls_ca_path(c, caller));
     }
 }
 

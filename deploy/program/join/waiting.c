@@ -91,7 +91,7 @@ static enum err request_answer(struct waiting *w, const struct rpc_request *r, s
         return ERR_UNAVAILABLE;
     }
     (void)pthread_mutex_lock(&w->lock);
-    if (r->caller != RPC_CALLER_FRONTEND && r->caller != RPC_CALLER_API) {
+    if (r->caller == RPC_CALLER_NODE || r->caller == RPC_CALLER_OPERATOR || r->caller >= RPC_CALLER_CAS) {
         caller_note(&w->callers, request->member_rpc);
     }
     enum err e = answer_pack(w, out);

@@ -136,6 +136,14 @@ static enum err storage_node_start(const struct config *c, struct node_config cf
     return scale_watch_start(c, n, &s->scale_watch);
 }
 
+static struct mx_config mx_config_of(const struct config *c)
+{
+    return (struct mx_config){.hosts = c->cluster_mx_hosts,
+                              .user_recipients_hour = (uint32_t)c->limits_mx_user_recipients_hour,
+                              .recipients_hour = (uint32_t)c->limits_mx_recipients_hour,
+                              .forwards_hour = (uint32_t)c->limits_mx_forwards_hour};
+}
+
 enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why)
 {
     char rpc_copy[1024];
@@ -194,6 +202,9 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .frontend_here = in_process,
         .self_started = cluster_starts_by_itself(c),
         .pods = relay_pods_of(c),
+        .mx_sockets = c->storage_mx_sockets,
+        .relay_sockets = c->storage_relay_sockets,
+        .mx = mx_config_of(c),
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,
     };

@@ -18,10 +18,14 @@ enum rpc_caller {
     RPC_CALLER_FRONTEND, /* the CA of frontends */
     RPC_CALLER_OPERATOR, /* the CA of operators */
     RPC_CALLER_API,      /* the CA of `pillarbox api` */
+    RPC_CALLER_RELAY,    /* the CA of `pillarbox relay`, or its unix socket */
+    RPC_CALLER_MX,       /* the CA of `pillarbox mx`, or its unix socket */
     RPC_CALLER_PROCESS,  /* this very process */
     RPC_CALLER_LOCAL,    /* a unix socket, which file permissions protect */
     RPC_CALLER_ANYBODY,  /* tcp without TLS */
 };
+
+#define RPC_CALLER_CAS (RPC_CALLER_MX + 1) /* so many kinds of callers have a CA */
 
 /* Paths of PEM files; not kept. */
 struct rpc_tls_config {

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/tls/tls_pem.h"
 
@@ -53,13 +54,26 @@ static bool take_ca(void *user, X509 *x, size_t index)
            X509_STORE_add_cert(ca->store, x) == 1;
 }
 
+/* The certificates of a CA that stands for two kinds get the rights of the first. */
+static enum err restricted_cas_check(const struct rpc_cas *cas, struct buf *why)
+{
+    for (const struct rpc_ca *a = cas->first; a != NULL; a = a->next) {
+        for (const struct rpc_ca *b = cas->first; b != NULL && a->caller >= RPC_CALLER_RELAY; b = b->next) {
+            if (a->caller != b->caller && same_ca(a->certificate, b->certificate)) {
+                return EXPLAIN(why, ERR_TLS, "MX frontends and relays each need a CA that signs for no other kind");
+            }
+        }
+    }
+    return OK;
+}
+
 enum err rpc_cas_read(struct rpc_cas *cas, const struct rpc_tls_config *cfg, struct buf *why)
 {
     for (size_t i = 0; i < cfg->n_cas; i++) {
         struct ca_use use = {cas, cfg->callers == NULL ? RPC_CALLER_NODE : cfg->callers[i]};
         TRY(tls_pem_certificates(cfg->cas[i], take_ca, &use, why));
     }
-    return OK;
+    return restricted_cas_check(cas, why);
 }
 
 void rpc_cas_fini(struct rpc_cas *cas)
@@ -135,7 +149,7 @@ static const struct rpc_ca *cas_nearest(const struct rpc_cas *cas, const STACK_O
 {
     const struct rpc_ca *ca = NULL;
     for (size_t i = 0; ca == NULL && i < sk_X509_num(chain); i++) {
-        for (enum rpc_caller c = RPC_CALLER_NODE; ca == NULL && c <= RPC_CALLER_API; c++) {
+        for (enum rpc_caller c = RPC_CALLER_NODE; ca == NULL && c < RPC_CALLER_CAS; c++) {
             ca = cas_listed_as(cas, c, sk_X509_value(chain, i));
         }
     }

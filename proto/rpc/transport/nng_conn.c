@@ -219,6 +219,7 @@ static enum err socket_open(struct rpc_nng_conn *c)
 {
     sigset_t all, before;
     (void)sigfillset(&all);
+    (void)sigdelset(&all, SIGSYS); /* a confined process handles it on each thread */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     bool opened = protocol_open(c);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);

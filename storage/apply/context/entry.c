@@ -14,7 +14,8 @@ void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES]
     const uint32_t level = u32_min(u32_max(h->level, 1), ENTRY_LEVELS);
     out[0] = ENTRY_VERSION;
     out[1] = (uint8_t)((level - 1) | (h->keep ? ENTRY_KEEP : 0u));
-    put_le16(out + 2, h->method);
+    out[2] = (uint8_t)h->method;
+    out[3] = (uint8_t)h->caller;
     put_le32(out + 4, h->shard.v);
     put_le64(out + 8, h->account.v);
     put_le64(out + 16, h->entry_ms);
@@ -29,12 +30,14 @@ void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES]
 
 enum err entry_decode(struct slice data, struct entry_head *out, struct slice *out_op)
 {
-    if (data.n < ENTRY_HEAD_BYTES || data.p[0] != ENTRY_VERSION || (data.p[1] & ~ENTRY_KEEP) == ENTRY_LEVELS) {
+    if (data.n < ENTRY_HEAD_BYTES || data.p[0] != ENTRY_VERSION || (data.p[1] & ~ENTRY_KEEP) == ENTRY_LEVELS ||
+        data.p[3] > RESTRICTED_RELAY) {
         return ERR_CORRUPT;
     }
     out->keep = (data.p[1] & ENTRY_KEEP) != 0;
     out->level = (uint8_t)((data.p[1] & ~ENTRY_KEEP) + 1);
-    out->method = get_le16(data.p + 2);
+    out->method = data.p[2];
+    out->caller = (enum restricted)data.p[3];
     out->shard.v = get_le32(data.p + 4);
     out->account.v = get_le64(data.p + 8);
     out->entry_ms = get_le64(data.p + 16);

@@ -1,8 +1,8 @@
 /* The log entry of the mail store: a fixed little-endian header, then the bytes of the write RPC's request message
  * (proto/schema/op.proto). The leader gives it its time and random bits; apply is a pure function of (state, entry).
  *
- *   0 u8 version (1)   1 u8 level - 1, bit 7: keep   2 u16 method   4 u32 shard   8 u64 account   16 u64 entry_ms
- *  24 u64 issue_ms   32 u8[16] request id   48 u8[32] random   80 op bytes
+ *   0 u8 version (1)   1 u8 level - 1, bit 7: keep   2 u8 method   3 u8 caller   4 u32 shard   8 u64 account
+ *  16 u64 entry_ms   24 u64 issue_ms   32 u8[16] request id   48 u8[32] random   80 op bytes
  *
  * From LEVEL_QUOTA on the last two of the random bytes are the warnings: 78 u8 quota_percent, bit 7: holds   79 u8
  * full_percent
@@ -14,6 +14,7 @@
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 #include "proto/base/slice.h"
+#include "storage/mailbox/restricted.h"
 
 #define ENTRY_HEAD_BYTES 80
 
@@ -41,6 +42,7 @@ struct entry_head {
     uint64_t issue_ms;         /* the frontend's clock when it first sent the request */
     struct u128 request_id;
     uint8_t random[32];
+    enum restricted caller; /* from LEVEL_RESTRICTED on */
 };
 
 void entry_head_encode(const struct entry_head *h, uint8_t out[ENTRY_HEAD_BYTES]);

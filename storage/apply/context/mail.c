@@ -150,7 +150,7 @@ enum err op_body_decline(struct op_context *ox, uint64_t account, const Pb__Body
         return OK;
     }
     enum err e = stage_get(&ox->store, body->staged_index, &row);
-    if (e != OK || row.account != account) {
+    if (e != OK || row.account != account || row.caller != ox->head.caller) {
         return store_optional(e);
     }
     return stage_kill(ox, body->staged_index, &row);

@@ -21,6 +21,7 @@
 #include "storage/apply/context/entry.h"
 #include "storage/apply/context/staging.h"
 #include "storage/mailbox/access.h"
+#include "storage/mailbox/grant.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/message.h"
 #include "storage/mailbox/name.h"
@@ -100,6 +101,7 @@ struct storage_op {
     /* May be NULL. Replaces both where the level depends on what a field holds. */
     uint8_t (*level_of)(struct slice request);
     struct access_rule access; /* what a guest needs; it is checked before prepare */
+    struct grant grant;        /* it is checked before the request is proposed */
     /* What prepare leaves for commit, a structure of the operation's own: it is zero at first, and NULL when there are
      * no bytes of it. */
     size_t plan_bytes;

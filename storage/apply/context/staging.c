@@ -6,6 +6,7 @@
 /* The chunks before a chunk may be proposed and not yet applied. If they are not, apply refuses it. */
 #define AHEAD_BYTES_MAX (2u << 20)
 #define ROW_SHORT_BYTES offsetof(struct stage_row, guest)
+#define ROW_GUEST_BYTES offsetof(struct stage_row, caller)
 
 static void stage_key(struct key *k, const struct store *s, uint64_t index)
 {
@@ -21,7 +22,7 @@ static void stage_mail_key(struct key *k, const struct store *s, uint64_t index)
 
 bool stage_decode(struct slice value, struct stage_row *out)
 {
-    if (value.n != ROW_SHORT_BYTES && value.n != sizeof(*out)) {
+    if (value.n != ROW_SHORT_BYTES && value.n != ROW_GUEST_BYTES && value.n != sizeof(*out)) {
         return false;
     }
     *out = (struct stage_row){.guest = 0};
@@ -49,7 +50,7 @@ static uint64_t guest_id(const struct op_context *ox)
 enum err stage_get_own(const struct op_context *ox, uint64_t index, struct stage_row *out)
 {
     TRY(stage_get(&ox->store, index, out));
-    if (out->guest != guest_id(ox)) {
+    if (out->guest != guest_id(ox) || out->caller != ox->head.caller) {
         return ERR_NOTFOUND;
     }
     return OK;
@@ -59,7 +60,10 @@ static enum err stage_put(const struct store *s, uint64_t index, const struct st
 {
     struct key k;
     stage_key(&k, s, index);
-    return store_put_row(s, &k, row, row->guest == 0 ? ROW_SHORT_BYTES : sizeof(*row));
+    if (row->caller != RESTRICTED_NONE) {
+        return store_put_row(s, &k, row, sizeof(*row));
+    }
+    return store_put_row(s, &k, row, row->guest == 0 ? ROW_SHORT_BYTES : ROW_GUEST_BYTES);
 }
 
 /* The accounts that a reservation is charged to: its own, and the shard's. */
@@ -77,8 +81,12 @@ static size_t payer_count(struct op_account *const payer[2])
 
 enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t node, uint32_t size)
 {
-    const struct stage_row row = {
-        .account = account, .entry_ms = ox->head.entry_ms, .size = size, .guest = guest_id(ox), .node = node};
+    const struct stage_row row = {.account = account,
+                                  .entry_ms = ox->head.entry_ms,
+                                  .size = size,
+                                  .guest = guest_id(ox),
+                                  .node = node,
+                                  .caller = ox->head.caller};
     struct op_account *payer[2];
     TRY(stage_payers(ox, account, payer));
     TRY(stage_put(&ox->store, ox->pos.index, &row));

@@ -24,8 +24,9 @@ struct stage_row {
     uint64_t entry_ms;
     uint32_t size;   /* the most that it may become */
     uint32_t staged; /* bytes of the chunks so far: what the budgets were charged */
-    uint64_t guest;  /* the actor who has made it; 0: none, and the stored row ends before this */
+    uint64_t guest;  /* the actor who has made it; 0: none */
     uint64_t node;   /* the folder on which that guest needs the right to insert */
+    uint64_t caller; /* the enum restricted that has made it. If 0, the stored row ends before it, or before no guest */
 };
 
 struct op_context;
@@ -34,7 +35,7 @@ struct op_context;
 bool stage_decode(struct slice value, struct stage_row *out);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err stage_get(const struct store *s, uint64_t index, struct stage_row *out);
-/* The same, and one that is not of the request's actor counts as missing. */
+/* The same, and one that is not of the request's actor and kind of caller counts as missing. */
 MUST_CHECK enum err stage_get_own(const struct op_context *ox, uint64_t index, struct stage_row *out);
 static inline bool stage_expired(const struct stage_row *row, uint64_t entry_ms)
 {

@@ -8,13 +8,21 @@
     (QUEUE_FLAG_UTF8 | QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_NO_DSN | QUEUE_FLAG_FORWARDED |       \
      QUEUE_FLAG_EXPENDABLE | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES)
 
+static uint32_t origin_flags(const struct op_context *ox, uint32_t flags)
+{
+    if (ox->head.level >= LEVEL_RESTRICTED) {
+        return flags & (ORIGIN_FLAGS | QUEUE_FLAG_MX);
+    }
+    return flags & ORIGIN_FLAGS;
+}
+
 static enum err message_of(struct op_context *ox, const Pb__OpDeliver *req, const char *recipient,
                            Pb__QueueMessage *out)
 {
     const char *originator = recipient;
     out->flags = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
     if (req->origin != NULL) {
-        out->flags = req->origin->flags & ORIGIN_FLAGS;
+        out->flags = origin_flags(ox, req->origin->flags);
         originator = req->origin->login[0] != '\0' ? req->origin->login : recipient;
         TRY(queue_text(ox, req->origin->envid, TEXT_BYTES_MAX, &out->envid));
     }
@@ -32,7 +40,7 @@ enum err sending_copy_message(struct op_context *ox, const struct delivery *d, c
     if (told == NULL || (told->flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
         return OK;
     }
-    out->flags = told->flags & ORIGIN_FLAGS & ~QUEUE_FLAG_EXPENDABLE;
+    out->flags = origin_flags(ox, told->flags) & ~QUEUE_FLAG_EXPENDABLE;
     out->envid = told->envid;
     if ((told->flags & QUEUE_FLAG_FORWARDED) == 0) {
         out->originator = told->originator;

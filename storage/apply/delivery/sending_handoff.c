@@ -37,6 +37,7 @@ static enum err put_send(struct op_context *ox, struct sending *s, const Pb__Han
     Pb__QueueMail first = PB__QUEUE_MAIL__INIT;
     Pb__QueueMessage message = *s->req->mails[0]->message;
     message.prefix.len = 0;
+    message.signing = NULL;
     first.message = &message;
     op.mails = mails;
     op.mails[op.n_mails++] = &first;

@@ -5,6 +5,7 @@
  * (apply/delivery/pending.h). */
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/delivery/delivery.h"
+#include "storage/apply/delivery/delivery_grant.h"
 #include "storage/apply/delivery/delivery_trace.h"
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/delivery/handoff_receipt.h"
@@ -135,6 +136,7 @@ static uint8_t deliver_level(struct slice request)
 
 STORAGE_OP(deliver) = {
     .method = METHOD_DELIVER,
+    .grant = {.mx = true, .relay = true, .check = delivery_grant_deliver},
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,

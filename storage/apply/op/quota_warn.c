@@ -24,6 +24,7 @@ static enum err quota_warn_commit(struct op_context *ox, const void *request, vo
 
 STORAGE_OP(quota_warn) = {
     .method = METHOD_QUOTA_WARN,
+    .grant = {.mx = true},
     .level = LEVEL_QUOTA,
     .plan_bytes = sizeof(struct plan),
     .prepare = quota_warn_prepare,

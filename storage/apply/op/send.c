@@ -10,6 +10,7 @@
 #include "proto/rpc/transport/frame.h"
 #include "proto/base/plant.h"
 #include "storage/apply/delivery/alias_members.h"
+#include "storage/apply/delivery/delivery_grant.h"
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/delivery/sending.h"
@@ -334,6 +335,7 @@ static uint8_t send_level(struct slice request)
 
 STORAGE_OP(send) = {
     .method = METHOD_SEND,
+    .grant = {.mx = true, .relay = true, .check = delivery_grant_send},
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,

@@ -86,6 +86,7 @@ static enum err send_count_commit(struct op_context *ox, const void *request, vo
 
 STORAGE_OP(send_count) = {
     .method = METHOD_SEND_COUNT,
+    .grant = {.relay = true},
     .level = LEVEL_QUEUE,
     .plan_bytes = sizeof(struct plan),
     .prepare = send_count_prepare,

@@ -5,6 +5,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/directory/former_holders.h"
 #include "storage/directory/login_names.h"
+#include "storage/directory/setting_grant.h"
 #include "storage/directory/settings.h"
 
 #define EXPIRY_LOOKS 8
@@ -163,6 +164,7 @@ static uint8_t setting_set_level(struct slice request)
 
 STORAGE_OP(setting_set) = {
     .method = METHOD_SETTING_SET, /* not `grows`: a full queue may need a new route to drain */
+    .grant = {.mx = true, .relay = true, .check = setting_grant_write},
     .level_of = setting_set_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = setting_set_prepare,

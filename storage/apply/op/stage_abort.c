@@ -1,5 +1,5 @@
 /* OpStageAbort: ends an upload that nothing will use. A reservation that is gone is fine. ERR_NOTFOUND: it belongs to
- * another account. */
+ * another account or kind of caller. */
 #include "storage/apply/context/op.h"
 #include "storage/apply/context/staging.h"
 
@@ -16,7 +16,7 @@ static enum err stage_abort_prepare(struct op_context *ox, const void *request, 
     if (e != OK) {
         return store_optional(e);
     }
-    if (p->row.account != req->account) {
+    if (p->row.account != req->account || p->row.caller != ox->head.caller) {
         return ERR_NOTFOUND;
     }
     p->there = true;
@@ -36,6 +36,7 @@ static enum err stage_abort_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_abort) = {
     .method = METHOD_STAGE_ABORT,
+    .grant = {.mx = true, .relay = true},
     .gate = OP_GATE_AWAY,
     .plan_bytes = sizeof(struct plan),
     .prepare = stage_abort_prepare,

@@ -138,8 +138,18 @@ static enum err map_run(struct read_context *rc, const ProtobufCMessage *request
     return pb_pack(&answer.base, meta);
 }
 
+/* The caller must not pose as a node. */
+static enum err map_grant(struct grant_context *g, const void *request)
+{
+    const Pb__MapSince *since = ((const Pb__ReadMap *)request)->since;
+    (void)g;
+    return grant_if(since == NULL ||
+                    (since->requester == 0 && since->requester_tables == 0 && since->requester_rpc[0] == '\0'));
+}
+
 STORAGE_METHOD(map) = {
     .method = METHOD_MAP,
+    .grant = {.mx = true, .relay = true, .check = map_grant},
     .local = true,
     .run = map_run,
 };

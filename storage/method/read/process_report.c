@@ -19,6 +19,7 @@ static enum err process_report_run(struct read_context *rc, const ProtobufCMessa
 
 STORAGE_METHOD(process_report) = {
     .method = METHOD_PROCESS_REPORT,
+    .grant = {.mx = true, .relay = true},
     .local = true,
     .run = process_report_run,
 };

@@ -79,6 +79,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     item.due_ms = parcel->row.due_ms;
     item.expires_ms = parcel->row.expires_ms;
     item.message->prefix.len = 0;
+    item.message->signing = NULL;
     if (item.state == PB__QUEUE_ITEM__STATE__HELD) {
         explain_hold(p, &parcel->row, &item);
     } else if (item.state == PB__QUEUE_ITEM__STATE__READY && p->stop.on) {

@@ -5,6 +5,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "storage/apply/restoring.h"
 #include "storage/method/read.h"
 #include "storage/search/search_flags.h"
@@ -86,8 +87,20 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     return pb_pack(&answer.base, meta);
 }
 
+/* Only the question whether a delivery has taken place: a range of dates, and the field that names a delivery. */
+static enum err search_grant(struct grant_context *g, const void *request)
+{
+    const Pb__SearchKey *key = ((const Pb__ReadSearch *)request)->key;
+    (void)g;
+    return grant_if(key != NULL && key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 2 &&
+                    key->children[0]->op == PB__SEARCH_KEY__OP__INTERNAL &&
+                    key->children[1]->op == PB__SEARCH_KEY__OP__HEADER &&
+                    strcmp(key->children[1]->name, QUEUE_DELIVERY_ID_FIELD) == 0);
+}
+
 STORAGE_METHOD(search) = {
     .method = METHOD_SEARCH,
+    .grant = {.relay = true, .check = search_grant},
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .check = search_check_depth,
     .run = method_search_run,

@@ -4,6 +4,7 @@
 #include "storage/directory/pending.h"
 #include "storage/directory/referrer_search.h"
 #include "storage/directory/renamed.h"
+#include "storage/directory/setting_grant.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
@@ -206,6 +207,7 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(settings) = {
     .method = METHOD_SETTINGS,
+    .grant = {.mx = true, .relay = true, .check = setting_grant_read},
     .by_replica = true,
     .run = settings_run,
 };

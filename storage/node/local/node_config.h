@@ -18,6 +18,12 @@ struct node_pods {
     bool (*is_dead)(const void *ctx, const char *pod_namespace, const char *name, const char *uid, const bool *stopped);
 };
 
+/* What MX frontends may have. The limits are those of the keys limits.mx_*. */
+struct mx_config {
+    const char *hosts; /* cluster.mx_hosts; may be NULL. It outlives the node */
+    uint32_t user_recipients_hour, recipients_hour, forwards_hour;
+};
+
 struct node_config {
     const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, text.mdb, ctl.sock */
     uint32_t shards;             /* at first start; later starts use what the directory shard says */
@@ -62,6 +68,8 @@ struct node_config {
     bool frontend_here;      /* so may this process */
     bool self_started;       /* no operator made the cluster: while it has no domain, it may stand in for a lost one */
     struct node_pods pods;
+    const char *mx_sockets, *relay_sockets; /* as the keys storage.*; may be NULL */
+    struct mx_config mx;
     const struct node_archive *archive; /* NULL: it is off */
     /* Of tcp connections, outlive the node; NULL: plain. */
     const struct rpc_tls *rpc_tls;  /* RPC and hints */

@@ -12,14 +12,16 @@
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
+#include "storage/method/method.h"
 #include "storage/node/requests/api_methods.h"
 
 #define LOG_PAUSE_MS 1000
 #define ARENA_BYTES (64 * 1024)
 #define SETTING_ARENA_BYTES (256 * 1024)
+#define GRANT_ARENA_BYTES (16 * 1024 * 1024)
 
 METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total",
-               "Operators' requests that were refused from frontends and the API");
+               "Requests that were refused because their kind of caller has no right to them");
 
 /* Operators without a CA of their own have the same certificates as frontends. */
 static bool is_frontend(const struct callers *c, const struct rpc_request *r)
@@ -48,6 +50,20 @@ static bool is_frontend_as_node(const struct rpc_request *r)
            (r->head.method == METHOD_NODE_CLAIM || (r->head.method == METHOD_MAP && is_nodes_map(r)));
 }
 
+static const char *refusal_text(enum rpc_caller caller)
+{
+    if (caller == RPC_CALLER_MX) {
+        return "an MX frontend asked for what receiving does not need";
+    }
+    if (caller == RPC_CALLER_RELAY) {
+        return "a relay asked for what sending does not need";
+    }
+    if (caller == RPC_CALLER_API) {
+        return "the API asked for what only operators may";
+    }
+    return "a frontend asked for what only operators may";
+}
+
 /* Logs one refusal a second at most: a frontend that keeps asking must not fill the disk. */
 static void log_refusal(struct callers *c, const struct rpc_request *r)
 {
@@ -56,11 +72,8 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     metric_inc(&metric_refused);
     if ((last == 0 || now - last >= LOG_PAUSE_MS) &&
         __atomic_compare_exchange_n(&c->refused_ms, &last, now, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
-        log_warn("rpc.forbidden",
-                 r->caller == RPC_CALLER_API ? "the API asked for what only operators may"
-                                             : "a frontend asked for what only operators may",
-                 LOG_STR("method", method_info(r->head.method)->name), LOG_U64("account", r->head.account.v),
-                 LOG_U64("shard", r->head.shard.v));
+        log_warn("rpc.forbidden", refusal_text(r->caller), LOG_STR("method", method_info(r->head.method)->name),
+                 LOG_U64("account", r->head.account.v), LOG_U64("shard", r->head.shard.v));
     }
 }
 
@@ -148,14 +161,40 @@ static bool caller_may(const struct callers *c, struct rpc_request *r)
     return frontend_may(r);
 }
 
-bool callers_allow(struct callers *c, struct rpc_request *r)
+enum restricted callers_restricted(const struct rpc_request *r)
 {
-    if (caller_may(c, r)) {
-        return true;
+    if (r->caller == RPC_CALLER_MX) {
+        return RESTRICTED_MX;
     }
-    log_refusal(c, r);
-    rpc_request_reply(r, ERR_PERM, 0, slice_str(""), slice_str(""));
-    return false;
+    if (r->caller == RPC_CALLER_RELAY) {
+        return RESTRICTED_RELAY;
+    }
+    return RESTRICTED_NONE;
+}
+
+static enum err restricted_allow(const struct callers *c, struct rpc_request *r, bool *out_mx_mail)
+{
+    SCOPED_ARENA(arena, GRANT_ARENA_BYTES);
+    struct grant_context g = {.caller = callers_restricted(r), .mx_hosts = c->mx_hosts, .arena = &arena};
+    r->head.forward = false; /* the next node would take it for a request of this one */
+    TRY(storage_method_grant(r->head.method, r->meta, &g));
+    *out_mx_mail = g.mails != NULL;
+    return OK;
+}
+
+enum err callers_allow(struct callers *c, struct rpc_request *r, bool *out_mx_mail)
+{
+    enum err e;
+    *out_mx_mail = false;
+    if (callers_restricted(r) != RESTRICTED_NONE) {
+        e = restricted_allow(c, r, out_mx_mail);
+    } else {
+        e = grant_if(caller_may(c, r));
+    }
+    if (e == ERR_PERM) {
+        log_refusal(c, r);
+    }
+    return e;
 }
 
 bool callers_needs_check(const struct callers *c, const struct rpc_request *r)

@@ -84,6 +84,9 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
     if (pb_front_split(&op, SCOPE_CHECK_FIELD, &front) && node_table_level(p->cluster->table) < LEVEL_TENANTS) {
         return ERR_UNAVAILABLE; /* so has the directory */
     }
+    if (callers_restricted(r) != RESTRICTED_NONE && node_table_level(p->cluster->table) < LEVEL_RESTRICTED) {
+        return ERR_UNAVAILABLE;
+    }
     if (!level_allows(p, r->head.method, op)) {
         return ERR_UNSUPPORTED;
     }
@@ -239,13 +242,25 @@ static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_
     return w;
 }
 
+/* The ids of handoffs can be computed. An MX frontend that used one first could make the handoff look like a retry. */
+static struct u128 request_id_of(const struct rpc_request *r)
+{
+    struct u128 id = r->head.request_id;
+    if (r->caller == RPC_CALLER_MX) {
+        put_le32(id.b + 4, get_le32(id.b) ^ get_le32(id.b + 4));
+        put_le32(id.b, UINT32_MAX);
+    }
+    return id;
+}
+
 static struct entry_head head_of(const struct rpc_request *r)
 {
     return (struct entry_head){.method = r->head.method,
                                .shard = r->head.shard,
                                .account = r->head.account,
                                .issue_ms = r->head.issue_ms,
-                               .request_id = r->head.request_id};
+                               .request_id = request_id_of(r),
+                               .caller = callers_restricted(r)};
 }
 
 /* An import waits for the archive before it fills the disk, unless clients wait for its frozen account. */
@@ -267,6 +282,11 @@ static enum err import_admit(const struct node_common *n, const struct rpc_reque
         archive_orders_imported(n->archive_orders, r->head.shard, (struct account_id){op->account}, op->body->size);
     }
     return OK;
+}
+
+bool propose_settles_parcels(const struct rpc_request *r)
+{
+    return r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES);
 }
 
 void propose_request(struct proposer *p, struct rpc_request *r)
@@ -302,7 +322,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     entry_fill(p, w, &h, r->meta);
     w->write.proposal.body = r->attach;
     w->request = r;
-    if (r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES)) {
+    if (propose_settles_parcels(r)) {
         w->write.proposal.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
     }
     if (r->head.method == METHOD_RESTORE && !has_field(r->meta, RESTORE_FIELD_DATA)) {
@@ -373,8 +393,11 @@ static enum err request_check(const struct proposer *p, const struct rpc_request
     h.entry_ms = clock_wall_ms(p->node->clock);
     TRY(volume_state_prefix(p->node->volume, r->head.shard, prefix));
     TRY(storage_precheck(t, prefix, &h, r->meta, (uint32_t)r->attach.n, out_done, result));
-    if (*out_done || !callers_needs_check(p->callers, r)) {
+    if (*out_done) {
         return OK;
+    }
+    if (!callers_needs_check(p->callers, r)) {
+        return r->refusal;
     }
     return callers_check(p->callers, r, t);
 }

@@ -31,6 +31,8 @@ void proposer_free(struct proposer *p);
 
 /* Answers the request by itself when it is refused. Any thread. */
 void propose_request(struct proposer *p, struct rpc_request *r);
+/* Whether it is a SEND by which a relay completes notices, or mail for one of our users. */
+bool propose_settles_parcels(const struct rpc_request *r);
 /* Requests that fill staged bodies, and credentials from frontends, want a look at the state first. */
 bool propose_needs_check(const struct proposer *p, const struct rpc_request *r);
 /* Whether apply takes that look again. A request that passes it then needs no proof that this node still leads. */

@@ -131,6 +131,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .archive = &rd->archive,
         .archive_orders = n->archive_orders,
         .carries_large = r->carries_large,
+        .caller = callers_restricted(r),
     };
     uint64_t now;
     if (volume_state_prefix(n->volume, r->head.shard, rc.prefix) != OK) {
@@ -216,7 +217,7 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
 
 static void replica_answer(struct reader_thread *rd, struct rpc_request *r)
 {
-    struct read_context rc = {.arena = &rd->arena};
+    struct read_context rc = {.arena = &rd->arena, .caller = callers_restricted(r)};
     enum err e = directory_replica_begin(rd->all->node->volume, r->head.hint, &rc);
     if (e == OK) {
         e = method_run(rd, r, &rc);

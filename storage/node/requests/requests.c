@@ -14,7 +14,8 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->node = cfg->cluster->node;
     r->table = cfg->cluster->table;
     r->relays = cfg->relays;
-    r->callers = (struct callers){.node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here};
+    r->callers = (struct callers){
+        .node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here, .mx_hosts = cfg->mx.hosts};
     r->balancer = cfg->balancer;
     r->counts = mem_sparse(SHARDS_MAX + 1, sizeof(*r->counts));
     TRY_ALLOC(r->counts);
@@ -23,7 +24,8 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     const struct facts own = {
         .node = r->node, .cluster = cfg->cluster, .writer = cfg->writer, .indexer = cfg->indexer, .scrub = cfg->scrub};
     TRY(readers_open(&own, r->proposer, cfg->readers, &r->readers));
-    return linear_new(cfg->cluster, r->readers, &r->linear);
+    TRY(linear_new(cfg->cluster, r->readers, &r->linear));
+    return mx_mail_open(cfg->cluster, &cfg->mx, r->proposer, r->linear, &r->mx_mail);
 }
 
 /* The shard may have been added since this node has last heard of the tables, and callers take ERR_NOTFOUND for "no
@@ -36,28 +38,34 @@ static enum err unknown_shard(const struct requests *all, struct shard_id shard)
     return ERR_NOT_LEADER;
 }
 
+static enum err request_admit(struct requests *all, struct rpc_request *r, bool *out_mx_mail)
+{
+    const struct method_info *info = method_info(r->head.method);
+    if (info == NULL) {
+        return ERR_UNSUPPORTED;
+    }
+    if (r->head.shard.v >= node_n_shards(all->node)) {
+        return unknown_shard(all, r->head.shard);
+    }
+    metric_inc(info->write ? &metric_writes : &metric_reads);
+    TRY(callers_allow(&all->callers, r, out_mx_mail));
+    TRY(mx_mail_count_dsn(all->mx_mail, r));
+    if (info->write || r->head.account.v != 0) {
+        __atomic_add_fetch(&all->counts[r->head.shard.v], 1, __ATOMIC_RELAXED);
+    }
+    return audit_take(all->audit, r);
+}
+
 void requests_take(void *requests, struct rpc_request *r)
 {
     struct requests *all = requests;
     const struct method_info *info = method_info(r->head.method);
-    if (info == NULL) {
-        rpc_request_reply(r, ERR_UNSUPPORTED, 0, slice_str(""), slice_str(""));
-        return;
-    }
-    if (r->head.shard.v >= node_n_shards(all->node)) {
-        rpc_request_reply(r, unknown_shard(all, r->head.shard), 0, slice_str(""), slice_str(""));
-        return;
-    }
-    metric_inc(info->write ? &metric_writes : &metric_reads);
-    if (!callers_allow(&all->callers, r)) {
-        return;
-    }
-    if (info->write || r->head.account.v != 0) {
-        __atomic_add_fetch(&all->counts[r->head.shard.v], 1, __ATOMIC_RELAXED);
-    }
-    enum err e = audit_take(all->audit, r);
+    bool mx_mail = false;
+    enum err e = request_admit(all, r, &mx_mail);
     if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
+    } else if (mx_mail) {
+        mx_mail_take(all->mx_mail, r);
     } else if (r->head.method == METHOD_QUEUE_TAKE || r->head.method == METHOD_QUEUE_RELAYS) {
         all->relays.take(all->relays.ctx, r);
     } else if (r->head.method == METHOD_LOAD_REPORT || r->head.method == METHOD_BALANCE) {
@@ -75,6 +83,7 @@ void requests_take(void *requests, struct rpc_request *r)
 
 void requests_stop(struct requests *r)
 {
+    mx_mail_close(r->mx_mail);
     linear_stop(r->linear);
     readers_close(r->readers);
 }

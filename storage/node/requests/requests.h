@@ -5,6 +5,7 @@
 #include "storage/node/requests/audit.h"
 #include "storage/node/requests/callers.h"
 #include "storage/node/requests/linear.h"
+#include "storage/node/requests/mx_mail.h"
 #include "storage/node/requests/propose.h"
 #include "storage/node/requests/readers.h"
 
@@ -22,6 +23,7 @@ struct requests {
     struct proposer *proposer;
     struct readers *readers;
     struct linear *linear;
+    struct mx_mail *mx_mail;
     struct maintenance_calls relays;
     struct maintenance_calls balancer;
     uint32_t *counts; /* atomic, by shard: writes, and reads about an account */
@@ -38,6 +40,7 @@ struct requests_config {
     uint32_t readers;                  /* threads */
     bool operators;                    /* struct callers has the meaning of both */
     bool frontend_here;
+    struct mx_config mx;
 };
 
 /* Starts the readers. When it fails, requests_stop and requests_close are still to be called. */

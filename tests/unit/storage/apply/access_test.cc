@@ -63,7 +63,7 @@ std::vector<Descriptor> descriptors()
         all.push_back({storage_op_table[i]->method, &storage_op_table[i]->access});
     }
     for (size_t i = 0; storage_method_table[i] != nullptr; i++) {
-        if (!storage_method_table[i]->volume) {
+        if (storage_method_table[i]->run != nullptr) {
             all.push_back({storage_method_table[i]->method, &storage_method_table[i]->access});
         }
     }

@@ -755,8 +755,8 @@ TEST_F(MethodFailure, every_method_has_a_case)
         have.insert(c.method);
     }
     for (size_t i = 0; storage_method_table[i] != nullptr; i++) {
-        if (storage_method_table[i]->volume) {
-            continue; /* tests/unit/replication/backup_test.cc */
+        if (storage_method_table[i]->run == nullptr) {
+            continue; /* the volume or the scheduler answers it */
         }
         EXPECT_EQ(1u, have.count(storage_method_table[i]->method)) << "method " << storage_method_table[i]->method;
     }

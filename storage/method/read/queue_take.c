@@ -1,0 +1,7 @@
+/* ReadQueueTake: the scheduler answers it (storage/node/jobs/scheduler). */
+#include "storage/method/read.h"
+
+STORAGE_METHOD(queue_take) = {
+    .method = METHOD_QUEUE_TAKE,
+    .grant = {.relay = true},
+};
