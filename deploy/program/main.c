@@ -34,6 +34,7 @@ const struct command commands[] = {
     {"storage", CONFIG_ARGS, "a storage node", NULL, launch_storage, role_storage},
     {"frontend", CONFIG_ARGS, "SMTP, submission, LMTP, POP3, IMAP and ManageSieve frontends, and the relay", NULL,
      launch_role, role_frontend},
+    {"mx", CONFIG_ARGS, "only SMTP from other servers, with no access to stored mail", NULL, launch_role, role_mx},
     {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
     {"api", CONFIG_ARGS, "the HTTP API and the console", NULL, launch_role, role_api},
     {"setup", SETUP_ARGS, "gives a new server its certificate, its first domain and users", setup_more, setup_run,

@@ -58,15 +58,21 @@ static enum err await_level(struct acme *a)
     }
 }
 
+static enum err mirrors_update(struct acme *a)
+{
+    if (a->cfg.hosts_only) {
+        return acme_mirror_update_own(a);
+    }
+    TRY(acme_mirror_update(a, &a->hosts));
+    return acme_mirror_update(a, &a->domains);
+}
+
 static void acme_round(struct acme *a)
 {
     if (!a->cfg.follows) {
         acme_log_storage_error(a, "announce the host name", acme_announce_hosts(a));
     }
-    enum err e = acme_mirror_update(a, &a->hosts);
-    if (e == OK) {
-        e = acme_mirror_update(a, &a->domains);
-    }
+    enum err e = mirrors_update(a);
     if (e != OK) {
         acme_log_storage_error(a, "read certificates", e);
         return;

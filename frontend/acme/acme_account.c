@@ -2,6 +2,7 @@
 
 #include "frontend/acme/acme_key.h"
 #include "frontend/acme/acme_store.h"
+#include "proto/base/hash.h"
 #include "proto/base/log.h"
 
 #define PAUSE_S_MAX ACME_HOUR_S
@@ -17,7 +18,7 @@ static void account_adopt(const struct acme *a, Pb__AcmeAccount *account)
     }
 }
 
-enum err acme_account_key(struct acme *a, struct buf *out_key)
+static enum err key_read_or_make(struct acme *a, struct buf *out_key)
 {
     Pb__Setting *setting;
     SCOPED_ARENA(arena, ACME_ARENA_BYTES);
@@ -33,6 +34,17 @@ enum err acme_account_key(struct acme *a, struct buf *out_key)
     TRY(acme_key_generate(out_key));
     account->key = (ProtobufCBinaryData){.len = out_key->len, .data = out_key->base};
     return acme_store_put(a->cfg.backend, setting);
+}
+
+enum err acme_account_key(struct acme *a, struct buf *out_key)
+{
+    TRY(key_read_or_make(a, out_key));
+    const uint64_t hash = hash_table_key(buf_slice(out_key).p, out_key->len);
+    if (hash != a->account_key) { /* `ctl key replace` */
+        a->account_key = hash;
+        a->urls.account[0] = '\0';
+    }
+    return OK;
 }
 
 struct note {

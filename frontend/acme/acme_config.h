@@ -25,7 +25,8 @@ struct acme_config {
     struct tls_context *tls;     /* gets the certificates */
     void (*changed)(void *user); /* after it has got or lost some; on ACME's thread */
     void *user;
-    bool follows; /* it only serves the certificates that others order */
+    bool follows;    /* it only serves the certificates that others order */
+    bool hosts_only; /* with `follows`: only those of `hostname` and `hosts` */
 };
 
 /* Checks how directory, contact, hosts and names are written. ERR_INVAL with the reason in why. */

@@ -10,6 +10,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 
 #define COMPARE_MS (3600 * 1000)
 #define IDENTITIES_MAX (4 * ACME_LABELS_MAX)
@@ -195,4 +196,34 @@ enum err acme_mirror_update(struct acme *a, struct acme_mirror *m)
         return names_compare(a, m);
     }
     return OK;
+}
+
+static enum err host_update(struct acme *a, struct slice host)
+{
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, ACME_ARENA_BYTES);
+    if (host.n == 0) {
+        return OK;
+    }
+    const char *name = arena_slice_str(&arena, host);
+    TRY_ALLOC(name);
+    TRY(acme_store_get(a->cfg.backend, a->hosts.kind, name, &arena, &setting));
+    const struct acme_row *row = acme_mirror_find(&a->hosts, setting->name);
+    if (row == NULL || row->version != setting->version) {
+        TRY(setting_take(a, &a->hosts, setting));
+        a->cfg.changed(a->cfg.user);
+    }
+    return OK;
+}
+
+enum err acme_mirror_update_own(struct acme *a)
+{
+    enum err e = host_update(a, slice_str(a->hostname));
+    for (struct slice rest = slice_str(a->cfg.hosts); rest.n > 0;) {
+        const enum err next = host_update(a, piece_take(&rest, ','));
+        if (e == OK) {
+            e = next;
+        }
+    }
+    return e;
 }

@@ -54,6 +54,7 @@ struct acme {
     struct dns *dns;
     struct tls_client *tls_client;
     struct fiber_job job;
+    uint64_t account_key;           /* a hash of the key to which urls.account belongs */
     uint64_t ready_ms;              /* atomic: from when on acme_ready says yes */
     struct lookup_cache challenges; /* for the listener's threads */
 

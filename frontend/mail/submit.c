@@ -7,6 +7,7 @@
 #include "frontend/mail/submit_srs.h"
 #include "frontend/sieve/sieve.h"
 #include "frontend/sign/srs.h"
+#include "frontend/verify/verdict.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
@@ -14,12 +15,14 @@
 #include "proto/message/utf8.h"
 
 #define HOLD_BYTES_MAX 400
+#define LATER_RESULTS_BYTES_MAX 6000           /* the rest of an ARC set still fits into the prefix */
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
 #define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
 
 struct row {
     Pb__QueueMail mail;
     Pb__QueueMessage message;
+    Pb__QueueSigning signing;
 };
 
 static char *row_text(const char *text)
@@ -35,6 +38,11 @@ struct slice submit_hold_reason(const struct submit_config *cfg)
     enum utf8_stop stop;
     struct slice reason = slice_sub(slice_str(cfg->hold), 0, HOLD_BYTES_MAX);
     return slice_sub(reason, 0, utf8_valid_bytes(reason, &stop));
+}
+
+static uint32_t mx_flag(const struct submit *s)
+{
+    return s->cfg->of_mx ? QUEUE_FLAG_MX : 0;
 }
 
 /* --- who hears of a failure --- */
@@ -128,12 +136,17 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     return QUEUE_FLAG_NO_DSN;
 }
 
+/* It has come to an SRS address, and goes on to the sender behind that. */
+static bool is_returned(const struct submit *s, const struct submit_mail *mail)
+{
+    return s->kind == SUBMIT_FORWARD && mail->account.v == 0 && !mail->relayed &&
+           mail_address_is_srs(slice_str(mail->originator));
+}
+
 /* Spam, and the bounces of others: those that come to an SRS address, and those of which a mailbox has a copy. */
 static bool is_expendable(const struct submit *s, const struct submit_mail *mail)
 {
-    bool returned = s->kind == SUBMIT_FORWARD && mail->account.v == 0 && !mail->relayed &&
-                    mail_address_is_srs(slice_str(mail->originator));
-    return s->junk || returned || (s->kept && s->reverse_path[0] == '\0');
+    return s->junk || is_returned(s, mail) || (s->kept && s->reverse_path[0] == '\0');
 }
 
 static enum err row_set_notices(struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -156,7 +169,7 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
         return;
     }
     pb__origin__init(origin);
-    origin->flags = s->flags;
+    origin->flags = s->flags | mx_flag(s);
     origin->envid = row_text(s->envid);
     if (s->kind == SUBMIT_USER) {
         origin->login = row_text(s->submitter);
@@ -316,6 +329,45 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
     return OK;
 }
 
+/* --- what an MX frontend leaves to a relay --- */
+
+static enum err row_ask_for_seal(struct submit *s, struct row *row)
+{
+    const struct submit_content *c = s->content;
+    if (c->results.n > size_min(s->seal_bytes_max, LATER_RESULTS_BYTES_MAX)) {
+        submit_content_log_unsealed(c, s->id, row->message.originator, ERR_LIMIT);
+        return OK;
+    }
+    s->seal_bytes_max -= c->results.n;
+    row->signing.kind = PB__QUEUE_SIGNING__KIND__SEAL;
+    row->signing.arc_instances = c->verdicts->arc.instances;
+    row->signing.arc_failed = c->verdicts->arc.verdict == VERDICT_FAIL;
+    row->signing.results = (ProtobufCBinaryData){c->results.n, arena_dup(s->arena, c->results.p, c->results.n)};
+    row->message.signing = &row->signing;
+    TRY_ALLOC(row->signing.results.data);
+    return OK;
+}
+
+/* Storage cannot check the recipient of returned mail, so no domain of ours may vouch for it. */
+static enum err row_set_signing(struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    if (!s->cfg->of_mx) {
+        return OK;
+    }
+    if (is_returned(s, mail)) {
+        row->message.reverse_path = "";
+        return OK;
+    }
+    pb__queue_signing__init(&row->signing);
+    row->mail.forwarded_for = row_text(mail->forwarded_for);
+    if (s->kind == SUBMIT_REPLY) {
+        row->message.signing = &row->signing;
+    } else if (s->content->verdicts != NULL && s->content->verdicts->arc.sealable) {
+        TRY(row_ask_for_seal(s, row));
+    }
+    return OK;
+}
+
 /* --- rows --- */
 
 static enum err mails_make_room(struct submit *s)
@@ -359,7 +411,8 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
     m->envid = row_text(s->envid);
     m->priority = s->priority;
     m->deliver_by_ms = s->deliver_by_ms;
-    m->flags = s->content->flags | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
+    m->flags =
+        s->content->flags | mx_flag(s) | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
     if (!is_own_mail(s, mail)) {
         m->flags |= QUEUE_FLAG_FORWARDED | (s->kind == SUBMIT_REDIRECT ? QUEUE_FLAG_REDIRECTED : 0);
     }
@@ -396,6 +449,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row->message.flags |= QUEUE_FLAG_UTF8;
     }
     TRY(row_set_prefix(s, mail, &row->message));
+    TRY(row_set_signing(s, mail, row));
     return submit_parcels_fill(first, n, s->arena, &row->mail);
 }
 
@@ -431,6 +485,7 @@ enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spo
     struct row *row = row_new(arena);
     TRY_ALLOC(row);
     row->message = *queued;
+    row->message.signing = NULL;
     row->message.prefix.len = 0; /* it is part of the delivered message, behind the Return-Path */
     row->message.skip = (uint32_t)slice_find(buf_slice(&mail->header), '\n') + 1;
     *out = &row->mail;

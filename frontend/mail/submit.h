@@ -70,6 +70,7 @@ struct submit_mail {
     bool relayed;              /* a stranger's, for the server of a relayed domain */
     const struct submit_rcpt *rcpts;
     size_t n_rcpts;
+    const char *forwarded_for; /* as in QueueMail; may be NULL */
 };
 
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have

@@ -85,7 +85,7 @@ enum err submit_content_end(struct submit_content *c)
 
 /* --- seals --- */
 
-static void log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
+void submit_content_log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
 {
     if (e != OK) {
         log_warn("smtp.not_sealed", "a message is forwarded without an ARC set", LOG_STR("id", id),
@@ -96,7 +96,7 @@ static void log_unsealed(const struct submit_content *c, const char *id, const c
 void submit_content_begin_sealed(struct submit_content *c, const char *id)
 {
     if (c->dkim == NULL && c->verdicts != NULL && c->verdicts->arc.sealable && c->cfg->signer != NULL) {
-        log_unsealed(c, id, "", dkim_message_new_forward(c->cfg->signer, &c->dkim));
+        submit_content_log_unsealed(c, id, "", dkim_message_new_forward(c->cfg->signer, &c->dkim));
         c->seals = c->dkim != NULL;
     }
 }
@@ -116,7 +116,7 @@ void submit_content_seal(const struct submit_content *c, const char *id, const c
                          struct buf *prefix)
 {
     if (c->seals) {
-        log_unsealed(c, id, originator, append_set(c, originator, io_room, prefix));
+        submit_content_log_unsealed(c, id, originator, append_set(c, originator, io_room, prefix));
     }
 }
 
@@ -130,7 +130,7 @@ static uint32_t return_path_bytes(struct slice header)
     return (uint32_t)slice_sub(header, 0, slice_find(header, '\n') + 1).n;
 }
 
-static enum err content_take_spooled(struct submit_content *c, const struct spooled_message *mail)
+enum err submit_content_take(struct submit_content *c, const struct spooled_message *mail)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
@@ -167,7 +167,7 @@ enum err submit_content_of_reply(struct submit_content *c, const struct spooled_
     c->flags |= pending ? QUEUE_FLAG_PENDING : 0;
     TRY(submit_content_begin_signed(c));
     TRY(submit_content_set_author(c, owner->name, identity == IDENTITY_NONE ? NULL : mail_address_domain(author)));
-    return content_take_spooled(c, mail);
+    return submit_content_take(c, mail);
 }
 
 /* --- redirects --- */
@@ -230,7 +230,7 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct spool
     } else if (r->login[0] == '\0') {
         submit_content_begin_sealed(c, r->id);
     }
-    return content_take_spooled(c, r->leaving);
+    return submit_content_take(c, r->leaving);
 }
 
 static enum err canon_take_header(struct dkim_canon *c, struct slice header)

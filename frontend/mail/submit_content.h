@@ -46,6 +46,8 @@ MUST_CHECK enum err submit_content_end(struct submit_content *c);
 
 /* --- a message that is at hand: these do all steps --- */
 
+/* Writes and ends a message that has been begun. */
+MUST_CHECK enum err submit_content_take(struct submit_content *c, const struct spooled_message *mail);
 /* A message that the server has written. It is signed by the domain of `author`, an address, unless
  * that is NULL. */
 MUST_CHECK enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author);
@@ -79,3 +81,5 @@ bool submit_headers_sign_alike(struct slice a, struct slice b);
  * bytes the sets may still take. */
 void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix);
+/* Logs that the message leaves without one, unless e is OK. */
+void submit_content_log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e);

@@ -3,6 +3,7 @@
 #include "frontend/mail/site_hint.h"
 #include "frontend/relay/sending/relay_commit.h"
 #include "frontend/relay/relay_dkim.h"
+#include "frontend/relay/sending/relay_content.h"
 #include "frontend/relay/state/relay_ownership.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "frontend/relay/sending/relay_outage.h"
@@ -101,6 +102,9 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
                                     .attempt = w->ref->attempt,
                                     .bounce = w->message->reverse_path[0] == '\0'};
     TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
+    if (p->route.n_hops > 0) {
+        TRY(relay_content_sign(p));
+    }
     relay_parcel_count_memory(p);
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
     if (p->route.site != w->parcel->site) {

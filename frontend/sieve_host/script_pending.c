@@ -291,8 +291,13 @@ static enum err commit_generated(const struct script_pending *pending_ids, const
     TRY(script_plan_dup_records(p, (struct sieve_dup_record[]){generated->once, dup_record}, 2, &outcome));
     TRY(script_plan_unless(p, &outcome));
     outcome.n_unless -= dup_record.seconds > 0;
-    return commit_outcome(pending_ids, (struct outcome_owner){.account = p->host->account}, &outcome, &content,
-                          SUBMIT_REPLY);
+    enum err e = commit_outcome(pending_ids, (struct outcome_owner){.account = p->host->account}, &outcome, &content,
+                                SUBMIT_REPLY);
+    if (e == ERR_THROTTLED && to.n > 0) { /* storage's limit for MX frontends must not delay the message itself */
+        script_log_unsent(p, generated->to[0], e);
+        return OK;
+    }
+    return e;
 }
 
 enum err script_pending_commit_generated(const struct script_pending *pending_ids,

@@ -184,6 +184,12 @@ static struct smtp_status status_for(const struct smtp_data *d, const struct smt
     if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_wall_s(d->s) + 1) * 1000) {
         return (struct smtp_status){552, "5.7.16", "you have too much mail scheduled for later"}; /* RFC 4865 */
     }
+    if (err == ERR_THROTTLED && d->s->cfg->submit.of_mx) {
+        return (struct smtp_status){451, "4.7.0", "too much mail is being passed on, try again later"};
+    }
+    if (err == ERR_PERM) { /* storage denies this process a right, which is not the sender's fault */
+        err = ERR_UNSUPPORTED;
+    }
     if (err == ERR_THROTTLED && e->n_remotes > 0) {
         return (struct smtp_status){452, "4.3.1", "too much of your mail is waiting to leave, try again later"};
     }

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "proto/tls/tls_pem.h"
+#include "proto/base/file_open.h"
 
 #define PATHS_BYTES_MAX (256 * 1024 * 1024)
 
@@ -71,6 +73,19 @@ static enum err add_folder(struct files *f, const char *parent, DIR *dir, const 
                      arena_printf(&f->paths, "%s/%s/privkey.pem", parent, name), folder);
 }
 
+static DIR *folder_open(const char *path)
+{
+    const int fd = file_open_read(path);
+    if (fd < 0) {
+        return NULL;
+    }
+    DIR *dir = fdopendir(fd);
+    if (dir == NULL) {
+        (void)close(fd);
+    }
+    return dir;
+}
+
 static void folder_close(DIR **dir)
 {
     if (*dir != NULL) {
@@ -86,7 +101,7 @@ static int by_chain_path(const void *a, const void *b)
 static enum err add_folders(struct files *f, const char *path, struct buf *why)
 {
     size_t first = files_count(f);
-    SCOPED(folder_close) DIR *dir = opendir(path);
+    SCOPED(folder_close) DIR *dir = folder_open(path);
     if (dir == NULL) {
         return EXPLAIN(why, ERR_IO, "tls.directory: %s: %s", path, strerror(errno));
     }

@@ -253,6 +253,17 @@ enum err certificates_acme_follow(struct certificates *all, const struct config 
     return OK;
 }
 
+enum err certificates_acme_open_own(struct certificates *all, const struct config *c, struct backend *backend,
+                                    struct buf *why)
+{
+    struct acme_config cfg = acme_config_of(c);
+    if (!acme_configured(c)) {
+        return OK;
+    }
+    cfg.follows = cfg.hosts_only = true;
+    return acme_attach(all, cfg, backend, why);
+}
+
 struct acme *certificates_acme(const struct certificates *all)
 {
     return all->acme;

@@ -30,6 +30,9 @@ MUST_CHECK enum err certificates_acme_open(struct certificates *all, const struc
 /* In place of that and certificates_acme_begin, for a process that serves the certificates which frontends order. */
 MUST_CHECK enum err certificates_acme_follow(struct certificates *all, const struct config *c, struct backend *backend,
                                              struct buf *why);
+/* In place of certificates_acme_open, for a process that orders nothing and gets only the keys of its host names. */
+MUST_CHECK enum err certificates_acme_open_own(struct certificates *all, const struct config *c,
+                                               struct backend *backend, struct buf *why);
 /* The user of the listeners of acme_server; NULL: ACME is off, and they stay closed. */
 struct acme *certificates_acme(const struct certificates *all);
 /* When the listeners are open. */

@@ -49,8 +49,12 @@
 #define KEY_BYTES_MAX 32
 #define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections */
 
+/* The role, as far as it decides what is started. Storage refuses the last two what they leave out. */
+enum frontend_kind { FRONTEND_WHOLE, FRONTEND_RELAY, FRONTEND_MX };
+
 /* A frontend's components in the order of their start. They stop in reverse order. */
 struct frontend {
+    enum frontend_kind kind;
     const struct config *config;
     struct certificates *certificates;
     const struct rpc_tls *storage_tls; /* NULL: plain */
@@ -246,6 +250,7 @@ static struct submit_config submit_config_of(const struct frontend *f)
     const struct config *c = f->config;
     return (struct submit_config){.backend = f->backend,
                                   .signer = f->signer,
+                                  .of_mx = f->kind == FRONTEND_MX,
                                   .hold = c->relay_hold,
                                   .lifetime_ms = c->relay_lifetime_ms,
                                   .warn_ms = c->relay_warn_after_ms,
@@ -349,8 +354,8 @@ static void protocols_make(struct frontend *f)
 bool frontend_ready(void *user)
 {
     struct frontend *f = user;
-    return backend_ready(f->backend) && external_ready(f->external) && certificates_ready(f->certificates) &&
-           recipient_delimiter_ready(&f->delimiter);
+    return backend_ready(f->backend) && (f->external == NULL || external_ready(f->external)) &&
+           certificates_ready(f->certificates) && recipient_delimiter_ready(&f->delimiter);
 }
 
 static bool role_frontend_ready(void *user, struct buf *why)
@@ -395,10 +400,22 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
                                 .upload_bytes_max = (uint32_t)c->message_bytes_max,
                                 .tls = f->storage_tls};
     TRY(backend_open(&bc, &f->backend, why));
-    TRY(external_logins_open(f));
+    if (f->kind == FRONTEND_MX) {
+        return OK;
+    }
     const struct sources_config sc = {.authorities = TLS_SYSTEM_AUTHORITIES,
                                       .logins_max = (uint32_t)c->fibers_max / 4 + 1};
     TRY(sources_open(&sc, &f->sources));
+    return dkim_signer_open(f->backend, &f->signer);
+}
+
+static enum err logins_open(struct frontend *f, struct buf *why)
+{
+    const struct config *c = f->config;
+    if (f->kind != FRONTEND_WHOLE) {
+        return OK;
+    }
+    TRY(external_logins_open(f));
     TRY(proxies_open(f->backend, f->sources, &f->proxies));
     struct auth_config ac = {.backend = f->backend,
                              .sources = f->sources,
@@ -473,6 +490,9 @@ static enum err reporter_start(struct frontend *f)
             f->reporter.role = PB__PROCESS__ROLE__FRONTEND;
         }
     }
+    if (f->kind == FRONTEND_MX) {
+        f->reporter.role = PB__PROCESS__ROLE__MX;
+    }
     return process_reporter_start(&f->reporter);
 }
 
@@ -504,6 +524,29 @@ static void frontend_free(struct frontend *f)
     mem_free(f);
 }
 
+static enum err clients_guard(struct frontend *f, struct buf *why)
+{
+    if (f->kind == FRONTEND_RELAY) {
+        return OK;
+    }
+    TRY(abuse_open(f->config, f->backend, &f->abuse, why));
+    TRY(srs_rate_open(f->backend, &f->srs_rate));
+    return smtp_refusals_open(f->backend, &f->refusals);
+}
+
+/* What works without a client: the relay, reports and ACME. */
+static enum err jobs_start(struct frontend *f, enum io_backend io, struct buf *why)
+{
+    if (f->kind == FRONTEND_MX) {
+        TRY(reports_open(f->config, &f->reports, &f->smtp, why));
+        return certificates_acme_open_own(f->certificates, f->config, f->backend, why);
+    }
+    TRY(incoming_rspamd_learn_open(f->config, &f->incoming, &f->imap, why));
+    TRY(sending_start(f->config, &f->scripts, f->sources, io, f->node != NULL, &f->sending, why));
+    TRY(reports_open(f->config, &f->reports, &f->smtp, why));
+    return certificates_acme_open(f->certificates, f->config, f->backend, why);
+}
+
 static enum err components_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     TRY(listeners_check(f->config, why));
@@ -514,35 +557,30 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(certificates_open(f->config, &f->certificates, why));
     certificates_serve_logins(f->certificates, f->config);
     TRY(backend_start(f, rpc_urls, pub_url, why));
+    TRY(logins_open(f, why));
+    f->delimiter.follows = f->kind != FRONTEND_WHOLE;
     TRY(recipient_delimiter_start(&f->delimiter, f->config, f->backend, why));
-    TRY(abuse_open(f->config, f->backend, &f->abuse, why));
-    TRY(srs_rate_open(f->backend, &f->srs_rate));
-    TRY(smtp_refusals_open(f->backend, &f->refusals));
-    TRY(dkim_signer_open(f->backend, &f->signer));
+    TRY(clients_guard(f, why));
     protocols_make(f);
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));
     f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
     TRY(listeners_io_backend(f->config, &io, why));
-    TRY(incoming_rspamd_learn_open(f->config, &f->incoming, &f->imap, why));
-    TRY(sending_start(f->config, &f->scripts, f->sources, io, f->node != NULL, &f->sending, why));
-    TRY(reports_open(f->config, &f->reports, &f->smtp, why));
-    TRY(certificates_acme_open(f->certificates, f->config, f->backend, why));
+    TRY(jobs_start(f, io, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);
     TRY(reporter_start(f));
     return public_profile_start(&f->public_profile, f->config, f->backend);
 }
 
-enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, const struct rpc_tls *tls,
-                        const struct node *node, struct frontend **out, struct buf *why)
+/* given: has the kind, the configuration, the TLS to storage and the node. */
+static enum err frontend_new(const struct frontend *given, const char *rpc_urls, const char *pub_url,
+                             struct frontend **out, struct buf *why)
 {
-    struct frontend *f = mem_zalloc(sizeof(*f));
+    struct frontend *f = mem_alloc(sizeof(*f));
     TRY_ALLOC(f);
-    f->config = c;
-    f->storage_tls = tls;
-    f->node = node;
-    open_ports_frontend(c);
+    *f = *given;
+    open_ports_frontend(f->config);
     f->admin = (struct admin_config){.ready = role_frontend_ready, .notes = role_frontend_notes, .user = f};
     enum err e = components_start(f, rpc_urls, pub_url, why);
     if (e != OK) {
@@ -551,6 +589,12 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     }
     *out = f;
     return OK;
+}
+
+enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, const struct rpc_tls *tls,
+                        const struct node *node, struct frontend **out, struct buf *why)
+{
+    return frontend_new(&(struct frontend){.config = c, .storage_tls = tls, .node = node}, rpc_urls, pub_url, out, why);
 }
 
 enum err frontend_reload(void *user, const struct config *c, struct buf *why)
@@ -568,11 +612,12 @@ void frontend_stop(struct frontend *f)
     frontend_free(f);
 }
 
-static enum err alone_start(const struct config *c, struct cluster_certificates *certificates, struct frontend **out,
-                            struct buf *why)
+static enum err alone_start(const struct config *c, enum frontend_kind kind, struct cluster_certificates *certificates,
+                            struct frontend **out, struct buf *why)
 {
     TRY(cluster_certificates_open(certificates, c, false, why));
-    return frontend_start(c, c->frontend_storage, c->frontend_events, certificates->to_nodes, NULL, out, why);
+    const struct frontend given = {.kind = kind, .config = c, .storage_tls = certificates->to_nodes};
+    return frontend_new(&given, c->frontend_storage, c->frontend_events, out, why);
 }
 
 static bool storage_is_replaced(void *user)
@@ -581,12 +626,12 @@ static bool storage_is_replaced(void *user)
     return backend_replaced(f->backend);
 }
 
-static int frontend_serve(const struct config *c, struct service *s)
+static int frontend_serve(const struct config *c, enum frontend_kind kind, struct service *s)
 {
     struct frontend *f = NULL;
     SCOPED_BUF(why, 4096);
     SCOPED(cluster_certificates_close) struct cluster_certificates certificates = {0};
-    enum err e = alone_start(c, &certificates, &f, &why);
+    enum err e = alone_start(c, kind, &certificates, &f, &why);
     if (e != OK) {
         service_failed(c, PORTS_FRONTEND, &why, e);
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
@@ -608,25 +653,38 @@ static int frontend_serve(const struct config *c, struct service *s)
 int role_frontend(struct service *s)
 {
     s->certificates_reload = frontend_reload;
-    return frontend_serve(s->config, s);
+    return frontend_serve(s->config, FRONTEND_WHOLE, s);
 }
 
-/* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */
+/* Relays and MX frontends can share the frontends' configuration without their secrets. They serve no users, and write
+ * none of its keys to the directory. */
+static struct config config_without_users(const struct config *shared)
+{
+    struct config c = *shared;
+    c.submission_listen = c.submissions_listen = c.lmtp_listen = "";
+    c.submission_proxy_listen = c.submissions_proxy_listen = c.lmtp_proxy_listen = "";
+    c.pop3_listen = c.pop3s_listen = c.imap_listen = c.imaps_listen = "";
+    c.pop3_proxy_listen = c.pop3s_proxy_listen = c.imap_proxy_listen = c.imaps_proxy_listen = "";
+    c.managesieve_listen = c.managesieve_proxy_listen = "";
+    c.https_listen = c.https_proxy_listen = c.http_listen = c.http_proxy_listen = "";
+    c.public_hostname = c.public_ports = c.public_spf = c.public_mx = c.public_https = c.public_mta_sts = "";
+    return c;
+}
+
 int role_relay(struct service *s)
 {
-    struct config alone = *s->config;
-    alone.relay_enabled = true;
-    alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
-    alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
-    alone.smtp_proxy_listen = alone.submission_proxy_listen = alone.submissions_proxy_listen = "";
-    alone.lmtp_proxy_listen = alone.pop3_proxy_listen = alone.pop3s_proxy_listen = "";
-    alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
-    alone.managesieve_listen = alone.managesieve_proxy_listen = "";
-    alone.https_listen = alone.https_proxy_listen = alone.http_listen = alone.http_proxy_listen = "";
-    alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
-    alone.public_hostname = alone.public_ports = alone.public_spf = ""; /* its hostname may be another one */
-    alone.public_mx = alone.public_https = alone.public_mta_sts = "";
-    alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
-    alone.auth_cache_entries = 0;
-    return frontend_serve(&alone, s);
+    struct config c = config_without_users(s->config);
+    c.relay_enabled = true;
+    c.smtp_listen = c.smtp_proxy_listen = "";
+    c.tls_certificate = c.tls_directory = c.acme_directory = c.acme_contact = "";
+    c.frontend_threads = c.connections_max = 1;
+    return frontend_serve(&c, FRONTEND_RELAY, s);
+}
+
+int role_mx(struct service *s)
+{
+    struct config c = config_without_users(s->config);
+    c.relay_enabled = false;
+    s->certificates_reload = frontend_reload;
+    return frontend_serve(&c, FRONTEND_MX, s);
 }

@@ -8,4 +8,5 @@ int role_all(struct service *s);
 int role_storage(struct service *s);
 int role_frontend(struct service *s);
 int role_relay(struct service *s);
+int role_mx(struct service *s);
 int role_api(struct service *s);

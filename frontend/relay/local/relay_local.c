@@ -6,6 +6,7 @@
 #include "frontend/backend/folders.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/relay/local/relay_local_limit.h"
+#include "frontend/relay/sending/relay_content.h"
 #include "frontend/relay/sending/relay_result.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -117,22 +118,6 @@ static enum err spool_first_fields(const Pb__QueueMessage *info, struct spooled_
     return spooled_append(mail, slice_make(info->prefix.data, info->prefix.len));
 }
 
-static enum err spool_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
-{
-    const struct relay_message m = relay_parcel_message(p);
-    TRY(spool_first_fields(m.info, mail));
-    if (m.body.n == m.body_bytes) {
-        return spooled_append(mail, m.body);
-    }
-    for (uint32_t offset = 0; offset < m.body_bytes;) {
-        if (relay_scheduler_must_release(p)) {
-            return ERR_SHUTDOWN;
-        }
-        TRY(relay_parcel_read_body(p, &offset, spooled_append, mail));
-    }
-    return OK;
-}
-
 /* --- the delivery --- */
 
 static enum err deliver_spooled(struct local_delivery *d, struct spooled_message *mail)
@@ -209,7 +194,9 @@ static enum err try_local_delivery(struct local_delivery *d)
         TRY(find_local_user(d));
     }
     TRY(find_flags(d));
-    TRY(spool_queued_message(p, &mail));
+    TRY(relay_content_sign(d->parcel));
+    TRY(spool_first_fields(p->work->message, &mail));
+    TRY(relay_content_spool(p, &mail));
     TRY(check_author(d, &mail));
     return deliver_spooled(d, &mail);
 }

@@ -15,6 +15,7 @@
 
 #define DSN_BYTES_MAX (4u * 1024 * 1024) /* above the longest reply for each recipient of RELAY_NOTICES_MAX notices */
 #define ARENA_BYTES_MAX (1024 * 1024)
+#define DSN_KEEPS_FLAGS (QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_MX) /* RFC 8689, 5; storage limits the second */
 
 static const char *sender_of(const Pb__QueueMessage *message)
 {
@@ -243,7 +244,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
                                   .n_to = 1,
                                   .text = buf_slice(&text),
                                   .spool = cfg->scripts->spool,
-                                  .flags = original->flags & QUEUE_FLAG_REQUIRETLS, /* RFC 8689, 5 */
+                                  .flags = original->flags & DSN_KEEPS_FLAGS,
                                   .commit_shard = d.commit_shard,
                                   .settles = d.settles,
                                   .n_settles = d.n_settles};

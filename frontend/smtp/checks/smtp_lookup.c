@@ -56,24 +56,26 @@ static enum err answer_remote(const char *address, const char *alias, struct are
 
 /* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
  * host or of a domain that it belongs to, else of any domain here that is no tenant's. */
-static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena,
-                                const Pb__ReadResolveResult **out)
+static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena, const char **out)
 {
     if (s->cfg->postmaster != NULL && s->cfg->postmaster[0] != '\0') {
-        return backend_resolve_with(s->cfg->backend, slice_str(s->cfg->postmaster), mode, arena, out);
+        *out = s->cfg->postmaster;
+        return OK;
     }
     for (const char *domain = s->cfg->hostname; domain != NULL; domain = strchr(domain, '.')) {
+        const Pb__ReadResolveResult *r;
         if (domain[0] == '.') {
             domain++;
         }
-        const char *address = arena_printf(arena, "postmaster@%s", domain);
-        TRY_ALLOC(address);
-        TRY(backend_resolve_with(s->cfg->backend, slice_str(address), mode, arena, out));
-        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !(*out)->pending) {
+        *out = arena_printf(arena, "postmaster@%s", domain);
+        TRY_ALLOC(*out);
+        TRY(backend_resolve_with(s->cfg->backend, slice_str(*out), mode, arena, &r));
+        if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !r->pending) {
             return OK;
         }
     }
-    return backend_resolve_with(s->cfg->backend, slice_str("postmaster"), mode, arena, out);
+    *out = "postmaster";
+    return OK;
 }
 
 static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
@@ -97,7 +99,9 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, en
 {
     bool ours = true;
     if (to->bare) {
-        return find_postmaster(s, mode, arena, out);
+        const char *postmaster;
+        TRY(find_postmaster(s, mode, arena, &postmaster));
+        return backend_resolve_with(s->cfg->backend, slice_str(postmaster), mode, arena, out);
     }
     if (s->authenticated) {
         TRY(smtp_lookup_domain(s, slice_str(mail_address_domain(to->lookup)), &ours));
@@ -137,15 +141,32 @@ const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, co
 
 /* --- after the RCPT --- */
 
+static enum err accepted_parse(const char *address, struct arena *arena, struct smtp_path *out)
+{
+    struct slice rest;
+    const char *path = arena_printf(arena, "<%s>", address);
+    TRY_ALLOC(path);
+    return smtp_path_parse(slice_str(path), false, out, &rest);
+}
+
+enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, struct arena *arena, const char **out)
+{
+    struct smtp_path to;
+    TRY(accepted_parse(rcpt->srs_sender != NULL ? rcpt->srs_sender : rcpt->address, arena, &to));
+    if (to.bare) {
+        return find_postmaster(s, RESOLVE_CACHED, arena, out);
+    }
+    *out = arena_strdup(arena, to.lookup);
+    TRY_ALLOC(*out);
+    return OK;
+}
+
 static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
                              struct arena *arena, const Pb__ReadResolveResult **out)
 {
     struct smtp_path to;
-    struct slice rest;
     const char *srs_sender;
-    const char *path = arena_printf(arena, "<%s>", rcpt->address);
-    TRY_ALLOC(path);
-    TRY(smtp_path_parse(slice_str(path), false, &to, &rest));
+    TRY(accepted_parse(rcpt->address, arena, &to));
     TRY(smtp_lookup_rcpt(s, &to, mode, arena, out, &srs_sender));
     *out = smtp_lookup_follow(s, *out);
     return OK;

@@ -17,6 +17,10 @@ MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_p
 /* The targets when the accounts' forwards are followed. */
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r);
 
+/* The name by which the directory has found the targets of a RCPT, in the arena. */
+MUST_CHECK enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, struct arena *arena,
+                                     const char **out);
+
 /* For the end of the data. ERR_NOTFOUND: since its RCPT, an address has passed from one of its accounts to somebody
  * else. */
 MUST_CHECK enum err smtp_lookup_check_owners(struct smtp_session *s);

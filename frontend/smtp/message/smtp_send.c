@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_send.h"
 
+#include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -102,9 +103,20 @@ static void rows_set_forwarder(const struct submit *m, size_t first, const struc
     }
 }
 
-/* rcpts: room for all remotes of the envelope. */
-static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32_t index, struct submit_rcpt *rcpts)
+static enum err find_forwarded_for(struct smtp_session *s, struct arena *arena, struct submit_mail *io)
 {
+    for (uint32_t i = 0; i < s->envelope.n_rcpts && s->cfg->submit.of_mx; i++) {
+        if (s->envelope.rcpts[i].address == io->delivered_to) {
+            return smtp_lookup_name(s, &s->envelope.rcpts[i], arena, &io->forwarded_for);
+        }
+    }
+    return OK;
+}
+
+/* rcpts: room for all remotes of the envelope. */
+static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t index, struct submit_rcpt *rcpts)
+{
+    const struct smtp_envelope *e = &s->envelope;
     const struct smtp_mail *from = &e->mails[index];
     struct submit_mail mail = {.originator = from->originator,
                                .account = from->account,
@@ -126,18 +138,20 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
         m->kept = m->kept || e->targets[i].account.v == from->account.v;
     }
     const size_t first = m->n_mails;
+    TRY(find_forwarded_for(s, m->arena, &mail));
     TRY(submit_add(m, &mail));
     rows_set_forwarder(m, first, e, index);
     return OK;
 }
 
-static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t commit_shard)
+static enum err add_mails(struct submit *m, struct smtp_session *s, uint32_t commit_shard)
 {
+    const struct smtp_envelope *e = &s->envelope;
     struct submit_rcpt *rcpts = arena_calloc(m->arena, e->n_remotes + 1, sizeof(*rcpts));
     TRY_ALLOC(rcpts);
     for (uint32_t i = 0; i < e->n_mails; i++) {
         if (mail_leaves_from(&e->mails[i], commit_shard)) {
-            TRY(add_mail(m, e, i, rcpts));
+            TRY(add_mail(m, s, i, rcpts));
         }
     }
     if (m->n_mails > 0) {
@@ -180,7 +194,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
     SCOPED_REPLY(reply);
-    TRY(add_mails(&m, &s->envelope, commit_shard));
+    TRY(add_mails(&m, s, commit_shard));
     take_delivery(delivery, &op);
     TRY(smtp_sent_add(s, arena, &op));
     TRY(submit_commit(&m, &op, upload, commit_shard, &reply));

@@ -142,3 +142,33 @@ void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct
     }
     fail_chain(a, broken->result.why);
 }
+
+static enum err restore_chain(struct slice header, struct arena *arena, struct arc_result *io)
+{
+    struct arc_sets *sets = arena_zalloc(arena, sizeof(*sets));
+    SHA256_CTX *chain = arena_alloc(arena, sizeof(*chain));
+    if (sets == NULL || chain == NULL) {
+        return ERR_NOMEM;
+    }
+    arc_sets_collect(header, sets);
+    io->verdict = VERDICT_PASS;
+    io->sealable = io->sealable && sets->fault == NULL && !sets->ended && sets->highest == io->instances;
+    io->chain = chain;
+    SHA256_Init(chain);
+    for (uint32_t i = 0; io->sealable && i < sets->highest * ARC_FIELDS; i++) {
+        dkim_header_hash_field(&sets->fields[i / ARC_FIELDS][i % ARC_FIELDS], DKIM_RELAXED, chain);
+    }
+    return OK;
+}
+
+enum err arc_result_restore(struct slice header, uint32_t instances, bool failed, struct arena *arena,
+                            struct arc_result *out)
+{
+    *out = (struct arc_result){.verdict = VERDICT_NONE, .instances = instances, .sealable = instances < ARC_SETS_MAX};
+    if (failed) {
+        out->verdict = VERDICT_FAIL;
+    } else if (instances > 0) {
+        TRY(restore_chain(header, arena, out));
+    }
+    return OK;
+}

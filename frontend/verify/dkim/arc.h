@@ -15,3 +15,8 @@ struct arc {
 MUST_CHECK enum err arc_begin(struct arc *a, struct dkim_header *header, struct resolver *dns, struct arena *arena);
 /* bodies: those that the readings need are finished. Completes a->result. Blocks in DNS. */
 void arc_finish(struct arc *a, const struct dkim_body bodies[DKIM_FORMS], struct resolver *dns, int64_t now_s);
+
+/* What a seal needs of a result that another process has found. It is not sealable if the header contradicts it.
+ * ERR_NOMEM. */
+MUST_CHECK enum err arc_result_restore(struct slice header, uint32_t instances, bool failed, struct arena *arena,
+                                       struct arc_result *out);

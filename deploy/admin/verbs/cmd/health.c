@@ -22,7 +22,7 @@ static const struct verb_cell finding_cells[] = {
 };
 
 static const struct verb_cell process_cells[] = {
-    {"role", CELL_TEXT, "storage, frontend, relay or api"},
+    {"role", CELL_TEXT, "storage, frontend, mx, relay or api"},
     {"name", CELL_TEXT, "of its machine, or of its pod"},
     {"node", CELL_NUMBER, "the id of a storage node"},
     {"host", CELL_TEXT, "of a storage node, as in the node table"},
@@ -91,20 +91,24 @@ static void cells_give(struct verb *v, const struct health_survey *s, const stru
 static void facts_say(struct verb *v, const struct health_survey *s, struct findings *f)
 {
     const uint64_t backup_s = health_max(s, FIGURE_BACKUP_S);
-    size_t up[PB__PROCESS__ROLE__API + 1] = {0};
+    size_t up[PB__PROCESS__ROLE__MX + 1] = {0};
     for (size_t i = 0; i < s->n_nodes; i++) {
         up[PB__PROCESS__ROLE__STORAGE] += s->nodes[i].answer != NULL || s->nodes[i].older;
     }
     for (size_t i = 0; i < s->n_processes; i++) {
-        if ((unsigned)s->processes[i].report->role <= PB__PROCESS__ROLE__API) {
+        if ((unsigned)s->processes[i].report->role <= PB__PROCESS__ROLE__MX) {
             up[s->processes[i].report->role] += s->processes[i].up;
         }
     }
-    verb_say(v, "up        %zu of %s, %s, %s, %s", up[PB__PROCESS__ROLE__STORAGE],
+    const char *mx = "";
+    if (up[PB__PROCESS__ROLE__MX] > 0) {
+        mx = findings_text(f, ", %s", findings_count(f, up[PB__PROCESS__ROLE__MX], "MX frontend"));
+    }
+    verb_say(v, "up        %zu of %s, %s, %s, %s%s", up[PB__PROCESS__ROLE__STORAGE],
              findings_count(f, s->n_nodes, "storage node"),
              findings_count(f, up[PB__PROCESS__ROLE__FRONTEND], "frontend"),
              findings_count(f, up[PB__PROCESS__ROLE__RELAY], "separate relay"),
-             findings_count(f, up[PB__PROCESS__ROLE__API], "API server"));
+             findings_count(f, up[PB__PROCESS__ROLE__API], "API server"), mx);
     verb_say(v, "shards    %zu of %zu have a leader", s->map->n_leaders - s->leaderless, s->map->n_leaders);
     if (backup_s > 0) {
         verb_say(v, "backup    %s ago", findings_duration(f, u64_minus(s->map->wall_ms / 1000, backup_s)));

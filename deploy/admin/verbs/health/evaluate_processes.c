@@ -96,6 +96,9 @@ static void down_evaluate(const struct health_survey *s, const struct health_pro
         x->affected = findings_text(f, "Mail that it had taken leaves late. Other relays that run: %zu.", others);
     } else if (p->report->role == PB__PROCESS__ROLE__API) {
         x->affected = findings_text(f, "Those who use its console or its API. Others that run: %zu.", others);
+    } else if (p->report->role == PB__PROCESS__ROLE__MX) {
+        x->affected = findings_text(f, "Other mail servers must try another. MX frontends that run: %zu.", others);
+        x->severity = others == 0 ? HEALTH_CRITICAL : x->severity;
     } else {
         x->affected = findings_text(f, "Its clients must connect to another. Other frontends that run: %zu.", others);
     }
@@ -125,6 +128,9 @@ static void unready_evaluate(const struct health_survey *s, const struct health_
     } else if (!served && p->report->role == PB__PROCESS__ROLE__FRONTEND && !k.unreported && !k.older) {
         x->severity = HEALTH_CRITICAL;
         x->affected = "All users and all other mail servers, since no frontend is ready.";
+    } else if (!served && p->report->role == PB__PROCESS__ROLE__MX) {
+        x->severity = HEALTH_CRITICAL;
+        x->affected = "All other mail servers, since no MX frontend is ready.";
     }
 }
 

@@ -12,7 +12,7 @@
 
 const char *health_role_name(Pb__Process__Role role)
 {
-    static const char *const names[] = {"storage", "frontend", "relay", "api"};
+    static const char *const names[] = {"storage", "frontend", "relay", "api", "mx"};
     return (size_t)role < sizeof(names) / sizeof(names[0]) ? names[role] : "process";
 }
 
@@ -157,6 +157,9 @@ static enum err process_add(struct health_survey *s, const Pb__Process *report, 
                                .name = name_make(arena, report->name, SIZE_MAX),
                                .up = report->silent_ms < PROCESS_SILENT_MS};
     const char *role = report->role == PB__PROCESS__ROLE__API ? "API" : health_role_name(report->role);
+    if (report->role == PB__PROCESS__ROLE__MX) {
+        role = "MX frontend";
+    }
     TRY_ALLOC(p.name);
     if (report->pod || report->listen[0] == '\0') {
         p.title = arena_printf(arena, "%s %s", role, p.name);

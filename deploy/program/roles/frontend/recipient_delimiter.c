@@ -8,6 +8,7 @@
 #define WAIT_MS 20
 #define LEVEL_WAITS_MAX 150
 #define RETRY_MS 2000
+#define FOLLOW_QUIET_TRIES 30
 
 static enum err key_parse(const struct config *c, struct detail_delimiters *out, struct buf *why)
 {
@@ -42,6 +43,29 @@ static enum err delimiters_write(struct recipient_delimiter *r)
     return settings_set(r->backend, &op);
 }
 
+/* ERR_STALE: the directory has other delimiters. */
+static enum err delimiters_compare(const struct recipient_delimiter *r)
+{
+    struct detail_delimiters stored;
+    TRY(backend_delimiters(r->backend, slice_str(DETAIL_POSSIBLE_DELIMITERS), &stored));
+    if (strcmp(stored.text, r->wanted.text) != 0) {
+        return ERR_STALE;
+    }
+    return OK;
+}
+
+static enum err delimiters_follow(struct recipient_delimiter *r)
+{
+    for (unsigned n = 0; !backend_ready(r->backend) || delimiters_compare(r) != OK; n++) {
+        if (n == FOLLOW_QUIET_TRIES) {
+            log_warn("delimiter.differs", "no frontend has written this smtp.recipient_delimiter to the directory");
+        }
+        TRY(job_sleep(&r->job, RETRY_MS));
+    }
+    backend_delimiters_await(r->backend, NULL);
+    return OK;
+}
+
 /* All nodes know the level, but it has not risen yet, or this process has not heard of that. */
 static bool level_is_due(struct backend *b)
 {
@@ -72,7 +96,8 @@ static enum err delimiters_publish(struct recipient_delimiter *r)
 
 static void delimiters_run(void *arg)
 {
-    enum err e = delimiters_publish(arg);
+    struct recipient_delimiter *r = arg;
+    enum err e = r->follows ? delimiters_follow(r) : delimiters_publish(r);
     (void)e; /* only a stop ends it early */
 }
 
@@ -84,7 +109,7 @@ enum err recipient_delimiter_start(struct recipient_delimiter *r, const struct c
     }
     TRY(key_parse(c, &r->wanted, why));
     r->backend = backend;
-    r->pending = true;
+    r->pending = !r->follows;
     backend_delimiters_await(backend, &r->wanted);
     return job_start(&r->job, "pb-delimiter", delimiters_run, r);
 }

@@ -10,6 +10,7 @@
 struct recipient_delimiter {
     struct backend *backend;
     struct detail_delimiters wanted;
+    bool follows; /* set before the start: it writes nothing, and waits until a frontend has */
     bool pending; /* atomic */
     struct job job;
 };

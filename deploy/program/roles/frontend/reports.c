@@ -39,6 +39,9 @@ enum err reports_open(const struct config *c, struct reports *r, struct smtp_ser
         TRY(dmarc_counter_open(smtp->backend, r->author.address, c->reports_lease_ms / STORES_PER_LEASE, &r->counter));
         smtp->dmarc_counter = r->counter;
     }
+    if (smtp->submit.of_mx) { /* it only counts */
+        return OK;
+    }
     return reporter_start(c, r, smtp, why);
 }
 

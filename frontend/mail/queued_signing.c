@@ -1,0 +1,156 @@
+#include "frontend/mail/queued_signing.h"
+
+#include <stdio.h>
+
+#include "frontend/backend/settings.h"
+#include "frontend/mail/identity.h"
+#include "frontend/mail/submit_content.h"
+#include "frontend/verify/dkim/arc.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
+
+#define ARENA_BYTES (256 * 1024)
+
+struct signing {
+    const struct spooled_message *mail;
+    struct submit_content *content;
+    struct arena *arena;
+    Pb__QueueWork *work;
+    struct buf *prefix;
+};
+
+/* --- replies --- */
+
+static enum err fields_select(const struct signing *s, const char *name, struct buf *out)
+{
+    const struct slice wanted = slice_str(name);
+    return msg_headers_select(buf_slice(&s->mail->header), &wanted, 1, false, out);
+}
+
+static enum err sender_check(const struct signing *s, const struct account_ref *owner)
+{
+    const char *sender = s->work->message->reverse_path;
+    enum identity identity = IDENTITY_OWN;
+    if (sender[0] != '\0') {
+        TRY(identity_find(s->content->cfg->backend, owner, sender, &identity));
+    }
+    if (identity == IDENTITY_NONE) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
+/* A bare line end becomes CRLF on the way out, and could begin a field that the checks have not seen. */
+static bool has_bare_line_end(struct slice text)
+{
+    for (size_t i = 0; i <= text.n; i++) {
+        if ((i > 0 && text.p[i - 1] == '\r') != (i < text.n && text.p[i] == '\n')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ERR_PERM, ERR_INVAL, ERR_LIMIT: no script of the owner writes such a message. */
+static enum err reply_check(const struct signing *s, const struct account_ref *owner, struct identity_authors *out)
+{
+    SCOPED_BUF(from, IDENTITY_AUTHORS_BYTES_MAX);
+    SCOPED_BUF(automatic, IDENTITY_AUTHORS_BYTES_MAX);
+    TRY(fields_select(s, "From", &from));
+    TRY(fields_select(s, "Auto-Submitted", &automatic));
+    TRY(identity_check_authors(s->content->cfg->backend, owner, buf_slice(&from), s->arena, out));
+    if (out->foreign || out->domain == NULL || has_bare_line_end(buf_slice(&s->mail->header)) ||
+        !slice_istarts_with(buf_slice(&automatic), "Auto-Submitted: auto-")) {
+        return ERR_PERM;
+    }
+    return sender_check(s, owner);
+}
+
+static enum err reply_sign(const struct signing *s)
+{
+    Pb__QueueMessage *m = s->work->message;
+    struct account_ref owner = {.id = {s->work->ref->account}, .shard = {s->work->shard}};
+    struct identity_authors authors;
+    (void)snprintf(owner.name, sizeof(owner.name), "%s", m->originator);
+    enum err e = reply_check(s, &owner, &authors);
+    if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
+        log_warn("relay.not_signed", "a reply that an MX frontend has queued is not automatic mail of its owner",
+                 LOG_STR("id", m->id), LOG_STR("user", m->originator));
+        m->reverse_path = "";
+        return OK;
+    }
+    TRY(e);
+    TRY(submit_content_begin_signed(s->content));
+    TRY(submit_content_set_author(s->content, m->originator, authors.domain));
+    TRY(submit_content_take(s->content, s->mail));
+    return buf_append_slice(s->prefix, buf_slice(&s->content->signatures));
+}
+
+/* --- seals --- */
+
+/* Otherwise the key would sign fields of the frontend's choice. */
+static bool is_one_value(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        const bool folded = i + 1 < text.n && (text.p[i + 1] == ' ' || text.p[i + 1] == '\t');
+        if (text.p[i] == '\0' || (text.p[i] == '\n' && !folded)) {
+            return false;
+        }
+    }
+    return text.n > 0 && !has_bare_line_end(text);
+}
+
+static enum err forward_seal(const struct signing *s)
+{
+    const Pb__QueueMessage *m = s->work->message;
+    struct verdicts *verdicts = arena_zalloc(s->arena, sizeof(*verdicts));
+    size_t room = SIZE_MAX;
+    TRY_ALLOC(verdicts);
+    s->content->results = slice_make(m->signing->results.data, m->signing->results.len);
+    s->content->verdicts = verdicts;
+    if (!is_one_value(s->content->results)) {
+        return OK;
+    }
+    TRY(arc_result_restore(buf_slice(&s->mail->header), m->signing->arc_instances, m->signing->arc_failed, s->arena,
+                           &verdicts->arc));
+    submit_content_begin_sealed(s->content, m->id);
+    TRY(submit_content_take(s->content, s->mail));
+    submit_content_seal(s->content, m->id, m->originator, &room, s->prefix);
+    return OK;
+}
+
+/* --- both --- */
+
+enum err queued_signing_is_due(const struct submit_config *cfg, const Pb__QueueMessage *m, bool *out)
+{
+    const Pb__Setting *keys = NULL;
+    if (m->signing == NULL || m->signing->kind == PB__QUEUE_SIGNING__KIND__REPLY) {
+        *out = m->signing != NULL;
+        return OK;
+    }
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(settings_get(cfg->backend, PB__SETTING_KIND__SETTING_DKIM, mail_address_domain(m->originator), &arena, &keys));
+    *out = keys != NULL;
+    return OK;
+}
+
+enum err queued_signing_finish(const struct submit_config *cfg, const struct spooled_message *mail, struct arena *arena,
+                               Pb__QueueWork *io)
+{
+    Pb__QueueMessage *m = io->message;
+    SCOPED_ARENA(scratch, ARENA_BYTES);
+    SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
+    SCOPED(submit_content_fini) struct submit_content content = {.cfg = cfg};
+    const struct signing s = {.mail = mail, .content = &content, .arena = &scratch, .work = io, .prefix = &prefix};
+    submit_content_init(&content, cfg);
+    TRY(buf_append(&prefix, m->prefix.data, m->prefix.len));
+    TRY(m->signing->kind == PB__QUEUE_SIGNING__KIND__REPLY ? reply_sign(&s) : forward_seal(&s));
+    uint8_t *kept = arena_dup(arena, buf_slice(&prefix).p, prefix.len);
+    TRY_ALLOC(kept);
+    m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = kept};
+    m->signing = NULL;
+    return OK;
+}
