@@ -184,6 +184,15 @@ class WithPebble(AcmeCase, ServiceCase):
         self.assertEqual(metrics(other, "pillarbox_acme_leader"), {"": 1})
         self.assertEqual(self.authority.orders(), 3)
 
+    def test_a_replaced_account_key_makes_a_new_account(self):
+        server = self.new_server().start()
+        old = self.await_shown(server, HOST)
+        server.ctl("key", "replace", "acme")
+        server.ctl("certificate", "renew", HOST)
+        self.await_shown(server, HOST, other_than=old)
+        self.assertEqual(len({event["account"] for event in events(server, "acme.account")}), 2)
+        self.assertEqual([e["subject"] for e in events(server, "audit.done") if e.get("verb") == "key replace"], ["acme"])
+
     def test_a_validation_that_fails_gives_the_authoritys_reason(self):
         server = self.new_server({"acme.listen": f"127.0.0.1:{self.spare_port}", "acme.port": str(self.spare_port), "acme.retry": "1 h"}).start()
         self.await_error(server, HOST, "the validation failed, connection: ")
@@ -261,6 +270,27 @@ class Guards(AcmeCase):
         server = self.new_server({"acme.hosts": "in.here.test, imap.here.test"}).start()
         for name in (HOST, "in.here.test", "imap.here.test"):
             self.await_shown(server, name)
+
+    def test_an_mx_frontend_follows_the_certificate_of_its_own_name_only(self):
+        own = "mx.example.test"
+        server = self.new_server({"acme.hosts": own, "cluster.mx_hosts": own, "smtp.listen": ""})
+        sockets = server.settings["storage.mx_sockets"] = f"{server.folder}/sockets"
+        os.mkdir(sockets)
+        self.await_shown(server.start(), HOST)
+        settings = {**server.settings, "hostname": own, "acme.hosts": HOST, "acme.listen": "", "admin.listen": "",
+                    "smtp.listen": f"127.0.0.1:{self.spare_port}", "frontend.storage": f"ipc://{sockets}/rpc", "frontend.events": f"ipc://{sockets}/events"}
+        server.processes.append(pillarbox.Process("mx", [server.program, "mx", *pillarbox.options_for(server.program, settings)], server.folder))
+
+        def shown(name):
+            with contextlib.suppress(OSError), smtplib.SMTP("127.0.0.1", self.spare_port, "client.test") as client:
+                client._host = name
+                client.starttls(context=ssl.create_default_context(cafile=self.authority.root))
+                return client.sock.getpeercert()
+
+        first = eventually(lambda: shown(own), "its certificate")
+        server.ctl("certificate", "renew", own)
+        eventually(lambda: shown(own) not in (None, first), "the next one")
+        self.assertIsNone(shown(HOST))
 
     def test_behind_a_balancer_only_requests_with_a_proxy_header_get_the_challenge(self):
         self.authority.faults["challenge", HOST] = Reply(None)

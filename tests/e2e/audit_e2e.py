@@ -220,7 +220,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines
 NEEDS_A_DEAD_RELAY = {"queue reclaim"}  # requeue_e2e.py looks for its line
-NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
+NEEDS_AN_AUTHORITY = {"certificate renew", "key replace"}  # acme_e2e.py looks for their lines
 NEEDS_A_STANDBY_SITE = {"cluster promote", "cluster late-mail"}  # standby_site_e2e.py looks for their lines
 NEEDS_A_BUCKET = {"archive claim", "archive run", "archive verify", "archive recall"}  # archive_e2e.py looks for their lines
 
@@ -425,8 +425,7 @@ class SlowLog(Audited, case.ServerCase):
 
     def test_many_changes_wait_for_the_logs_reader_and_one_does_not(self):
         pid = self.server.processes[0].pid
-        with open(f"/proc/{pid}/task/{pid}/children") as f:
-            reader = int(f.read())
+        reader = pillarbox.descendants(pid)[0]
         pillarbox.suspend(reader)
         self.addCleanup(os.kill, reader, signal.SIGCONT)
         ctl = subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "user", "add-many", "example.test", "3000"],

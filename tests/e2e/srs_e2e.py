@@ -2,11 +2,14 @@
 """The return addresses of forwards (SRS): their form, and the mail that comes to them."""
 # Covers: frontend/sign frontend/smtp/**
 
+import time
+
 import case
 from remote import Message, Rule
 from sending import SendingCase, make_message
 
 STRANGER = "stranger@outside.test"
+SETTINGS_CACHE_S = 2.1
 MESSAGE = make_message(STRANGER)
 AUTOMATIC = make_message(STRANGER, "Auto-Submitted: (away)\r\n auto-replied\r\n")
 
@@ -32,6 +35,13 @@ class ReturnAddresses(SendingCase):
         self.server.ctl("alias", "add", f"{name}@{domain}", f"{name}@far.test")
         self.assertEqual(self.send(sender, [f"{name}@{domain}"], MESSAGE), ([250], "250 2.0.0"))
         return self.left_for(f"{name}@far.test")
+
+    def test_a_replaced_key_ends_the_earlier_addresses(self) -> None:
+        old = self.forward("early@outside.test").sender
+        self.server.ctl("key", "replace", "srs")
+        time.sleep(SETTINGS_CACHE_S)
+        new = self.forward("late@outside.test").sender
+        self.assertEqual([self.send("", [address], MESSAGE)[0] for address in (old, new)], [[550], [250]])
 
     def test_every_sender_gets_a_short_ascii_address_that_leads_back_also_after_a_restart(self) -> None:
         senders = ["x" * 35 + "@outside.test", "x" * 36 + "@outside.test", "Y" * 255 + "@outside.test", "jörg@outside.test",
