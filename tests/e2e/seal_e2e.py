@@ -119,7 +119,7 @@ class Seals(SendingCase):
 
     def test_forwards_whose_seals_find_no_room_leave_without(self) -> None:
         many = b"".join(b"DKIM-Signature: d=%s.test; s=%s\r\n" % (b"d" * 60 + b".ddd" * 40, b"s" * 60) for _ in range(8))
-        got = self.forwarded(many + MESSAGE, *[DOMAIN] * 18)
+        got = self.forwarded(many + MESSAGE, *[DOMAIN] * 26)
         self.assertEqual(set(chains(got, self.keys)), {"pass", "none"})
         eventually(lambda: "smtp.not_sealed" in self.server.logs(), "the event in the log")
 

@@ -26,9 +26,10 @@ def status_of(frame: bytes) -> int:
     return struct.unpack_from("<I", frame, STATUS_AT)[0]
 
 
-def request(method: int, meta: bytes, shard: int = 0, account: int = 0) -> bytes:
-    """A frame with a new request id."""
-    return HEAD.pack(b"PBX1", 1, FORWARD, method, shard, 0, os.urandom(16), account, int(time.time() * 1000), 9000, len(meta), 0, 0, 0) + meta
+def request(method: int, meta: bytes, shard: int = 0, account: int = 0, attach: bytes = b"", request_id: bytes = b"") -> bytes:
+    """A frame, with a new request id unless one is given."""
+    return HEAD.pack(b"PBX1", 1, FORWARD, method, shard, 0, request_id or os.urandom(16), account, int(time.time() * 1000), 9000,
+                     len(meta), len(attach), 0, 0) + meta + attach
 
 
 class Message(NamedTuple):
