@@ -4,6 +4,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
 
 /* --- life --- */
 
@@ -40,25 +41,25 @@ static void change_end(struct tls_context *ctx)
 struct loading {
     const struct tls_config *cfg;
     struct tls_cert_store cert_store;
-    X509_STORE *authorities; /* read when the first file needs them */
+    SSL_CTX *authorities; /* read when the first file needs them */
 };
 
 static void loading_fini(struct loading *l)
 {
     tls_cert_store_fini(&l->cert_store);
-    X509_STORE_free(l->authorities);
+    SSL_CTX_free(l->authorities);
 }
 
 /* Without authorities no chain verifies. */
 static bool chain_verifies(struct loading *l, const struct tls_identity *id)
 {
     if (l->authorities == NULL) {
-        l->authorities = X509_STORE_new();
+        l->authorities = SSL_CTX_new(TLS_method());
         if (l->authorities != NULL && l->cfg->authorities != NULL) {
-            (void)X509_STORE_load_locations(l->authorities, l->cfg->authorities, NULL);
+            (void)!tls_pem_trust(l->authorities, l->cfg->authorities);
         }
     }
-    return l->authorities != NULL && tls_identity_verifies(id, l->authorities);
+    return l->authorities != NULL && tls_identity_verifies(id, SSL_CTX_get_cert_store(l->authorities));
 }
 
 static enum err file_store(struct loading *l, const struct tls_certificate *file, struct tls_identity *id)

@@ -1,9 +1,10 @@
 #include "proto/base/file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
+
+#include "proto/base/file_open.h"
 
 static enum err file_explain(struct buf *why, const char *path, const char *what, enum err e)
 {
@@ -33,7 +34,7 @@ static enum err read_all(int fd, struct buf *out)
 
 enum err file_read(const char *path, struct buf *out, struct buf *why)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = file_open_read(path);
     if (fd < 0) {
         return file_explain(why, path, strerror(errno), ERR_IO);
     }
