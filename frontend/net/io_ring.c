@@ -360,6 +360,22 @@ static int buffers_make(struct ring *r)
     return 0;
 }
 
+/* No seccomp filter sees the operations of a ring, so it takes only those of this file. Others fail with EACCES. */
+static int ring_restrict(struct ring *r)
+{
+    static const struct io_uring_restriction allowed[] = {
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_READ},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_ACCEPT},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_RECV},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_SEND},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_ASYNC_CANCEL},
+        {.opcode = IORING_RESTRICTION_SQE_FLAGS_ALLOWED, .sqe_flags = IOSQE_BUFFER_SELECT},
+        {.opcode = IORING_RESTRICTION_REGISTER_OP, .register_op = IORING_REGISTER_ENABLE_RINGS},
+    };
+    return io_uring_register((unsigned)r->uring.ring_fd, IORING_REGISTER_RESTRICTIONS, allowed,
+                             sizeof(allowed) / sizeof(allowed[0]));
+}
+
 static enum err ring_init(struct ring *r, int *out_errno)
 {
     TRY(io_init(&r->io, &ring_ops, out_errno));
@@ -367,6 +383,9 @@ static enum err ring_init(struct ring *r, int *out_errno)
     r->made = rc == 0;
     if (r->made) {
         rc = buffers_make(r);
+    }
+    if (rc == 0) {
+        rc = ring_restrict(r);
     }
     if (rc != 0) {
         *out_errno = -rc;
