@@ -1,4 +1,7 @@
-pb_library(pb_service DIRS deploy/program/service LINK pb_config pb_node)
+include(call_names)
+pb_call_names(${CMAKE_BINARY_DIR}/gen/deploy/program/confine/call_names.def)
+pb_library(pb_confine DIRS deploy/program/confine LINK pb_config pb_s3)
+pb_library(pb_service DIRS deploy/program/service LINK pb_confine pb_node)
 pb_library(pb_launch DIRS deploy/program/launch LINK pb_service)
 pb_library(pb_certificates DIRS deploy/program/certificates LINK pb_connections pb_zone pb_acme)
 pb_library(pb_join DIRS deploy/program/join LINK pb_service pb_survey)

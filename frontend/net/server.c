@@ -173,7 +173,8 @@ static enum err threads_start(struct server *s, struct buf *why)
     sigset_t all;
     sigset_t before;
     enum err e = OK;
-    (void)sigfillset(&all); /* cannot fail with a valid pointer, nor can the next */
+    (void)sigfillset(&all);        /* cannot fail with a valid pointer, nor can the next */
+    (void)sigdelset(&all, SIGSYS); /* a confined process handles it on each thread */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     for (unsigned i = 0; e == OK && i < s->n_loops; i++) {
         e = loop_thread_start(s, i, why);

@@ -228,6 +228,7 @@ void log_start(void)
     metric_register(&metric_dropped);
     out.closing = false;
     sigfillset(&all);
+    (void)sigdelset(&all, SIGSYS);                     /* a confined process handles it on each thread */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
     bool made = thread_create("pb-log", write_lines, NULL, &out.thread) == OK;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -172,7 +172,7 @@ EDGES = {
     "deploy/config/": ["proto/base/", "deploy/config/"],
     "deploy/config/connections/": ["proto/", "frontend/", "storage/archive/archive_buckets.h", "deploy/config/"],
     **layers("deploy/program/", ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/"],
-             "service certificates", "launch join", "scaling", "roles/frontend roles/storage", "roles", "commands setup manual"),
+             "confine", "service certificates", "launch join", "scaling", "roles/frontend roles/storage", "roles", "commands setup manual"),
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }
@@ -213,6 +213,8 @@ BANNED = [
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
      [r"deploy/config/local_time\.c"]),
+    (r"sigfillset", "a confined process ends if a thread that blocks SIGSYS is trapped: deploy/program/confine/trap.h",
+     [r"frontend/net/server\.c", r"proto/base/log_out\.c", r"proto/rpc/transport/nng_conn\.c"]),
     (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
     (r"backend_level", "ask for a feature by its name: backend_has", [r"frontend/backend/", r"frontend/acme/acme\.c"]),
     (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/roles/role_frontend\.c"]),

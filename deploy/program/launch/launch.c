@@ -1,9 +1,7 @@
 #include "deploy/program/launch/launch.h"
 
-#include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
@@ -11,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "deploy/program/service/monitor.h"
 
 bool launch_options_parse(const struct command *self, int argc, char **argv, struct config_options *o)
 {
@@ -63,7 +62,17 @@ bool launch_load_and_warn(const struct config_options *o, struct config *out)
 
 /* --- roles --- */
 
-static int role_load_and_run(const struct command *self, struct service *s)
+static int role_prepare_and_run(const struct command *self, struct service *s, char **command_line)
+{
+    enum err e = service_prepare(s, command_line);
+    if (e != OK) {
+        log_error("service.start", "the monitor's process or the watchdog's thread could not be made", LOG_ERR(e));
+        return 1;
+    }
+    return self->role(s);
+}
+
+static int role_load_and_run(const struct command *self, struct service *s, char **command_line)
 {
     const struct config_options *o = s->options;
     struct config c;
@@ -74,9 +83,8 @@ static int role_load_and_run(const struct command *self, struct service *s)
         return 2;
     }
     server_config_warn(buf_slice(&why));
-    log_start();
     s->config = &c;
-    int rc = self->role(s);
+    int rc = role_prepare_and_run(self, s, command_line);
     s->config = NULL;
     log_stop();
     config_fini(&c);
@@ -86,20 +94,16 @@ static int role_load_and_run(const struct command *self, struct service *s)
 static int role_serve(const struct command *self, const struct config_options *o, char **argv)
 {
     struct service s = {.name = self->name, .options = o};
-    int rc = 1;
-    enum err e = service_begin();
-    if (e == OK) {
-        rc = role_load_and_run(self, &s);
-    } else {
-        log_error("service.start", "the watchdog's thread could not be made", LOG_ERR(e));
-    }
+    char **command_line = argv - 2;
+    service_begin();
+    int rc = role_load_and_run(self, &s, command_line);
     service_end();
     fallback_end();
     if ((s.restart || fallback_is_due()) && !signals_stop_wait(0)) {
-        execvp(argv[-2], argv - 2); /* the whole command line */
-        log_error("service.restart", "the program could not be started again", LOG_STR("why", strerror(errno)));
-        return 1;
+        monitor_restart(command_line);
+        rc = 1;
     }
+    monitor_stop();
     return rc;
 }
 

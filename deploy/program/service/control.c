@@ -13,6 +13,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
+#include "deploy/program/service/main_pid.h"
 
 #define NAME_START "pillarbox/"
 #define BACKLOG 16
@@ -80,7 +81,7 @@ static bool peer_get(int fd, struct ucred *out)
 
 int control_listen(const char *file, const char *data_dir)
 {
-    const struct control_name name = {.pid = (uint64_t)getpid(),
+    const struct control_name name = {.pid = (uint64_t)main_pid(),
                                       .file = control_file_hash(file),
                                       .data_dir = control_folder_hash(data_dir),
                                       .run = rng_u64(rng_system())};
@@ -178,7 +179,7 @@ static enum err control_exchange(int fd, const struct control_name *name, uint8_
     socklen_t n = name_address(name, &address);
     timeout_set(fd, ANSWER_S_MAX);
     if (connect(fd, (const struct sockaddr *)&address, n) != 0 || !peer_get(fd, &peer) ||
-        (uint64_t)peer.pid != name->pid) {
+        !main_pid_fits(name->pid, (uint64_t)peer.pid)) {
         return ERR_CLOSED;
     }
     (void)send(fd, &request, 1, MSG_NOSIGNAL); /* it fails if the process has denied us already */

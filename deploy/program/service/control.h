@@ -14,7 +14,7 @@
 
 enum control_request {
     CONTROL_RELOAD = 'l',
-    CONTROL_RESTART = 's', /* drain, and start again in the same process */
+    CONTROL_RESTART = 's', /* drain, and start again with the same main_pid */
 };
 
 enum control_outcome {

@@ -160,6 +160,26 @@ bool fallback_is_due(void)
     return state.due;
 }
 
+const char *fallback_reason(void)
+{
+    const char *reason = getenv(REASON_VARIABLE);
+    return reason != NULL ? reason : "";
+}
+
+void fallback_reason_set(const char *reason)
+{
+    if (reason[0] == '\0') {
+        (void)unsetenv(REASON_VARIABLE);
+    } else {
+        (void)setenv(REASON_VARIABLE, reason, 1);
+    }
+}
+
+const char *fallback_folder(void)
+{
+    return state.folder;
+}
+
 bool fallback_explain(struct buf *why)
 {
     if (state.reason[0] == '\0') {

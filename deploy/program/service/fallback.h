@@ -20,6 +20,11 @@ enum fallback_state {
 void fallback_watch(const struct config *c, enum fallback_state node);
 /* Whether the process is to start again, with the other file. */
 bool fallback_is_due(void);
+/* What the next start learns from this one, which a confined role hands to its monitor. Empty: nothing. */
+const char *fallback_reason(void);
+void fallback_reason_set(const char *reason);
+/* Where the file is kept, or NULL. */
+const char *fallback_folder(void);
 
 /* True, with a line appended, while the node runs with the kept file. */
 bool fallback_explain(struct buf *why);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "deploy/config/config_keys.h"
-#include "deploy/program/service/socket_owner.h"
+#include "deploy/program/service/monitor.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
@@ -159,7 +159,7 @@ static enum role_ports key_ports(struct slice key)
 static void holder_tell(const struct socket_owner *owner, struct buf *io_last, struct buf *why)
 {
     SCOPED_BUF(holder, HOLDER_BYTES_MAX);
-    socket_owner_describe(owner, &holder);
+    monitor_describe(owner, &holder);
     if (slice_eq(buf_slice(&holder), buf_slice(io_last))) {
         (void)!buf_append_str(why, "likewise");
         return;

@@ -6,6 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "deploy/program/service/confinement.h"
 
 #define LIST_BYTES_MAX (16 * 1024)
 
@@ -96,6 +97,9 @@ static enum err fresh_apply(struct reload *r, struct config *fresh, struct findi
         return e;
     }
     TRY(keys_hold_back(r, CONFIG_RELOAD_NEVER, fresh, f));
+    if (confinement_lacks_path(fresh)) {
+        TRY(keys_hold_back(r, CONFIG_RELOAD_CERTIFICATES, fresh, f));
+    }
     TRY(certificates_apply(r, fresh, f));
     server_config_level_set(fresh);
     for (const struct config_key *k = config_keys; k < config_keys + config_keys_n; k++) {

@@ -14,6 +14,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "deploy/program/service/confinement.h"
+#include "deploy/program/service/main_pid.h"
 
 #define READY_MS_MAX 5000
 #define READY_POLL_MS 20
@@ -24,13 +26,22 @@
 #define TRIM_PAUSES 2000   /* between those, the pause is so many times as long as the last trim */
 #define STOP_MORE_MS 30000 /* after the drain: other nodes take over, and the store is closed */
 
-enum err service_begin(void)
+static bool has_manager;
+
+void service_begin(void)
 {
     signals_block();
-    if (!notify_open()) {
+    has_manager = notify_open();
+    notify_status("starting", slice_str(""));
+}
+
+enum err service_prepare(const struct service *s, char **argv)
+{
+    TRY(confinement_begin(s, argv));
+    log_start();
+    if (!has_manager) {
         return OK;
     }
-    notify_status("starting", slice_str(""));
     return watchdog_start();
 }
 
@@ -90,7 +101,7 @@ static void reloading_tell(void)
 static void serving_reload(struct serving *v, int client)
 {
     SCOPED_BUF(report, CONTROL_TEXT_BYTES_MAX);
-    (void)!buf_printf(&report, "pillarbox %s, process %d:\n", v->service->name, getpid());
+    (void)!buf_printf(&report, "pillarbox %s, process %d:\n", v->service->name, main_pid());
     reloading_tell();
     enum control_outcome outcome = reload_run(&v->reload, &report);
     notify_send("READY=1");
@@ -163,6 +174,7 @@ static void serving_run(struct serving *v)
 
 void service_run(struct service *s)
 {
+    confinement_complete();
     struct serving v = {.service = s, .control = control_listen(s->options->file, s->data_dir)};
     if (v.control < 0) {
         log_warn("service.control", "`pillarbox reload` cannot reach this process; SIGHUP does the same",

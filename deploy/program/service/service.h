@@ -24,7 +24,10 @@ struct service {
 };
 
 /* Call this first: it blocks the signals in this thread, and so in all threads that it starts. */
-MUST_CHECK enum err service_begin(void);
+void service_begin(void);
+/* Once the configuration is loaded. Confines the process, and then starts its first threads: the log's and the
+ * watchdog's. argv: the whole command line. */
+MUST_CHECK enum err service_prepare(const struct service *s, char **argv);
 /* After the role has closed its ports (enum role_ports). Completes the reason why the start failed, and tells systemd.
  */
 void service_failed(const struct config *c, unsigned ports, struct buf *why, enum err e);

@@ -1,13 +1,13 @@
 #include "deploy/program/service/watchdog.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "deploy/program/service/notify.h"
 #include "proto/base/job.h"
 #include "proto/base/liveness.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "deploy/program/service/main_pid.h"
 
 #define START_LOOK_MS 1000
 #define START_MORE_US 30000000 /* how long a start may stand still */
@@ -36,7 +36,7 @@ static uint64_t variable_number(const char *name, uint64_t fallback)
 /* sd_watchdog_enabled(3) */
 static uint64_t watchdog_limit_ms(void)
 {
-    uint64_t pid = (uint64_t)getpid();
+    uint64_t pid = (uint64_t)main_pid();
     if (variable_number("WATCHDOG_PID", pid) != pid) {
         return 0;
     }

@@ -1,0 +1,85 @@
+#include "deploy/program/service/confinement.h"
+
+#include <errno.h>
+#include <sys/prctl.h>
+
+#include "deploy/config/node_keys.h"
+#include "deploy/program/confine/landlock.h"
+#include "deploy/program/confine/syscalls.h"
+#include "deploy/program/service/fallback.h"
+#include "deploy/program/service/monitor.h"
+#include "proto/base/file_open.h"
+#include "proto/base/log.h"
+
+#define REFUSALS_LOGGED_MAX 16
+
+/* Constant once threads run. */
+static struct {
+    struct paths paths;
+    bool landlock;
+    bool seccomp;
+} confinement;
+
+static int denied_open(const char *name)
+{
+    static uint64_t refusals;
+    if (paths_allow(&confinement.paths, name)) {
+        return monitor_open(name);
+    }
+    if (__atomic_fetch_add(&refusals, 1, __ATOMIC_RELAXED) < REFUSALS_LOGGED_MAX) {
+        log_error("confine.refused", "a file was refused", LOG_STR("path", name),
+                  LOG_STR("remedy", "restart the process; if no key names the file, add it to confine.read_paths"));
+    }
+    errno = EACCES;
+    return -1;
+}
+
+static bool part_works(const char *part, int error)
+{
+    if (error != 0) {
+        log_warn("confine.missing",
+                 "the kernel lacks or forbids a part of the confinement; the process runs without it",
+                 LOG_STR("part", part), LOG_STR("why", strerror(error)));
+    }
+    return error == 0;
+}
+
+/* A node that joins by itself moves its files to another folder when it has been removed (node_dir_set_aside). */
+static long landlock_abi_needed(const struct config *c)
+{
+    if (confinement.paths.roles == CONFINE_STORAGE && cluster_starts_by_itself(c)) {
+        return LANDLOCK_ABI_RENAME;
+    }
+    return 1;
+}
+
+enum err confinement_begin(const struct service *s, char **argv)
+{
+    struct paths *paths = &confinement.paths;
+    pid_t child;
+    if (!s->config->confine_enabled) {
+        return OK;
+    }
+    (void)prctl(PR_SET_DUMPABLE, 0UL); /* a limit on the size would not stop a dump to a pipe */
+    TRY(paths_init(paths, s->config, paths_roles_of(s->name)));
+    TRY(paths_add(paths, slice_str(s->options->file), PATH_FILE));
+    TRY(paths_add(paths, slice_str(fallback_folder()), PATH_WRITE));
+    TRY(monitor_start(paths, argv, &child));
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL); /* if it fails, the next two say so */
+    confinement.landlock = part_works("landlock", landlock_enter(paths, landlock_abi_needed(s->config)));
+    confinement.seccomp = part_works("seccomp", syscalls_restrict(paths->roles, child));
+    file_open_fallback_set(denied_open);
+    return OK;
+}
+
+void confinement_complete(void)
+{
+    if (confinement.seccomp && part_works("seccomp", syscalls_forbid_rings()) && confinement.landlock) {
+        log_info("confine.ready", "the process is confined");
+    }
+}
+
+bool confinement_lacks_path(const struct config *fresh)
+{
+    return confinement.landlock && paths_lack(&confinement.paths, fresh);
+}
