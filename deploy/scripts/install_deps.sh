@@ -17,7 +17,7 @@ text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words o
 basic_pkgs=(libgtest-dev mold python3 python3-dkim python3-authres python3-nacl) # no server and no browser
 test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
   neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables iptables faketime
-  shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
+  devscripts shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
   chromium fonts-liberation "${site_pkgs[@]}"

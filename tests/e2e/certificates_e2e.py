@@ -175,6 +175,7 @@ class Files(unittest.TestCase):
         self.add("soon", "soon.test", -80, 10.5)
         clock.write_text("+0h\n")
         self.server.environment = {"LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
+                                   "PILLARBOX_CONFINE_READ_PATHS": str(clock.parent),
                                    "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         # Under this clock no timed wait ends, so /readyz may never change, and a drain may never end.
         self.addCleanup(self.server.kill9)

@@ -27,12 +27,7 @@ class Operating(case.ServerCase):
     wrapper = ("bash", "-c", 'exec "$@" 2> >(exec cat)', "pillarbox")
 
     def log_readers(self):
-        found = []
-        for p in self.server.processes:
-            with open(f"/proc/{p.pid}/task/{p.pid}/children") as f:
-                found += [int(pid) for pid in f.read().split()]
-        self.assertEqual(len(found), len(self.server.processes))
-        return found
+        return [pillarbox.descendants(p.pid)[0] for p in self.server.processes]
 
     def test_a_log_reader_that_stands_still_stops_nobody(self):
         for pid in self.log_readers():

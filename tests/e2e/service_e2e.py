@@ -254,6 +254,7 @@ class Reload(ServiceCase):
 
     def test_live_keys_are_applied_and_the_others_are_named_until_a_restart(self):
         self.prepare({"log_level": "error"})
+        self.write({"confine.read_paths": self.server.folder})
         p = self.serve("all", "--set", "imap.errors_max=7", env={"PILLARBOX_SMTP_ERRORS_MAX": "7"})
         self.assertEqual(self.reload(), ["no key has changed", "certificates were read again"])
         self.assertNotIn("config.reload", p.log())
@@ -312,6 +313,7 @@ class Reload(ServiceCase):
 
     def test_the_first_certificate_needs_a_restart(self):
         self.prepare({"tls.certificate": ""})
+        self.write({"confine.read_paths": self.server.folder})
         self.serve("all")
         self.write({"log_level": "warn", "tls.certificate": self.server.certificate})
         self.assertEqual(self.reload(), ["applied: log_level", "needs a restart: tls.certificate"])

@@ -3,7 +3,7 @@
 Everything lies in one temporary folder, listens on 127.0.0.1 only, and is gone when the test process is (also when that is
 killed). A server that crashes, that a sanitizer complains about, or that does not drain on SIGTERM fails its test, with
 the log. Environment: PB_BIN the program, PB_IO_BACKEND io_uring or epoll, PB_SPLIT=1 for two processes, PB_KEEP=1 keeps the
-folder.
+folder, PB_CONFINE=0 or 1 decides on confinement.
 """
 
 import contextlib
@@ -35,9 +35,9 @@ CTL_S = 60
 LOG_S = 5
 SKIP = 77
 LISTENERS = ["smtp", "submission", "submissions", "lmtp", "pop3", "pop3s", "imap", "imaps", "managesieve", "admin"]
-# What a sanitizer, an assertion or a dying allocator writes.
+# What a sanitizer, an assertion, a dying allocator or a confined process writes.
 DEFECT = re.compile(r"(AddressSanitizer|LeakSanitizer|ThreadSanitizer|UndefinedBehaviorSanitizer|runtime error:|"
-                    r"assertion failed|Assertion|\*\*\* stack smashing)[^\n]*")
+                    r"assertion failed|Assertion|\*\*\* stack smashing|confine\.refused)[^\n]*")
 PR_SET_PDEATHSIG = 1
 
 
@@ -56,6 +56,9 @@ os.environ.update(PILLARBOX_RELAY_ENABLED="false", PILLARBOX_DNS_SERVERS=f"127.0
 # `ctl account import` keeps a key there, and frontends the lock files of their relays.
 STATE_HOME = tempfile.TemporaryDirectory(prefix="pb-state-")
 os.environ["XDG_STATE_HOME"] = os.environ["STATE_DIRECTORY"] = STATE_HOME.name
+# Only root can look into /proc of a confined process, as some tests do.
+if os.environ.get("PB_CONFINE", "1" if os.getuid() == 0 else "0") == "1":
+    os.environ["PILLARBOX_CONFINE_ENABLED"] = "true"
 
 
 def binary():
@@ -74,6 +77,20 @@ def options_for(program: str, settings: dict[str, object]) -> list[str]:
 
 def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def descendants(pid: int) -> list[int]:
+    """Oldest first. A confined role has its monitor there, and is the last of them after it has restarted itself."""
+    with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{pid}/children") as f:
+        return [each for child in map(int, f.read().split()) for each in (child, *descendants(child))]
+    return []
+
+
+def is_running(pid: int) -> bool:
+    """Whether it has a thread left, and so perhaps its ports and locks."""
+    with contextlib.suppress(OSError), open(f"/proc/{pid}/status") as f:
+        return not re.search(r"(?s)State:\t[ZX].*Threads:\t1\n", f.read())
+    return False
 
 
 def suspend(pid: int) -> None:
@@ -121,9 +138,12 @@ class Process:
         self.pid = self.process.pid
         self.log_thread = []
 
+    def thread_stats(self):
+        return [path for pid in (self.pid, *descendants(self.pid)) for path in glob.glob(f"/proc/{pid}/task/*/stat")]
+
     def is_logging(self):
         """Whether the thread that writes its log has work."""
-        for path in self.log_thread or glob.glob(f"/proc/{self.pid}/task/*/stat"):
+        for path in [*filter(os.path.exists, self.log_thread)] or self.thread_stats():
             with contextlib.suppress(OSError), open(path, errors="replace") as f:
                 _, found, state = f.read().partition("(pb-log) ")
                 if found:
@@ -156,9 +176,14 @@ class Process:
             return f"did not stop within {STOP_S} s of SIGTERM"
 
     def kill(self):
+        family = []
         if self.alive():
+            family = descendants(self.pid)
             self.process.send_signal(signal.SIGKILL)
         self.process.wait(STOP_S)
+        deadline = time.monotonic() + LOG_S
+        while any(map(is_running, family)) and time.monotonic() < deadline:
+            time.sleep(0.002)
 
 
 class ServerError(AssertionError):

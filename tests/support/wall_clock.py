@@ -17,7 +17,7 @@ class WallClock:
             raise unittest.SkipTest("not installed: libfaketime")
         self.file = pathlib.Path(folder, "clock")
         self.environment = {"LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(self.file), "FAKETIME_CACHE_DURATION": "1",
-                            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                            "FAKETIME_DONT_FAKE_MONOTONIC": "1", "PILLARBOX_CONFINE_READ_PATHS": str(folder),
                             "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         self.move(ahead_s)
 
