@@ -45,7 +45,7 @@ commonLabels: {}
 # Further objects, each a map or a text. They are templates.
 extraObjects: []
 
-# Settings for all pods. storage, frontend, relay, api, rspamd, backup, restore, tools and tests take the same keys for their own.
+# Settings for all pods. storage, frontend, mx, relay, api, rspamd, backup, restore, tools and tests take the same keys for their own.
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
@@ -74,7 +74,7 @@ extraEnvFrom: []
 
 networkPolicy:
   enabled: true
-  # Further TCP ports that relays may reach, such as 24 for an old server's LMTP. Other pods may reach all.
+  # Further TCP ports that relays may reach, such as 24 for an old server's LMTP.
   egressPorts: []
   # Further rules, for the relays' egress and for the ingress of all pods.
   extraEgress: []
@@ -128,8 +128,29 @@ frontend:
   nodeSelector: {}
   tolerations: []
 
+# MX frontends take the mail of other servers in place of the frontends, and cannot read stored mail.
+# They have an address of their own, so name it in service.mx.hostname.
+mx:
+  enabled: false
+  # For a running release: the frontends keep port 25 at the present address, until the MX pods and the MX records are ready.
+  migrating: false
+  replicas: 2
+  # A Secret of type kubernetes.io/tls for the MX name. Empty: it comes from the same issuer as the certificate for users.
+  tlsSecretName: ""
+  # These two are merged over those of `frontend`.
+  resources: {}
+  config: {}
+  # Rules for their NetworkPolicy, besides storage, DNS, and the ports in rspamd.url and milter.servers.
+  extraEgress: []
+
+# Each process restricts itself to the files and system calls that its role needs.
+confine:
+  enabled: false
+
 relay:
   replicas: 2
+  # The relays get a certificate of their own kind, which cannot read stored mail, in place of the frontends'.
+  ownCertificate: false
   resolver:
     # Addresses of the name servers that the resolver asks. Empty: the root servers.
     forwarders: []
@@ -207,7 +228,7 @@ tls:
 
 # The certificates between processes, unless certManager is enabled.
 certificates:
-  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator, NAME-api and NAME-login-key.
+  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator, NAME-login-key, and for the kinds in use NAME-api, NAME-mx and NAME-relay.
   generate: true
   # An upgrade that changes this number renews them. So does any upgrade in their last year.
   serial: 1
@@ -233,6 +254,8 @@ proxy:
   networks: []
   # It also takes the other settings of `service`, from `labels` to `nodePorts`.
   annotations: {}
+  # With mx.enabled, port 25 has the Service NAME-mx-balancer. It has the same settings but for addresses and node ports, and these.
+  mx: {}
 
 # pillarbox-ldap runs beside each frontend and each API process, at http://127.0.0.1:8389.
 ldap:

@@ -1,6 +1,11 @@
 {{/* The kinds of callers, with spaces between them. Each has a CA of its own. */}}
 {{- define "pillarbox.callers" -}}
-node frontend operator{{ if .Values.api.enabled }} api{{ end }}
+node frontend operator{{ include "pillarbox.optionalCallers" . }}
+{{- end }}
+
+{{/* The kinds that values turn on, each after a space. The nodes read their CAs from the callers' own Secrets. */}}
+{{- define "pillarbox.optionalCallers" -}}
+{{ if .Values.api.enabled }} api{{ end }}{{ if (.Values.mx).enabled }} mx{{ end }}{{ if .Values.relay.ownCertificate }} relay{{ end }}
 {{- end }}
 
 {{/*
@@ -39,12 +44,12 @@ callers. Mount it at /etc/pillarbox/cluster, without subPath, or renewed files n
           items:
             - key: operator-ca.crt
               path: operator-ca.crt
-      {{- if $.Values.api.enabled }}
+      {{- range include "pillarbox.optionalCallers" $ | splitList " " | compact }}
       - secret:
-          name: {{ $name }}-api
+          name: {{ $name }}-{{ . }}
           items:
-            - key: api-ca.crt
-              path: api-ca.crt
+            - key: {{ . }}-ca.crt
+              path: {{ . }}-ca.crt
       {{- end }}
   {{- else }}
   secret:
@@ -61,6 +66,14 @@ callers. Mount it at /etc/pillarbox/cluster, without subPath, or renewed files n
 {{/* The Secret with the certificate for users. */}}
 {{- define "pillarbox.tlsSecret" -}}
 {{- .Values.tls.secretName | default (printf "%s-%s" (include "pillarbox.name" .) (include "pillarbox.selfSigned" . | empty | ternary "tls" "self-signed")) -}}
+{{- end }}
+
+{{/* The Secret with the MX frontends' certificate for other servers. Empty: it comes by ACME. */}}
+{{- define "pillarbox.mxTlsSecret" -}}
+{{- if .Values.mx.tlsSecretName }}{{ .Values.mx.tlsSecretName }}
+{{- else if .Values.certManager.issuerRef }}{{ include "pillarbox.name" . }}-mx-tls
+{{- else if not .Values.acme.enabled }}{{ include "pillarbox.name" . }}-mx-self-signed
+{{- end -}}
 {{- end }}
 
 {{/*

@@ -85,6 +85,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- $_ := set $ports.frontend (print .name ".listen") .plain -}}
   {{- if $.Values.proxy.enabled }}{{ $_ := set $ports.frontend (print .name ".proxy_listen") .proxied }}{{ end -}}
 {{- end -}}
+{{- if and (.Values.mx).enabled .Values.mx.config }}{{ $_ := set $ports "mx" $ports.frontend }}{{ end -}}
 {{- range $component, $keys := $ports -}}
   {{- range $key, $port := $keys -}}
     {{- $value := get (get $.Values $component).config $key -}}
@@ -95,21 +96,39 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{/* One balancer cannot serve two workloads: with externalTrafficPolicy Local it sends all ports to each machine that has either. */}}
+{{- define "pillarbox.checkMx" -}}
+{{- $v := .Values -}}
+{{- $sameName := eq (include "pillarbox.publicName" (list . "mx") | lower) (include "pillarbox.publicName" (list . "mail") | lower) -}}
+{{- $address := (include "pillarbox.service" (list . "mx") | fromYaml).loadBalancerIP -}}
+{{- if and $v.service.single (not $v.mx.migrating) -}}
+  {{- fail "mx.enabled needs an address of its own for port 25, so set service.single=false. If MX records lead to the present address, set mx.migrating=true until they have changed." -}}
+{{- else if and $sameName (or (eq $v.service.type "LoadBalancer") $v.proxy.enabled $v.acme.enabled $v.certManager.issuerRef) -}}
+  {{- fail "mx.enabled needs a name of its own, for its address and its certificate. Set service.mx.hostname." -}}
+{{- else if and $address (eq $address (get (include "pillarbox.service" (list . "mail") | fromYaml) "loadBalancerIP")) (ne (get $v.service "externalTrafficPolicy") "Cluster") -}}
+  {{- fail "mx.enabled needs an address of its own for port 25. Set service.mx.loadBalancerIP." -}}
+{{- else if and $v.tls.secretName (not (or $v.mx.tlsSecretName $v.certManager.issuerRef $v.acme.enabled)) -}}
+  {{- fail "mx.enabled with tls.secretName needs mx.tlsSecretName, a Secret with a certificate for the MX name only." -}}
+{{- else if eq (include "pillarbox.mxTlsSecret" .) (include "pillarbox.tlsSecret" .) -}}
+  {{- fail "mx.tlsSecretName names the users' certificate. The MX frontends must not have that key." -}}
+{{- end -}}
+{{- end }}
+
 {{- define "pillarbox.checkServices" -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $nodePorts := list -}}
 {{- $held := dict -}}
 {{- range $key, $value := omit (.Values.service.mx | default dict) "hostname" -}}
-  {{- if and $value $.Values.service.single -}}
+  {{- if and $value $.Values.service.single (not ($.Values.mx).enabled) -}}
     {{- fail (printf "service.mx.%s has no effect with service.single, where %s-mail has all ports. Set service.%s in its place." $key $name $key) -}}
   {{- end -}}
 {{- end -}}
-{{- range $which := list "mx" "mail" "balancer" -}}
+{{- range $which := list "mx" "mail" "balancer" "mx-balancer" -}}
   {{- $live := lookup "v1" "Service" $.Release.Namespace (print $name "-" $which) -}}
   {{- range ($live.spec).ports }}{{ if .nodePort }}{{ $_ := set $held (toString .nodePort) $which }}{{ end }}{{ end -}}
-  {{- if or (ne $which "balancer") $.Values.proxy.enabled -}}
+  {{- if or (has $which (list "mx" "mail")) (and $.Values.proxy.enabled (or (eq $which "balancer") ($.Values.mx).enabled)) -}}
     {{- $s := include "pillarbox.service" (list $ $which) | fromYaml -}}
-    {{- $values := eq $which "balancer" | ternary "proxy" "service" -}}
+    {{- $values := hasSuffix "balancer" $which | ternary "proxy" "service" -}}
     {{- range $s.ports }}{{ $nodePorts = append $nodePorts (dict "nodePort" .nodePort "service" $which) }}{{ end -}}
     {{- range list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" -}}
       {{- if and (get $s .) (ne $s.type "LoadBalancer") }}{{ fail (printf "service: %s needs service.type=LoadBalancer." .) }}{{ end -}}

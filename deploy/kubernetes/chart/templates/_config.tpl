@@ -19,6 +19,18 @@
 {{- include "pillarbox.withKeys" (list (include "pillarbox.frontendKeys" .) .Values.frontend.config) -}}
 {{- end }}
 
+{{/* The frontends' keys, with the MX name and without the certificates of other names. */}}
+{{- define "pillarbox.mxConfig" -}}
+{{- if (.Values.mx).enabled -}}
+{{- $keys := omit (include "pillarbox.frontendConfig" . | fromYaml) "tls.certificate" "tls.key" "tls.more" "tls.directory" "acme.hosts" "acme.ca_file" -}}
+{{- $keys = merge (dict "hostname" (include "pillarbox.publicName" (list . "mx") | lower)) $keys (dict "smtp.authserv_id" $keys.hostname) -}}
+{{- if include "pillarbox.mxTlsSecret" . -}}
+  {{- $keys = merge $keys (dict "tls.certificate" "/etc/pillarbox/tls/tls.crt" "tls.key" "/etc/pillarbox/tls/tls.key") -}}
+{{- end -}}
+{{- include "pillarbox.withKeys" (list (toYaml $keys) .Values.mx.config) -}}
+{{- end -}}
+{{- end }}
+
 {{/* Without an Ingress the console is reached by `kubectl port-forward`. */}}
 {{- define "pillarbox.apiUrl" -}}
 {{- if .Values.api.ingress.enabled }}https://{{ .Values.api.ingress.host }}{{ else }}http://127.0.0.1:2088{{ end -}}
@@ -55,6 +67,18 @@ cluster.operator_ca: /etc/pillarbox/cluster/operator-ca.crt
 cluster.api_ca: /etc/pillarbox/cluster/api-ca.crt
 # For the links that `ctl` makes.
 api.url: {{ include "pillarbox.apiUrl" . }}
+{{- end }}
+{{- if (.Values.mx).enabled }}
+cluster.mx_ca: /etc/pillarbox/cluster/mx-ca.crt
+{{- if .Values.acme.enabled }}
+cluster.mx_hosts: {{ include "pillarbox.publicName" (list . "mx") | lower }}
+{{- end }}
+{{- end }}
+{{- if .Values.relay.ownCertificate }}
+cluster.relay_ca: /etc/pillarbox/cluster/relay-ca.crt
+{{- end }}
+{{- if (.Values.confine).enabled }}
+confine.enabled: true
 {{- end }}
 {{- include "pillarbox.archiveKeys" . }}
 {{- end }}
@@ -98,6 +122,9 @@ acme.contact: {{ .Values.acme.contact | quote }}
 {{- with $names }}
 acme.hosts: {{ join ", " . | lower }}
 {{- end }}
+{{- end }}
+{{- if (.Values.confine).enabled }}
+confine.enabled: true
 {{- end }}
 {{- if .Values.rspamd.enabled }}
 rspamd.url: {{ .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) | quote }}

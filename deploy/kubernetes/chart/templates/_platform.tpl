@@ -118,13 +118,13 @@ passes the text through pillarbox.withSettings. Helpers whose comment says "Chan
 {{- include "pillarbox.putEntries" (list $pod.spec "topologySpreadConstraints" $s.topologySpreadConstraints "topologyKey") -}}
 {{- end }}
 
-{{/* (list . SPEC). Changes a NetworkPolicy. Only the relays' limits egress. */}}
+{{/* (list . SPEC). Changes a NetworkPolicy. The values for egress are for the relays only. */}}
 {{- define "pillarbox.changePolicy" -}}
 {{- $ := index . 0 -}}
 {{- $spec := index . 1 -}}
 {{- $values := $.Values.networkPolicy | default dict -}}
 {{- with $values.extraIngress }}{{ $_ := set $spec "ingress" (concat $spec.ingress .) }}{{ end -}}
-{{- if $spec.egress -}}
+{{- if eq (get $spec.podSelector.matchLabels "app.kubernetes.io/component") "relay" -}}
   {{- $config := $.Values.frontend.config -}}
   {{- $numbers := append ($values.egressPorts | default list) (get $config "relay.port") -}}
   {{- range get $config "relay.smarthost" | toString | splitList "," -}}

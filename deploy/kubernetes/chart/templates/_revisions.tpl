@@ -25,7 +25,7 @@ of its template; and while a rollout has not ended, also those that the upgrade 
 {{- $found := list -}}
 {{- range dig "spec" "template" "spec" "volumes" list $live -}}
   {{- $map := dig "configMap" "name" "" . -}}
-  {{- if regexMatch (printf "^%s-(storage|frontend|api|resolver|rspamd)(-[0-9a-f]{10})?$" $name) $map -}}
+  {{- if regexMatch (printf "^%s-(storage|frontend|mx|api|resolver|rspamd)(-[0-9a-f]{10})?$" $name) $map -}}
     {{- $found = append $found (trimPrefix (print $name "-") $map) -}}
   {{- end -}}
 {{- end -}}

@@ -10,31 +10,38 @@
 {{- list .Values.hostname (include "pillarbox.publicName" (list . "mx")) (include "pillarbox.publicName" (list . "mail")) | uniq | join " " -}}
 {{- end }}
 
-{{/* (list . mx|mail|balancer): the Service's settings as YAML, with its type and its entries of pillarbox.publicPorts. */}}
+{{/* (list . mx|mail|balancer|mx-balancer): the Service's settings as YAML, with its type, its component and its entries of pillarbox.publicPorts. */}}
 {{- define "pillarbox.service" -}}
 {{- $ := index . 0 -}}
 {{- $which := index . 1 -}}
 {{- $all := $.Values.service -}}
 {{- $s := dict "type" "ClusterIP" -}}
+{{- $mx := hasPrefix "mx" $which -}}
 {{- if eq $which "balancer" -}}
   {{- $s = set (deepCopy $.Values.proxy) "type" "LoadBalancer" -}}
-{{- else if not (and $all.single (eq $which "mx")) -}}
+{{- else if eq $which "mx-balancer" -}}
+  {{- $s = omit $.Values.proxy "loadBalancerIP" "externalIPs" "nodePorts" | deepCopy -}}
+  {{- $s = mergeOverwrite $s ($.Values.proxy.mx | default dict | deepCopy) (dict "type" "LoadBalancer") -}}
+{{- else if not (and $all.single $mx (not ($.Values.mx).enabled)) -}}
   {{- $s = omit $all "mx" "mail" | deepCopy -}}
   {{- range $key, $value := get $all $which | default dict -}}
     {{- if $value }}{{ $_ := mergeOverwrite $s (dict $key $value | deepCopy) }}{{ end -}}
   {{- end -}}
 {{- end -}}
 {{- $whole := or (eq $which "balancer") (and $all.single (eq $which "mail")) -}}
+{{- /* During a migration, the addresses that the world knows still lead to the frontends. */ -}}
+{{- $separate := and $mx ($.Values.mx).enabled (or (include "pillarbox.mxOnly" $) $all.single (eq $which "mx-balancer")) -}}
+{{- $_ := set $s "component" (empty $separate | ternary "frontend" "mx") -}}
 {{- $ports := list -}}
-{{- range include "pillarbox.publicPorts" $ | fromYamlArray -}}
-  {{- if or $whole (eq .name "acme") (eq (eq .name "smtp") (eq $which "mx")) -}}
+{{- range include "pillarbox.portsOf" (list $ $s.component) | fromYamlArray -}}
+  {{- if or $whole (eq .name "acme") (eq (eq .name "smtp") $mx) -}}
     {{- $ports = append $ports (set . "nodePort" (get ($s.nodePorts | default dict) .name)) -}}
   {{- end -}}
 {{- end -}}
 {{- toYaml (set $s "ports" $ports) -}}
 {{- end }}
 
-{{/* (list . mx|mail|balancer): that Service. */}}
+{{/* (list . mx|mail|balancer|mx-balancer): that Service. */}}
 {{- define "pillarbox.publicService" -}}
 {{- $ := index . 0 -}}
 {{- $which := index . 1 -}}
@@ -59,12 +66,12 @@ spec:
   {{- end }}
   {{- end }}
   selector:
-    {{- include "pillarbox.podLabels" (list $ "frontend") | nindent 4 }}
+    {{- include "pillarbox.podLabels" (list $ $s.component) | nindent 4 }}
   ports:
     {{- range $s.ports }}
     - name: {{ .name }}
       port: {{ .port }}
-      targetPort: {{ eq $which "balancer" | ternary (print "proxy-" .port) .name }}
+      targetPort: {{ hasSuffix "balancer" $which | ternary (print "proxy-" .port) .name }}
       {{- with .nodePort }}
       nodePort: {{ . }}
       {{- end }}
@@ -80,8 +87,14 @@ spec:
   {{- $_ := set $names . (include "pillarbox.publicName" (list $ .)) -}}
   {{- $_ := set $services . (include "pillarbox.service" (list $ .) | fromYaml) -}}
 {{- end -}}
+{{- $single := and .Values.service.single (not (.Values.mx).enabled) -}}
 {{- $get := printf "kubectl -n %s get service" .Release.Namespace -}}
-{{- if or .Values.proxy.enabled (and .Values.service.single (ne .Values.service.type "ClusterIP")) }}
+{{- if and .Values.proxy.enabled (.Values.mx).enabled }}
+
+Publish the address of {{ $name }}-mx-balancer for {{ $names.mx }}, and that of {{ $name }}-balancer for {{ $names.mail }}:
+
+    {{ $get }} {{ $name }}-mx-balancer {{ $name }}-balancer
+{{- else if or .Values.proxy.enabled (and $single (ne .Values.service.type "ClusterIP")) }}
 
 Publish the address of this Service for {{ list $names.mail $names.mx | uniq | join " and " }}:
 
@@ -97,7 +110,11 @@ Publish the address of {{ $name }}-mx for {{ $names.mx }}, and that of {{ $name 
 WARNING: {{ $name }}-mx (port 25) and {{ $name }}-mail (users) are two balancers, but `domain dns` prints the one name {{ $names.mx }} for both.
 Unless they share an address, either other servers or users cannot connect. Set service.single=true for one address, or service.mx.hostname for a second name.
 {{- end }}
-{{- if .Values.service.single }}
+{{- if and (.Values.mx).enabled .Values.mx.migrating }}
+
+The frontends still take mail from other servers. When the MX pods are Ready and all MX records name {{ $names.mx }}, set mx.migrating=false.
+{{- end }}
+{{- if $single }}
 {{- range dig "status" "loadBalancer" "ingress" list (lookup "v1" "Service" .Release.Namespace (print $name "-mx")) }}
 
 WARNING: {{ $name }}-mx gives up the address {{ .ip | default .hostname }}. Change the records that lead there. Other servers keep their mail until then.

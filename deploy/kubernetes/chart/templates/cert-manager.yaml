@@ -64,4 +64,17 @@ spec:
     {{- concat (include "pillarbox.publicNames" $ | splitList " ") $.Values.certManager.dnsNames | uniq | toYaml | nindent 4 }}
   issuerRef:
     {{- toYaml . | nindent 4 }}
+{{- if ($.Values.mx).enabled }}
+---
+# The MX frontends have a key of their own, for their name only.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "pillarbox.metadata" (list $ "mx-tls") | nindent 2 }}
+spec:
+  secretName: {{ include "pillarbox.mxTlsSecret" $ }}
+  dnsNames: [{{ include "pillarbox.publicName" (list $ "mx") | quote }}]
+  issuerRef:
+    {{- toYaml . | nindent 4 }}
+{{- end }}
 {{- end }}

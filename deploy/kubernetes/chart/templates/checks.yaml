@@ -1,4 +1,5 @@
 {{- /* Makes no object: see _checks.tpl. */ -}}
+{{- if (.Values.mx).enabled }}{{ include "pillarbox.checkMx" . }}{{ end -}}
 {{- include "pillarbox.checkServices" . -}}
 {{- include "pillarbox.checkListeners" . -}}
 {{- include "pillarbox.checkBuckets" . -}}

@@ -1,9 +1,9 @@
 {{- /* Helm deletes what a release does not name, so the ConfigMaps that live pods have are named until those are replaced. */ -}}
 {{- $earlier := include "pillarbox.liveRevisions" (list . "StatefulSet" "storage") | splitList " " -}}
-{{- range list "frontend" "relay" "api" "rspamd" -}}
+{{- range list "frontend" "mx" "relay" "api" "rspamd" -}}
   {{- $earlier = concat $earlier (include "pillarbox.liveRevisions" (list $ "Deployment" .) | splitList " ") -}}
 {{- end -}}
-{{- range list "storage" "frontend" "api" "resolver" "rspamd" -}}
+{{- range list "storage" "frontend" "mx" "api" "resolver" "rspamd" -}}
   {{- $earlier = without $earlier (include "pillarbox.revision" (list $ .)) -}}
 {{- end -}}
 {{- range $suffix := $earlier | compact | uniq -}}

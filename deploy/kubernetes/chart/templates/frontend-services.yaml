@@ -20,4 +20,8 @@ spec:
 ---
 # The world's way in. The other Services stay for clients within the cluster, which send no header.
 {{ include "pillarbox.publicService" (list . "balancer") }}
+{{- if (.Values.mx).enabled }}
+---
+{{ include "pillarbox.publicService" (list . "mx-balancer") }}
+{{- end }}
 {{- end }}

@@ -4,32 +4,7 @@
   {{- /* The autoscaler's number stays, also when the least number changes. */ -}}
   {{- $replicas = dig "spec" "replicas" $replicas (lookup "apps/v1" "Deployment" .Release.Namespace (print (include "pillarbox.name" .) "-frontend")) -}}
 {{- end -}}
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  {{- include "pillarbox.workloadMetadata" (list . "frontend" .Values.frontend.replicas) | nindent 2 }}
-spec:
-  {{- if .Values.kustomize }}
-  # It stays beside the autoscaler: an apply that drops this field sets it to 1.
-  {{- end }}
-  replicas: {{ $replicas }}
-  strategy:
-    rollingUpdate:
-      maxUnavailable: 0
-      maxSurge: 1
-  selector:
-    matchLabels:
-      {{- include "pillarbox.podLabels" (list . "frontend") | nindent 6 }}
-  template:
-    metadata:
-      {{- include "pillarbox.podMetadata" (list . "frontend" .Values.frontend.podAnnotations) | nindent 6 }}
-    spec:
-      # 5 s below, frontend.drain_timeout (25 s), and some.
-      terminationGracePeriodSeconds: 45
-      {{- include "pillarbox.pod" . | nindent 6 }}
-      {{- with include "pillarbox.nodes" .Values.frontend }}{{ nindent 6 . }}{{ end }}
-      {{- include "pillarbox.spreadByHost" (list . "frontend" "preferred") | nindent 6 }}
-      {{- include "pillarbox.spreadByZone" (list . "frontend" "preferred") | nindent 6 }}
+{{ include "pillarbox.frontendDeployment" (list . "frontend" .Values.frontend $replicas) }}
       {{- with include "pillarbox.ldapSidecar" . }}{{ nindent 6 . }}{{ end }}
       containers:
         - name: frontend
@@ -42,9 +17,18 @@ spec:
             {{- if .Values.kustomize }}
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
             {{- end }}
+            {{- if include "pillarbox.mxOnly" . }}
+            # Only the MX frontends take mail from other servers.
+            - name: PILLARBOX_SMTP_LISTEN
+              value: ""
+            - name: PILLARBOX_SMTP_PROXY_LISTEN
+              value: ""
+            {{- end }}
           ports:
+            {{- if not (include "pillarbox.mxOnly" .) }}
             - name: smtp
               containerPort: 2525
+            {{- end }}
             - name: submission
               containerPort: 2587
             - name: submissions
@@ -72,16 +56,12 @@ spec:
               containerPort: 2880
             {{- end }}
             {{- if .Values.proxy.enabled }}
-            {{- range include "pillarbox.publicPorts" . | fromYamlArray }}
+            {{- range include "pillarbox.portsOf" (list . "frontend") | fromYamlArray }}
             - name: proxy-{{ .port }}
               containerPort: {{ .proxied }}
             {{- end }}
             {{- end }}
-          lifecycle:
-            preStop:
-              # The listeners close at SIGTERM. By then no Service may lead here any more.
-              sleep:
-                seconds: 5
+          {{- include "pillarbox.frontendLifecycle" . | nindent 10 }}
           resources:
             {{- toYaml .Values.frontend.resources | nindent 12 }}
           {{- include "pillarbox.frontendContainer" . | nindent 10 }}
@@ -95,10 +75,7 @@ spec:
               mountPath: /var/tmp
       volumes:
         {{- with include "pillarbox.ldapVolume" . }}{{ nindent 8 . }}{{ end }}
-        # Large mail waits here while it is checked: smtp.spool_dir, up to smtp.spool_size (4 GiB).
-        - name: spool
-          emptyDir:
-            sizeLimit: 5Gi
+        {{- include "pillarbox.spoolVolume" . | nindent 8 }}
         {{- include "pillarbox.frontendVolumes" (list . "frontend" "frontend") | nindent 8 }}
         - name: tls
           secret:

@@ -1,7 +1,7 @@
 {{- define "pillarbox.relay" -}}
 {{- $resolver := include "pillarbox.resolverConfig" . -}}
 {{- $annotations := merge (dict "kubectl.kubernetes.io/default-container" "relay") .Values.relay.podAnnotations -}}
-# Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
+# Relays send queued mail. They have the frontends' configuration{{ if not .Values.relay.ownCertificate }} and certificate{{ end }}, and no port for clients.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -72,7 +72,7 @@ spec:
             - name: spool
               mountPath: /var/tmp
       volumes:
-        {{- include "pillarbox.frontendVolumes" (list . "frontend" "frontend") | nindent 8 }}
+        {{- include "pillarbox.frontendVolumes" (list . "frontend" (empty .Values.relay.ownCertificate | ternary "frontend" "relay")) | nindent 8 }}
         # A restarted container finds the lock files of its predecessor here, and sends that one's mail at once.
         - name: spool
           emptyDir:

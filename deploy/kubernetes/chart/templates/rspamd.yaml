@@ -90,6 +90,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "pillarbox.podLabels" (list . "frontend") | nindent 14 }}
+        {{- if (.Values.mx).enabled }}
+        - podSelector:
+            matchLabels:
+              {{- include "pillarbox.podLabels" (list . "mx") | nindent 14 }}
+        {{- end }}
       ports:
         - port: rspamd
 {{- end }}

@@ -30,7 +30,7 @@ data:
 {{- $leaf := genSignedCertWithKey $role nil nil 730 $ca (genPrivateKey "ecdsa") }}
 {{- $data := merge (dict "tls.crt" (b64enc $leaf.Cert) "tls.key" (b64enc $leaf.Key)) (pick $cas "node-ca.crt") }}
 {{- if eq $role "node" }}{{ $data = merge $data (pick $cas "frontend-ca.crt") }}{{ end }}
-{{- if has $role (list "operator" "api") }}{{ $data = merge $data (pick $cas (print $role "-ca.crt")) }}{{ end }}
+{{- if has $role (list "operator" "api" "mx" "relay") }}{{ $data = merge $data (pick $cas (print $role "-ca.crt")) }}{{ end }}
 ---
 {{ include "pillarbox.issuedSecret" (list $ $role $serial (include "pillarbox.keptSecret" (list $ $role $serial) | fromYaml) $data) }}
 {{- end }}
@@ -45,18 +45,26 @@ metadata:
 data:
   key: {{ dig "data" "key" (randAlphaNum 64 | b64enc) (lookup "v1" "Secret" .Release.Namespace (print $name "-login-key")) }}
 {{- end }}
+{{- $selfSigned := dict "self-signed" "" "mx-self-signed" "" }}
 {{- if include "pillarbox.selfSigned" . }}
-{{- $names := include "pillarbox.publicNames" . }}
+  {{- $_ := set $selfSigned "self-signed" (include "pillarbox.publicNames" .) }}
+  {{- if and (.Values.mx).enabled (not .Values.mx.tlsSecretName) }}
+    {{- $_ := set $selfSigned "mx-self-signed" (include "pillarbox.publicName" (list . "mx")) }}
+  {{- end }}
+{{- end }}
+{{- range $suffix, $names := $selfSigned }}
+{{- if $names }}
 {{- $for := print $names " " $serial }}
-{{- $own := genSelfSignedCertWithKey .Values.hostname nil (splitList " " $names | uniq) 730 (genPrivateKey "ecdsa") }}
+{{- $own := genSelfSignedCertWithKey (splitList " " $names | first) nil (splitList " " $names | uniq) 730 (genPrivateKey "ecdsa") }}
 {{- $data := dict "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key) }}
 ---
-{{ include "pillarbox.issuedSecret" (list . "self-signed" $for (include "pillarbox.keptSecret" (list . "self-signed" $for) | fromYaml) $data) }}
+{{ include "pillarbox.issuedSecret" (list $ $suffix $for (include "pillarbox.keptSecret" (list $ $suffix $for) | fromYaml) $data) }}
 {{- else }}
-{{- $live := lookup "v1" "Secret" .Release.Namespace (print $name "-self-signed") }}
+{{- $live := lookup "v1" "Secret" $.Release.Namespace (print $name "-" $suffix) }}
 {{- if hasKey (dig "metadata" "annotations" dict $live) "pillarbox/issued-for" }}
 ---
 # The frontends of an earlier revision mount it, and serve for as long as their successors do not start.
-{{ include "pillarbox.issuedSecret" (list $ "self-signed" "" dict $live.data) }}
+{{ include "pillarbox.issuedSecret" (list $ $suffix "" dict $live.data) }}
+{{- end }}
 {{- end }}
 {{- end }}

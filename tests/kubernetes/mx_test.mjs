@@ -1,0 +1,112 @@
+// MX frontends, the relays' own certificate and confinement in the chart. An argument chooses the tests that have it in their name.
+// Covers: deploy/kubernetes/chart/**
+
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { component, kind, pod, servers, setting } from './documents.mjs';
+import { checked, cluster, frontend, named, ONLINE, printed, refused, rendered, runTests, volume } from './helm.mjs';
+import { from, reusing } from './released.mjs';
+import { modules, read } from './sets.mjs';
+import { typedErrors } from './typed.mjs';
+
+const HOST = 'mx.example.test';
+const ON = { mx: { enabled: true }, relay: { ownCertificate: true }, service: { mx: { hostname: HOST } } };
+const ACME = { enabled: true, contact: 'postmaster@example.test' };
+const PROXY = { enabled: true, networks: ['10.0.5.0/24'] };
+const COMPONENT = 'app.kubernetes.io/component';
+const commands = read('deploy/docs/KUBERNETES.md').replaceAll('\\\n', '').split('\n').filter((line) => line.startsWith('    helm '));
+const options = (words) => commands.find((c) => c.includes(words)).match(/--set (?!rbac)\S+/g).flatMap((o) => o.split(' '));
+const key = (set, role, wanted) => setting(set, component(set, role), wanted);
+const sources = (v) => (v.projected?.sources ?? [v]).flatMap((s) => s.secret ?? []);
+const mounted = (set, role) => pod(component(set, role)).volumes.flatMap(sources)
+  .flatMap((s) => s.items?.map((i) => `${s.name}/${i.key}`) ?? s.secretName);
+const data = (set, secret) => named(set, `Secret/pillarbox-${secret}`).data;
+const certificate = (set, secret, entry) => new X509Certificate(Buffer.from(data(set, secret)[entry], 'base64'));
+const signers = (set, role) => Object.keys(data(set, 'cas'))
+  .filter((ca) => ca.endsWith('.crt') && certificate(set, role, 'tls.crt').verify(certificate(set, 'cas', ca).publicKey));
+const port25 = (set) => Object.fromEntries(kind(set, 'Service').filter((s) => s.spec.type === 'LoadBalancer' && s.spec.ports.some((p) => p.port === 25))
+  .map((s) => [s.metadata.name.slice(10), s.spec.selector[COMPONENT]]));
+const egress = (set) => named(set, 'NetworkPolicy/pillarbox-mx').spec.egress
+  .map((rule) => `${rule.to?.[0].podSelector.matchLabels[COMPONENT] ?? 'any'} ${rule.ports.map((p) => p.port)}`);
+
+function nodesKnowTheCas(set) {
+  for (const role of ['mx', 'relay']) {
+    const [item] = sources(volume(component(set, 'storage'), 'cluster')).find((s) => s.name === `pillarbox-${role}`).items;
+    assert.equal(key(set, 'storage', `cluster.${role}_ca`), `/etc/pillarbox/cluster/${item.path}`);
+  }
+}
+
+await runTests({
+  async 'the page installs MX frontends and relays with keys of their own, all confined'() {
+    const set = checked(await rendered({ ldap: { enabled: true }, frontend: { secrets: ['smarthost'] } }, 'pillarbox', ...options('--create-namespace')));
+    assert.deepEqual([mounted(set, 'mx'), mounted(set, 'relay')], [['pillarbox-mx', 'pillarbox-mx-self-signed'], ['pillarbox-relay', 'smarthost']]);
+    for (const role of ['mx', 'relay']) {
+      assert.deepEqual(signers(set, role), [`${role}-ca.crt`]);
+      assert.deepEqual(Object.keys(data(set, role)).sort(), [`${role}-ca.crt`, 'node-ca.crt', 'tls.crt', 'tls.key'].sort());
+    }
+    nodesKnowTheCas(set);
+    assert.equal(certificate(set, 'mx-self-signed', 'tls.crt').subjectAltName, `DNS:${HOST}`);
+    assert.deepEqual([port25(set), frontend(set, 'smtp.listen'), frontend(set, 'public.mx')], [{ mx: 'mx' }, '', HOST]);
+    assert.ok(servers(set).every((doc) => setting(set, doc, 'confine.enabled') === 'true'));
+    assert.ok(pod(set.check).containers.some((c) => c.name === 'mx'));
+  },
+
+  async 'with each issuer they get the key of their own name only'() {
+    const managed = checked(await rendered({ ...ON, certManager: { enabled: true, issuerRef: { name: 'public' } } }));
+    assert.deepEqual(mounted(managed, 'mx'), ['pillarbox-mx/tls.crt', 'pillarbox-mx/tls.key', 'pillarbox-node/ca.crt', 'pillarbox-mx-tls']);
+    assert.deepEqual(named(managed, 'Certificate/pillarbox-mx-tls').spec.dnsNames, [HOST]);
+    assert.equal(named(managed, 'Certificate/pillarbox-mx').spec.issuerRef.name, 'pillarbox-mx-ca');
+    const acme = checked(await rendered({ ...ON, acme: ACME, proxy: PROXY }));
+    assert.deepEqual([key(acme, 'storage', 'cluster.mx_hosts'), frontend(acme, 'acme.hosts'), key(acme, 'mx', 'hostname')], [HOST, HOST, HOST]);
+    assert.deepEqual([mounted(acme, 'mx'), key(acme, 'mx', 'acme.hosts'), port25(acme)], [['pillarbox-mx'], undefined, { 'mx-balancer': 'mx' }]);
+    const own = checked(await rendered({ ...ON, certificates: { generate: false }, tls: { secretName: 'users' }, mx: { enabled: true, tlsSecretName: 'servers' } }));
+    assert.deepEqual([mounted(own, 'mx'), kind(own, 'Secret')], [['pillarbox-mx', 'servers'], []]);
+    [managed, own].forEach(nodesKnowTheCas);
+  },
+
+  async 'they reach storage, DNS and the filters, and nothing that is opened for relays'() {
+    const set = checked(await rendered({ ...ON, rspamd: { enabled: true }, networkPolicy: { egressPorts: [24], extraEgress: [{ ports: [{ port: 2424 }] }] },
+      frontend: { config: { 'milter.servers': 'clamav:7357, unix:/run/milter' } } }));
+    assert.deepEqual(named(set, 'NetworkPolicy/pillarbox-mx').spec.policyTypes, ['Ingress', 'Egress']);
+    assert.deepEqual(egress(set), ['storage 2100,2101', 'any 53,53', 'rspamd 11333', 'any 7357']);
+    assert.ok(named(set, 'NetworkPolicy/pillarbox-rspamd').spec.ingress[0].from.some((f) => f.podSelector.matchLabels[COMPONENT] === 'mx'));
+    const other = await rendered({ rspamd: { enabled: true, url: 'http://rspamd.filters:11400/' }, mx: { enabled: true, extraEgress: [{ ports: [{ port: 5353 }] }] } });
+    assert.deepEqual(egress(other).slice(2), ['any 11400', 'any 5353']);
+  },
+
+  async 'a running release keeps its address for port 25 until the second step'() {
+    const [first, second] = ['true', 'false'].map((value) => options(`mx.migrating=${value}`));
+    for (const [values, during, after] of [
+      [{ service: { type: 'LoadBalancer', single: true } }, { mail: 'frontend', mx: 'mx' }, { mx: 'mx' }],
+      [{ service: { type: 'LoadBalancer' } }, { mx: 'frontend' }, { mx: 'mx' }],
+      [{ proxy: PROXY }, { balancer: 'frontend', 'mx-balancer': 'mx' }, { 'mx-balancer': 'mx' }]]) {
+      assert.deepEqual(port25(checked(await rendered(values, 'pillarbox', ...first))), during);
+      assert.deepEqual(port25(await rendered(values, 'pillarbox', ...first, ...second)), after);
+    }
+    assert.equal(component(checked(await from(reusing, ON)), 'mx').spec.replicas, 2);
+  },
+
+  async 'their CA is added, and replaced, while the others stay'() {
+    const upgraded = (live, values) => { cluster.docs = live.entries.map((e) => e.doc); return rendered(values, 'pillarbox', ...ONLINE); };
+    const before = await rendered({});
+    assert.deepEqual([component(before, 'mx'), mounted(before, 'relay'), frontend(before, 'confine.enabled')], [undefined, ['pillarbox-frontend'], undefined]);
+    const added = await upgraded(before, ON);
+    for (const entry of ['mx-ca.crt', 'mx-ca.key']) delete data(added, 'cas')[entry];
+    const replaced = await upgraded(added, { ...ON, certificates: { serial: 2 } });
+    assert.deepEqual(data(replaced, 'cas'), { ...data(replaced, 'cas'), ...data(added, 'cas'), ...data(before, 'cas') });
+    assert.deepEqual([added, replaced].map((set) => certificate(set, 'mx', 'tls.crt').verify(certificate(replaced, 'mx', 'mx-ca.crt').publicKey)), [false, true]);
+  },
+
+  async 'a shared address, name or key is refused'() {
+    for (const [values, why] of [[{ service: { single: true } }, /service.single=false/], [{ acme: ACME, service: {} }, /Set service.mx.hostname/],
+      [{ service: { ...ON.service, type: 'LoadBalancer', loadBalancerIP: '203.0.113.25' } }, /Set service.mx.loadBalancerIP/],
+      [{ tls: { secretName: 'users' } }, /needs mx.tlsSecretName/],
+      [{ tls: { secretName: 'users' }, mx: { enabled: true, tlsSecretName: 'users' } }, /must not have that key/]]) {
+      await refused(rendered({ ...ON, ...values }), why);
+    }
+  },
+
+  'all of that has the types of the API'() {
+    assert.deepEqual(typedErrors(modules, [...printed.values()]), []);
+  },
+});
