@@ -110,6 +110,9 @@ args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data
   --set "submissions.listen=127.0.0.1:$(port 465)" --set "lmtp.listen=127.0.0.1:$(port 424)"
   --set "pop3.listen=127.0.0.1:$(port 110)" --set "pop3s.listen=127.0.0.1:$(port 995)"
   --set "imap.listen=127.0.0.1:$(port 143)" --set "imaps.listen=127.0.0.1:$(port 993)" --set "admin.listen=127.0.0.1:$(port 80)")
+# A new folder's server confines itself. One from an earlier run stays as it was.
+[ -f "$data/volume.mdb" ] || : >"$data/quickstart-confined"
+[ ! -f "$data/quickstart-confined" ] || args+=(--set confine.enabled=true)
 # Mail works without these three, so another program on one of their ports is no reason to stop.
 optional_port() {
   if listens "$(port "$1")"; then say "port $(port "$1") is taken: starting without $2" >&3; else port "$1"; fi

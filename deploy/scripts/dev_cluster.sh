@@ -2,14 +2,15 @@
 # A whole cluster on this machine, for trying things out and for tests: storage nodes, each a process on its own loopback
 # address (127.0.0.11, .12, ...), and frontends on 127.0.0.1, with mutual TLS between them.
 #
-#   dev_cluster.sh start [--nodes 3] [--frontends 2] [--users N] [--insecure-auth] [--dir DIR] [--flush-delay-ms N]
+#   dev_cluster.sh start [--nodes 3] [--frontends 2] [--mx] [--users N] [--insecure-auth] [--dir DIR] [--flush-delay-ms N]
 #                        [--net 127.0.0] [--port-base 2000] [--shards 64] [--replicas 5] [--set key=value]...
 #   dev_cluster.sh stop | status [--json]
 #   dev_cluster.sh add-node                     (one more storage node)
 #   dev_cluster.sh kill N | start-node N | pause N | resume N | cut N [in|out] | heal N     (storage node N)
-#   dev_cluster.sh kill-frontend N | start-frontend N | ctl [--] ARGUMENT...
+#   dev_cluster.sh kill-frontend N | start-frontend N | kill-mx N | start-mx N | ctl [--] ARGUMENT...
 #
 #   --dir DIR      where everything lies (PILLARBOX_DEV_DIR, else ./pillarbox-cluster); `start` goes on with what is there
+#   --mx           each frontend leaves SMTP to an MX frontend, which cannot read stored mail; its HTTP port is 2 higher
 #   --users N      adds u0001..uNNNN@example.test with password pw
 #   --net A.B.C    the nodes' addresses are A.B.C.11 and up, below 127
 #   --port-base N  frontend 1 listens on N+525 (SMTP), N+587, N+465, N+424 (LMTP), N+110, N+995, N+143 (IMAP), N+993, N+80 (HTTP),
@@ -24,7 +25,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 dir=${PILLARBOX_DEV_DIR:-./pillarbox-cluster}
 unset PILLARBOX_DEV_DIR # the program would warn of it
-nodes=3 frontends=2 users=0 insecure=false flush_delay=0 net=127.0.0 base=2000 shards=64 replicas=5 json=false
+nodes=3 frontends=2 users=0 insecure=false flush_delay=0 net=127.0.0 base=2000 shards=64 replicas=5 json=false mx=false
 settings=()
 domain=example.test
 
@@ -56,6 +57,7 @@ while [ $# -gt 0 ]; do
       shift 2
       ;;
     --insecure-auth) insecure=true; shift ;;
+    --mx) mx=true; shift ;;
     --json) json=true; shift ;;
     --) shift; arguments+=("$@"); break ;;
     -h | --help) usage 0 ;;
@@ -72,6 +74,8 @@ case $net in 127.*.*) ;; *) die "--net must be three numbers below 127, e.g. 127
 bin=${PB_BIN:-$root/build/release/program/pillarbox}
 node_dir() { echo "$dir/node-$1"; }
 front_dir() { echo "$dir/frontend-$1"; }
+mx_dir() { echo "$dir/mx-$1"; }
+mx_count() { if [ "$mx" = true ]; then echo "$frontends"; else echo 0; fi; }
 node_host() { # .11 to .250; further nodes go on with the next second number
   local b=${net#*.}
   echo "127.$(((${b%.*} + ($1 - 1) / 240) % 256)).${net##*.}.$((11 + ($1 - 1) % 240))"
@@ -82,7 +86,7 @@ remember() {
   {
     printf 'nodes=%s frontends=%s insecure=%s flush_delay=%s net=%s base=%s shards=%s replicas=%s\n' \
       "$nodes" "$frontends" "$insecure" "$flush_delay" "$net" "$base" "$shards" "$replicas"
-    printf 'bin=%q\n' "$bin"
+    printf 'mx=%s bin=%q\n' "$mx" "$bin"
     printf 'settings=('
     [ ${#settings[@]} -eq 0 ] || printf '%q ' "${settings[@]}"
     printf ')\n'
@@ -91,6 +95,7 @@ remember() {
 recall() { # what `start` was told
   [ -f "$dir/cluster.env" ] || die "no cluster in $dir: dev_cluster.sh start makes one (--dir, PILLARBOX_DEV_DIR)"
   dir=$(cd "$dir" && pwd)
+  mx=false # an older file does not say
   . "$dir/cluster.env"
   bin=${PB_BIN:-$bin} # another version, for what is started from now on
 }
@@ -137,6 +142,7 @@ tls_args() { # tls_args NAME
     --set "cluster.frontend_ca=$dir/certs/frontend-ca.pem"
   # PB_BIN may be a version that has no such key.
   case $("$bin" config) in *operator_ca:*) echo --set "cluster.operator_ca=$dir/certs/operator-ca.pem" ;; esac
+  [ "$mx" = false ] || echo --set "cluster.mx_ca=$dir/certs/mx-ca.pem"
 }
 common_args() {
   local s
@@ -175,27 +181,39 @@ node_start() {
 }
 
 # Another program's ports would answer in place of this frontend's. Looks without knocking.
-front_ports_free() {
+front_ports_free() { # front_ports_free N OFFSETS
   local p ports=""
-  for p in 525 587 465 424 110 995 143 993 80; do ports+=$(printf ':%04X ' "$(front_port "$1" $p)"); done
+  for p in $2; do ports+=$(printf ':%04X ' "$(front_port "$1" "$p")"); done
   awk -v ports="$ports" '$4 == "0A" && index(ports, substr($2, length($2) - 4) " ") { taken = 1 } END { exit taken }' /proc/net/tcp
 }
-front_start() {
-  local n=$1 folder
-  folder=$(front_dir "$n")
+front_launch() { # front_launch ROLE N CERTIFICATE OFFSETS ARGUMENT...: the first offset is that of its HTTP port
+  local role=$1 n=$2 certificate=$dir/certs/$3 offsets=$4 folder=$dir/$1-$2
+  shift 4
   mkdir -p "$folder"
   if pid_in "$folder" >/dev/null; then return 0; fi
   # The kernel frees the ports of a killed frontend's io_uring only after the process has ended.
-  until_true 3 front_ports_free "$n" || die "frontend $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); --port-base says which"
+  until_true 3 front_ports_free "$n" "$offsets" || die "$role $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); --port-base says which"
   p() { echo "127.0.0.1:$(front_port "$n" "$1")"; }
   local more
   mapfile -t more < <(common_args)
   # The environment, as an older version takes no option that it does not know.
   # shellcheck disable=SC2046
   PILLARBOX_AUTH_KEY_FILE=$dir/certs/login.key PILLARBOX_RELAY_ENABLED=${PILLARBOX_RELAY_ENABLED:-false} PILLARBOX_DNS_SERVERS=$(p 53) \
-    launch "$folder" frontend --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" $(mail_args "$n") \
-    --set "tls.certificate=$dir/certs/mail.pem" --set "tls.key=$dir/certs/mail.key" --set "auth.insecure=$insecure" \
-    --set "admin.listen=$(p 80)" $(tls_args "frontend-$n") "${more[@]}"
+    launch "$folder" "$role" --set "data_dir=$folder/data" --set "frontend.storage=$(seeds)" $(mail_args "$n") \
+    --set "tls.certificate=$certificate.pem" --set "tls.key=$certificate.key" --set "auth.insecure=$insecure" \
+    --set "admin.listen=$(p "${offsets%% *}")" $(tls_args "$role-$n") "${more[@]}" "$@"
+}
+front_start() {
+  local offsets="80 587 465 424 110 995 143 993"
+  if [ "$mx" = true ]; then
+    front_launch frontend "$1" mail "$offsets" --set smtp.listen= --set smtp.proxy_listen=
+  else
+    front_launch frontend "$1" mail "$offsets 525"
+  fi
+}
+mx_start() {
+  [ "$1" -le "$(mx_count)" ] || die "there is no MX frontend $1; start --mx makes one for each frontend"
+  front_launch mx "$1" mx "82 525"
 }
 
 # ctl through the first node that runs and is a member.
@@ -262,6 +280,7 @@ settled() {
                  sum["pillarbox_shards_settled"] == shards && sum["pillarbox_shards_voters"] >= shards * voters) }'
 }
 front_ready() { pid_in "$(front_dir "$1")" >/dev/null && http 127.0.0.1 "$(front_port "$1" 80)" /readyz; }
+mx_ready() { pid_in "$(mx_dir "$1")" >/dev/null && http 127.0.0.1 "$(front_port "$1" 82)" /readyz; }
 
 node_json() {
   local i=$1 pid=0 alive=false leads=0
@@ -281,6 +300,11 @@ front_json() {
     "$i" "$pid" "$alive" "$(front_port "$i" 525)" "$(front_port "$i" 587)" "$(front_port "$i" 465)" "$(front_port "$i" 424)" \
     "$(front_port "$i" 143)" "$(front_port "$i" 993)" "$(front_port "$i" 110)" "$(front_port "$i" 995)" "$(front_port "$i" 419)" "$(front_port "$i" 80)"
 }
+mx_json() {
+  local i=$1 pid alive=true
+  pid=$(pid_in "$(mx_dir "$i")") || { pid=0 alive=false; }
+  printf '{"id":%s,"host":"127.0.0.1","pid":%s,"alive":%s,"smtp":%s,"admin":%s}' "$i" "$pid" "$alive" "$(front_port "$i" 525)" "$(front_port "$i" 82)"
+}
 list_json() { # list_json FUNCTION COUNT
   local i
   for ((i = 1; i <= $2; i++)); do
@@ -290,8 +314,8 @@ list_json() { # list_json FUNCTION COUNT
 }
 status() {
   if [ "$json" = true ]; then
-    printf '{"nodes":[%s],"frontends":[%s],"settled":%s}\n' "$(list_json node_json "$nodes")" "$(list_json front_json "$frontends")" \
-      "$(settled && echo true || echo false)"
+    printf '{"nodes":[%s],"frontends":[%s],"mx":[%s],"settled":%s}\n' "$(list_json node_json "$nodes")" "$(list_json front_json "$frontends")" \
+      "$(list_json mx_json "$(mx_count)")" "$(settled && echo true || echo false)"
     return
   fi
   local i state
@@ -304,7 +328,13 @@ status() {
   for ((i = 1; i <= frontends; i++)); do
     state=down
     if pid_in "$(front_dir "$i")" >/dev/null; then state="up, IMAP on $(front_port "$i" 143), SMTP on $(front_port "$i" 525)"; fi
+    [ "$mx" = false ] || state=${state%, SMTP*}
     printf 'frontend %s  %-12s %s\n' "$i" 127.0.0.1 "$state"
+  done
+  for ((i = 1; i <= $(mx_count); i++)); do
+    state=down
+    if pid_in "$(mx_dir "$i")" >/dev/null; then state="up, SMTP on $(front_port "$i" 525)"; fi
+    printf 'mx %s        %-12s %s\n' "$i" 127.0.0.1 "$state"
   done
 }
 
@@ -320,8 +350,14 @@ make_users() {
   fi
 }
 
+self_signed() { # self_signed NAME
+  [ -f "$dir/certs/$1.pem" ] ||
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 825 -keyout "$dir/certs/$1.key" -out "$dir/certs/$1.pem" \
+      -subj "/CN=localhost" -addext "subjectAltName=DNS:localhost,IP:127.0.0.1" 2>/dev/null
+}
+
 start() {
-  local i more given=("${settings[@]}")
+  local i more given=("${settings[@]}") mx_given=$mx
   mkdir -p "$dir" && chmod 700 "$dir"
   dir=$(cd "$dir" && pwd)
   if [ -f "$dir/cluster.env" ]; then
@@ -335,12 +371,14 @@ start() {
   fi
   mapfile -t more < <(common_args)
   "$bin" config "${more[@]}" >/dev/null || die "nothing was started" # a mistake must not be remembered
-  remember
-  "$root/deploy/scripts/make_certs.sh" "$dir/certs" --nodes "$nodes" --frontends "$frontends" >/dev/null
-  if [ ! -f "$dir/certs/mail.pem" ]; then
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 825 -keyout "$dir/certs/mail.key" -out "$dir/certs/mail.pem" \
-      -subj "/CN=localhost" -addext "subjectAltName=DNS:localhost,IP:127.0.0.1" 2>/dev/null
+  if [ "$mx_given" = true ] && [ "$mx" = false ]; then
+    stop # the nodes need the new CA, and the frontends give up their port
+    mx=true
   fi
+  remember
+  "$root/deploy/scripts/make_certs.sh" "$dir/certs" --nodes "$nodes" --frontends "$frontends" --mx "$(mx_count)" >/dev/null
+  self_signed mail
+  [ "$mx" = false ] || self_signed mx
   [ -f "$dir/certs/login.key" ] || (umask 077 && openssl rand -base64 48 >"$dir/certs/login.key")
   say "storage nodes"
   for ((i = 1; i <= nodes; i++)); do node_start "$i"; done
@@ -349,8 +387,10 @@ start() {
   make_users
   say "frontends"
   for ((i = 1; i <= frontends; i++)); do front_start "$i"; done
+  for ((i = 1; i <= $(mx_count); i++)); do mx_start "$i"; done
   for ((i = 1; i <= frontends; i++)); do
     until_true 60 front_ready "$i" || die "frontend $i is not ready; see $(front_dir "$i")/log"
+    [ "$mx" = false ] || until_true 60 mx_ready "$i" || die "MX frontend $i is not ready; see $(mx_dir "$i")/log"
   done
   say "replicas"
   until_true $((120 + 10 * nodes)) settled || die "the shards are not replicated yet; see ctl cluster status and $dir/node-*/log"
@@ -379,7 +419,7 @@ gone() { ! grep -qs '^State:[[:space:]]*[^Z[:space:]]' "/proc/$(cat "$1/pid")"/t
 stop() {
   local i
   local fronts=() stores=()
-  for ((i = 1; i <= frontends; i++)); do fronts+=("$(front_dir "$i")"); done
+  for ((i = 1; i <= frontends; i++)); do fronts+=("$(front_dir "$i")" "$(mx_dir "$i")"); done
   for ((i = 1; i <= nodes; i++)); do
     nft_drop "$i"
     stores+=("$(node_dir "$i")")
@@ -445,6 +485,8 @@ case $command in
   heal) n=$(node_of) && nft_drop "$n" ;;
   kill-frontend) kill_hard "$(front_dir "${arguments[0]:?which frontend}")" ;;
   start-frontend) front_start "${arguments[0]:?which frontend}" ;;
+  kill-mx) kill_hard "$(mx_dir "${arguments[0]:?which MX frontend}")" ;;
+  start-mx) mx_start "${arguments[0]:?which MX frontend}" ;;
   ctl)
     [ "$json" = false ] || arguments+=(--json)
     ctl "${arguments[@]}"

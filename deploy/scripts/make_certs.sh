@@ -1,16 +1,17 @@
 #!/bin/sh
 # CAs and certificates of a cluster's processes and operators (deploy/docs/operating/cluster.md).
 #
-#   make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N]
+#   make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N] [--mx N] [--relays N]
 #
 # Makes in DIR, all mode 0600: node-ca.pem and node-ca.key, the same for frontend-ca and operator-ca (10 years), and for
 # each process and operator node-1.pem and node-1.key ..., frontend-1.pem ..., operator-1.pem ... (2 years). What is there already stays as it is, so a later
 # run with larger numbers adds processes, and deleting a pair before a run renews it. The CAs' keys belong in a safe.
-# With --apis it also makes api-ca, and api-1 ... for `pillarbox api`.
+# With --apis it also makes api-ca, and api-1 ... for `pillarbox api`; with --mx, mx-ca and mx-1 ... for `pillarbox mx`;
+# with --relays, relay-ca and relay-1 ... for `pillarbox relay`.
 set -eu
 
 usage() {
-    echo "usage: make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N]" >&2
+    echo "usage: make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N] [--mx N] [--relays N]" >&2
     exit 2
 }
 
@@ -31,6 +32,8 @@ nodes=3
 frontends=1
 operators=1
 apis=0
+mx=0
+relays=0
 while [ $# -gt 0 ]; do
     [ $# -ge 2 ] || usage
     case $1 in
@@ -38,6 +41,8 @@ while [ $# -gt 0 ]; do
     --frontends) frontends=$(number "$2") ;;
     --operators) operators=$(number "$2") ;;
     --apis) apis=$(number "$2") ;;
+    --mx) mx=$(number "$2") ;;
+    --relays) relays=$(number "$2") ;;
     *) usage ;;
     esac
     shift 2
@@ -115,3 +120,7 @@ leaves frontend "$frontends"
 leaves operator "$operators"
 [ "$apis" -eq 0 ] || ca api-ca API
 leaves api "$apis"
+[ "$mx" -eq 0 ] || ca mx-ca MX
+leaves mx "$mx"
+[ "$relays" -eq 0 ] || ca relay-ca relay
+leaves relay "$relays"

@@ -4,6 +4,7 @@ All runs in a network namespace that has only loopback, under strace, which note
 # Covers: deploy deploy/scripts
 
 import contextlib
+import imaplib
 import json
 import os
 import re
@@ -166,6 +167,35 @@ class Console(Case):
             ctl = re.search(r"Operate it: (.*) help", text)[1]
             self.assertIn("bob@example.test", self.paste(f"{ctl} user remove bob@example.test >/dev/null && {ctl} user removed"))
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", 3088))
+
+
+class Restricted(Case):
+    def test_only_a_new_folder_is_confined(self):
+        self.strace = []
+        data = os.path.join(self.folder, "my mail")
+        for value in ("true", "false"):
+            with self.quickstart(), open(data + "/running.yaml") as f:
+                self.assertEqual("confine.enabled: true" in f.read(), value == "true")
+            self.paste(f"rm -f '{data}/quickstart-confined'")  # as an earlier version left it
+
+    def deliver(self):
+        with smtplib.SMTP("127.0.0.1", 2525, local_hostname="client.test") as c:
+            c.sendmail(FRIEND, ["u0001@example.test"], f"From: {FRIEND}\r\n\r\nhello\r\n")
+
+    def test_the_cluster_to_try_moves_smtp_to_an_mx_frontend(self):
+        self.addCleanup(self.dev, DEV_CLUSTER, "stop")
+        self.dev(DEV_CLUSTER, "start", *SMALL_CLUSTER)
+        self.deliver()
+        self.assertRegex(self.dev(DEV_CLUSTER, "start", "--mx"), rb"mx 1 .* up, SMTP on 2525")
+        self.deliver()
+        self.assertIn(b"MX 10 mail.example.test.", self.dev(DEV_CLUSTER, "ctl", "domain", "dns", "example.test"))
+        self.dev(DEV_CLUSTER, "kill-mx", "1")
+        self.assertRaises(OSError, self.deliver)
+        with imaplib.IMAP4("127.0.0.1", 2143) as c:
+            c.login("u0001@example.test", "pw")
+            self.assertEqual(c.select()[1], [b"2"])
+        self.dev(DEV_CLUSTER, "start")
+        self.assertEqual([mx["alive"] for mx in json.loads(self.dev(DEV_CLUSTER, "status", "--json"))["mx"]], [True])
 
 
 class NothingLeaves(Case):
