@@ -19,6 +19,7 @@ import ports
 from service_e2e import TIMEOUT_S, ServiceCase, run
 
 HOST = "mail.example.test"
+os.environ.pop("PILLARBOX_CONFINE_ENABLED", None)  # setup sets the key
 
 
 class Setup(ServiceCase):
@@ -76,7 +77,8 @@ class Setup(ServiceCase):
         key = f"{self.etc}/self-signed-{HOST}.key"
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         self.assertEqual(self.text(), self.original.replace("key:   #", f'key: "{key}"   #')
-                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\n')
+                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\nconfine.enabled: "true"\n')
+        self.assertIn("confine.enabled: true", self.text(os.path.join(self.server.data, "running.yaml")))
         self.process.systemd.forget()
         self.assertNotIn("STOPPING=1", self.process.systemd.heard)
 
@@ -133,11 +135,21 @@ class Setup(ServiceCase):
         self.assertRegex(self.text(), '(?s)self-signed.*acme.directory: "https://127.0.0.1.*acme.contact: "me@example.test"')
         self.server.stop()
 
+    def test_only_a_first_run_confines_and_not_against_the_file(self):
+        choice = "confine.enabled: false\n"
+        self.put(self.file, self.original + choice)
+        self.setup()
+        self.put(self.file, self.text().replace(choice, ""))
+        self.setup()
+        self.assertNotIn("confine", self.text())
+        self.server.stop()
+
     def test_mistakes_change_nothing(self):
         other_key = self.server.authority.issue("other")[1]
         for options, said in ((["--hostname", "mail"], "not a full host name"), (["--user", "a@other.test"], "cannot be a user"),
                               (["--user", "a", "--user", "b", "--passwords", self.put("one", "x\n")], "line 2"),
                               (["--certificate", self.server.certificate, "--key", other_key], "other"),
+                              (["--mx", "mx"], "not a full host name"), (["--mx", "mx.example.test"], "runs as pillarbox.service"),
                               (["--smarthost", "a b:c"], "smarthost"), (["--smarthost", "a.test", "--smarthost-user", "u"], "needs")):
             self.assertIn(said, self.setup(*options, status=1))
         self.assertIn("not a full domain", self.setup(domain="*.example.test", status=1))

@@ -113,6 +113,7 @@ class Container:
         with open(os.path.join(self.folder, "console"), "a") as console:
             self.nspawn = subprocess.Popen(["systemd-nspawn", "--boot", "--directory", self.root, "--machine", "mail", "--private-network",
                                             "--register=no", "--keep-unit", "--link-journal=no", "--resolv-conf=off", "--timezone=off",
+                                            "--system-call-filter=landlock_create_ruleset landlock_add_rule landlock_restrict_self",  # as on a real machine
                                             "--console=read-only", *limits, "systemd.mask=timers.target"],  # apt's timer takes its lock
                                            stdin=subprocess.DEVNULL, stdout=console, stderr=console)
         self.init = wait_for("systemd starts", self.find_init)

@@ -52,6 +52,9 @@ class Install(Case):
         disk = text(self.folder + "/usr/local/lib/systemd/system/pillarbox-disk@.service")
         self.assertIn('ExecStart="/usr/local/bin/pillarbox" storage --config "/etc/pillarbox/disk-%i.yaml"', disk)
         self.assertIn("StateDirectory=pillarbox-%i\n", disk)
+        self.assertIn("User=pillarbox\n", disk)
+        for role in ("mx", "relay"):
+            self.assertRegex(text(f"{self.folder}/usr/local/lib/systemd/system/pillarbox-{role}.service"), f'(?s)" {role} --config.*User=pillarbox-{role}\n')
         self.assertIn("CPUWeight=", text(self.folder + "/usr/local/lib/systemd/system/pillarbox@api.service.d/weight.conf"))
         with open(config, "a") as f:
             f.write("hostname: mine.example\n")

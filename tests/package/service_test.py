@@ -48,8 +48,8 @@ class Case(unittest.TestCase):
     def install(self):
         return self.sh("apt-get install ./build/package/*.deb")
 
-    def set_up(self):
-        self.sh("pillarbox setup example.org --user alice --passwords -", input=PASSWORD + "\n")
+    def set_up(self, options=""):
+        self.sh(f"pillarbox setup example.org {options} --user alice --passwords -", input=PASSWORD + "\n")
 
     def unit(self, key, name="pillarbox"):
         return self.sh(f"systemctl show --value --property {key} {name}").strip()
@@ -181,6 +181,72 @@ class Service(Case):
         self.assertEqual(self.subjects(), ["kept", "two processes"])
         self.sh("apt-get purge pillarbox")
         self.assertEqual(self.sh("ss -Hltn; find /etc/systemd -name 'pillarbox*'"), "")
+
+
+class Separate(Case):
+    UNITS = ("pillarbox", "pillarbox-mx", "pillarbox-relay")
+    SWITCH = block(INSTALL, "example.org --mx")
+
+    def setUp(self):
+        super().setUp()
+        self.install()
+
+    def owner(self, port):
+        pid = re.search(r"pid=(\d+)", self.sh(f"ss -Hltnp sport = :{port}"))[1]
+        return self.sh(f"id -nu $(awk '/^Uid/ {{print $2}}' /proc/{pid}/status)").strip()
+
+    def serving(self):
+        wait_for("all three serve", lambda: {self.unit("ActiveState", name) for name in self.UNITS} == {"active"})
+        return {self.unit("MainPID", name) for name in self.UNITS}
+
+    def test_each_user_reads_only_its_own_secrets(self):
+        self.set_up("--mx mx.example.org")
+        self.sh("pillarbox setup example.org --smarthost 127.0.0.1:9 --smarthost-user us --smarthost-password -", input="secret\n")
+        self.assertEqual([self.owner(port) for port in (993, 25, 2083)], list(self.UNITS))
+        readers = {"/var/lib/pillarbox/volume.mdb": ["pillarbox"], CERTIFICATE[:-3] + "key": ["pillarbox"], "/etc/pillarbox/mx.key": ["pillarbox-mx"],
+                   "/etc/pillarbox/smarthost.password": ["pillarbox", "pillarbox-relay"],
+                   "/run/pillarbox-mx/rpc": ["pillarbox", "pillarbox-mx"], "/run/pillarbox-relay/rpc": ["pillarbox", "pillarbox-relay"]}
+        for path, users in readers.items():
+            self.assertEqual(self.sh(f"for u in {' '.join(self.UNITS)}; do sudo -u $u test ! -r {path} || echo $u; done").split(), users, path)
+        self.assertEqual(self.sh("ss -Hltn sport = :2424; systemd-analyze verify " + " ".join(name + ".service" for name in self.UNITS)), "")
+        for name in self.UNITS:
+            self.assertIn("confine.ready", self.sh("journalctl --sync; journalctl --unit " + name))
+        self.deliver("25", "curl -sS --ssl-reqd --cacert /etc/pillarbox/mx.pem --resolve mx.example.org:25:127.0.0.1", "smtp://mx.example.org:25")
+        self.assertEqual(self.subjects(), ["25"])
+        self.assertIn("MX 10 mx.example.org.", self.sh("pillarbox ctl domain dns example.org"))
+        self.sh(f"{CURL} smtps://{HOST} --mail-from {ALICE} --mail-rcpt bob@elsewhere.example --crlf -T -", input=f"From: {ALICE}\n\nText.\n")
+        wait_for("the relay tries the smarthost", lambda: "bob@elsewhere.example" in self.sh("journalctl --sync; journalctl --unit pillarbox-relay"))
+        self.sh("pillarbox setup example.org --acme me@example.org --acme-directory https://127.0.0.1:9/directory")
+        self.assertIn('acme.hosts: "mx.example.org"', self.sh("cat " + CONFIG))
+        self.assertEqual((self.owner(80), self.owner(25)), ("pillarbox", "pillarbox-mx"))
+        self.assertNotIn("confine.refused", self.events("err"))
+
+    def test_a_server_is_switched_upgraded_rebooted_and_switched_back(self):
+        self.set_up()
+        self.deliver("one")
+        self.assertIn("MX 10 mx.example.org.", self.sh(self.SWITCH))
+        before = self.serving()
+        self.sh("systemctl reload pillarbox; dpkg --install build/package/*.deb")
+        self.assertFalse(self.serving() & before)
+        self.box.reboot()
+        self.serving()
+        self.deliver("three")
+        self.sh(block(INSTALL, "separate.conf"))
+        self.deliver("one again")
+        self.assertEqual((self.owner(25), self.subjects()), ("pillarbox", ["one", "three", "one again"]))
+        self.sh(self.SWITCH + "apt-get purge pillarbox")
+        self.assertEqual(self.sh("ss -Hltn; find /etc/systemd -name 'pillarbox*'"), "")
+
+    def test_a_switch_that_cannot_work_leaves_the_server_as_it_was(self):
+        self.set_up()
+        self.sh(f"pillarbox setup example.org --certificate {CERTIFICATE} --key {CERTIFICATE[:-3]}key")
+        before = self.sh("cat " + CONFIG)
+        for line, words in (("storage.listen: tcp://127.0.0.1:2100", "protects nothing"), ("relay.enabled: false", "starts a relay"), ("", "needs a certificate")):
+            self.assertIn(words, self.sh(f"echo '{line}' >>{CONFIG}; ! {self.SWITCH} sed -i '$d' {CONFIG}"))
+        self.assertIn("does not start", self.sh("echo broken | tee /etc/pillarbox/mx.{pem,key}; ! " + self.SWITCH))
+        self.assertEqual((self.sh("cat " + CONFIG), self.owner(25)), (before, "pillarbox"))
+        self.assertIn(f"MX 10 {HOST}.", self.sh("pillarbox ctl domain dns example.org"))
+        self.deliver("still")
 
 
 class Backup(Case):

@@ -76,6 +76,20 @@ static void certificate_advise(const struct setup *s)
     }
 }
 
+static void mx_advise(const struct setup *s)
+{
+    if (s->answers.mx == NULL) {
+        return;
+    }
+    printf("\nOther servers deliver to %s, so publish this machine's address for that name too.\n", s->answers.mx);
+    if (s->config.acme_directory[0] == '\0') {
+        puts("They get the certificate " SETUP_MX_FILES ".pem, which is self-signed unless you have put one there.");
+    }
+    if (s->config.lmtp_listen[0] != '\0') {
+        puts("Empty lmtp.listen unless you use it: an intruder on port 25 could reach it.");
+    }
+}
+
 /* A balancer is taken to offer the standard ports. */
 static void clients_advise(const struct setup *s)
 {
@@ -125,6 +139,7 @@ static void first_mail_advise(const struct setup *s)
 void advice_print(struct setup *s)
 {
     dns_advise(s);
+    mx_advise(s);
     certificate_advise(s);
     clients_advise(s);
     console_advise(s);

@@ -37,6 +37,7 @@ bool answers_parse(struct setup *s, int argc, char **argv)
         s->file = installed_path();
     }
     a->hostname = ctl_option(&argc, argv, "--hostname");
+    a->mx = ctl_option(&argc, argv, "--mx");
     while (a->n_users < SETUP_USERS_MAX && (user = ctl_option(&argc, argv, "--user")) != NULL) {
         a->users[a->n_users++].address = user;
     }
@@ -179,6 +180,9 @@ enum err answers_complete(struct setup *s)
         hostname = a->hostname;
     }
     TRY(dns_name_take(s, "host name, such as mail.example.org", hostname, &a->hostname));
+    if (a->mx != NULL) {
+        TRY(dns_name_take(s, "host name, such as mx.example.org", a->mx, &a->mx));
+    }
     for (size_t i = 0; i < a->n_users; i++) {
         TRY(user_complete(s, domain, &a->users[i]));
     }

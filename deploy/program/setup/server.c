@@ -10,7 +10,6 @@
 #include "deploy/program/setup/steps.h"
 #include "proto/base/scope.h"
 
-#define UNIT "pillarbox.service"
 #define RESTART_POLL_MS 50
 #define RESTART_S_MAX 600
 
@@ -28,15 +27,15 @@ bool setup_server_is_installed(const struct setup *s)
 
 static enum err unit_start(struct setup *s)
 {
-    puts("starting " UNIT);
-    if (child_run((const char *[]){"systemctl", "start", UNIT, NULL}, "", NULL) != OK) {
-        (void)!child_run(
-            (const char *[]){"journalctl", "-q", "-u", UNIT, "-p", "err", "-n", "3", "-o", "cat", "--no-pager", NULL},
-            "", NULL);
-        return EXPLAIN(&s->why, ERR_UNAVAILABLE, UNIT " does not start; mend that, and run setup again");
+    puts("starting " SETUP_UNIT);
+    if (child_run((const char *[]){"systemctl", "start", SETUP_UNIT, NULL}, "", NULL) != OK) {
+        (void)!child_run((const char *[]){"journalctl", "-q", "-u", SETUP_UNIT, "-p", "err", "-n", "3", "-o", "cat",
+                                          "--no-pager", NULL},
+                         "", NULL);
+        return EXPLAIN(&s->why, ERR_UNAVAILABLE, SETUP_UNIT " does not start; mend that, and run setup again");
     }
-    if (child_run((const char *[]){"systemctl", "--quiet", "is-enabled", UNIT, NULL}, "", NULL) != OK) {
-        puts("It will not start at boot until you run: systemctl enable " UNIT);
+    if (child_run((const char *[]){"systemctl", "--quiet", "is-enabled", SETUP_UNIT, NULL}, "", NULL) != OK) {
+        puts("It will not start at boot until you run: systemctl enable " SETUP_UNIT);
     }
     return OK;
 }

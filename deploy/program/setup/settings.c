@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -15,6 +16,7 @@
 #include "deploy/program/setup/steps.h"
 #include "proto/base/assert.h"
 #include "proto/base/file.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/tls/self_signed.h"
 
@@ -111,6 +113,18 @@ static enum err file_remember(struct setup *s, const char *path)
     return OK;
 }
 
+static enum err file_set(struct setup *s, const char *path, struct slice content, const struct stat *like)
+{
+    struct stat now;
+    if (file_has(path, content) && stat(path, &now) == 0 && now.st_uid == like->st_uid) {
+        return OK;
+    }
+    TRY(file_remember(s, path));
+    TRY(file_replace(path, content, like, &s->why));
+    printf("wrote %s\n", path);
+    return OK;
+}
+
 bool settings_undo(struct setup *s)
 {
     for (const struct setup_replaced *r = s->replaced; r < s->replaced + s->n_replaced; r++) {
@@ -123,12 +137,9 @@ bool settings_undo(struct setup *s)
 
 /* --- keys --- */
 
-static enum err key_set(struct edit *e, const char *key, const char *value)
+static enum err key_write(struct edit *e, const char *key, const char *value)
 {
     struct setup *s = e->setup;
-    if (strcmp(config_text(&s->config, config_key_find(key)), value) == 0) {
-        return OK;
-    }
     enum err edited = config_edit(e->text, key, value);
     if (edited != OK) {
         return EXPLAIN(&s->why, edited,
@@ -136,6 +147,15 @@ static enum err key_set(struct edit *e, const char *key, const char *value)
                        value);
     }
     return OK;
+}
+
+/* For keys whose values are texts. */
+static enum err key_set(struct edit *e, const char *key, const char *value)
+{
+    if (strcmp(config_text(&e->setup->config, config_key_find(key)), value) == 0) {
+        return OK;
+    }
+    return key_write(e, key, value);
 }
 
 /* NULL: there is no memory. */
@@ -147,18 +167,11 @@ static const char *path_beside(struct edit *e, const char *name, const char *end
 /* Writes a file that belongs to the server, and makes the key name it. */
 static enum err key_file_set(struct edit *e, const char *key, const char *path, struct slice content, mode_t mode)
 {
-    struct stat now;
     struct stat like = e->server;
     like.st_mode = mode;
     TRY_ALLOC(path);
     TRY(key_set(e, key, path));
-    if (file_has(path, content) && stat(path, &now) == 0 && now.st_uid == like.st_uid) {
-        return OK;
-    }
-    TRY(file_remember(e->setup, path));
-    TRY(file_replace(path, content, &like, &e->setup->why));
-    printf("wrote %s\n", path);
-    return OK;
+    return file_set(e->setup, path, content, &like);
 }
 
 /* --- certificates --- */
@@ -192,9 +205,9 @@ static enum err own_check(struct setup *s)
 }
 
 /* The one that was made for this host before is kept, since mail programs may trust it by now. */
-static enum err self_signed_get(struct edit *e, const char *name, struct buf *out_certificate, struct buf *out_key)
+static enum err self_signed_get(struct edit *e, const char *name, const char *host, struct buf *out_certificate,
+                                struct buf *out_key)
 {
-    const struct setup_answers *a = &e->setup->answers;
     const char *certificate_file = path_beside(e, name, ".pem");
     const char *key_file = path_beside(e, name, ".key");
     if (certificate_file == NULL || key_file == NULL) {
@@ -203,7 +216,7 @@ static enum err self_signed_get(struct edit *e, const char *name, struct buf *ou
     if (access(certificate_file, F_OK) == 0) {
         return pair_read(e->setup, certificate_file, key_file, out_certificate, out_key);
     }
-    return self_signed_make(a->hostname, out_certificate, out_key);
+    return self_signed_make(host, out_certificate, out_key);
 }
 
 static enum err certificate_set(struct edit *e)
@@ -223,7 +236,7 @@ static enum err certificate_set(struct edit *e)
         return OK;
     }
     snprintf(name, sizeof(name), SELF_SIGNED "%s", a->hostname);
-    TRY(self_signed_get(e, name, &certificate, &key));
+    TRY(self_signed_get(e, name, a->hostname, &certificate, &key));
     return pair_set(e, name, &certificate, &key);
 }
 
@@ -254,6 +267,94 @@ static enum err console_set(struct edit *e)
         return OK;
     }
     return key_set(e, "api.listen", SETUP_API_LISTEN);
+}
+
+/* Only a first run sets it, and only if the operator's file does not speak of it. */
+static enum err confine_set(struct edit *e)
+{
+    const struct slice before = buf_slice(&e->setup->before);
+    if (settings_have_tls(e->setup) ||
+        (before.n > 0 && memmem(before.p, before.n, "confine", strlen("confine")) != NULL)) {
+        return OK;
+    }
+    return key_write(e, "confine.enabled", "true");
+}
+
+/* --- the MX frontend --- */
+
+/* A certificate that is there stays, and goes to the MX frontend's user. */
+static enum err mx_certificate_set(struct edit *e)
+{
+    struct setup *s = e->setup;
+    SCOPED_BUF(certificate, SETUP_FILE_BYTES_MAX);
+    SCOPED(buf_wipe) struct buf key = {.limit_bytes = SETUP_FILE_BYTES_MAX};
+    const struct passwd *user = getpwnam(SETUP_MX_USER);
+    if (user == NULL) {
+        return EXPLAIN(&s->why, ERR_NOTFOUND, "there is no user " SETUP_MX_USER "; run systemd-sysusers");
+    }
+    struct stat like = {.st_uid = user->pw_uid, .st_gid = user->pw_gid, .st_mode = SECRET_MODE};
+    TRY(self_signed_get(e, "mx", s->answers.mx, &certificate, &key));
+    TRY(file_set(s, SETUP_MX_FILES ".key", buf_slice(&key), &like));
+    like.st_mode = PUBLIC_MODE;
+    return file_set(s, SETUP_MX_FILES ".pem", buf_slice(&certificate), &like);
+}
+
+/* An operator's own list of MX hosts stays. */
+static enum err mx_name_set(struct edit *e)
+{
+    struct setup *s = e->setup;
+    const char *name = s->answers.mx;
+    const char *text =
+        arena_printf(&s->arena, "# `pillarbox setup --mx` replaces this file.\nPILLARBOX_HOSTNAME=%s\n", name);
+    TRY_ALLOC(text);
+    TRY(file_set(s, SETUP_MX_FILES ".env", slice_str(text), &(struct stat){.st_mode = PUBLIC_MODE}));
+    if (s->config.public_mx[0] == '\0' || strcmp(s->config.public_mx, s->config.cluster_mx_hosts) == 0) {
+        TRY(key_set(e, "public.mx", name));
+    }
+    return key_set(e, "cluster.mx_hosts", name);
+}
+
+/* By LMTP, the MX frontend's user would reach the server's own parser. A new server has no LMTP clients yet. */
+static enum err mx_set(struct edit *e)
+{
+    if (e->setup->answers.mx == NULL) {
+        return OK;
+    }
+    if (!settings_have_tls(e->setup)) {
+        TRY(key_set(e, "lmtp.listen", ""));
+    }
+    TRY(mx_certificate_set(e));
+    return mx_name_set(e);
+}
+
+static enum err acme_host_add(struct edit *e, const char *name)
+{
+    const char *hosts = e->setup->config.acme_hosts;
+    if (hosts[0] == '\0') {
+        return key_set(e, "acme.hosts", name);
+    }
+    for (struct slice rest = slice_str(hosts); rest.n > 0;) {
+        if (slice_ieq_str(piece_take(&rest, ','), name)) {
+            return OK;
+        }
+    }
+    hosts = arena_printf(&e->setup->arena, "%s, %s", hosts, name);
+    TRY_ALLOC(hosts);
+    return key_set(e, "acme.hosts", hosts);
+}
+
+/* The server orders the MX frontend's certificate, whichever of --mx and --acme came first. */
+static enum err mx_acme_set(struct edit *e)
+{
+    const struct setup_answers *a = &e->setup->answers;
+    const struct config *c = &e->setup->config;
+    if (a->mx != NULL && (a->acme_contact != NULL || c->acme_directory[0] != '\0')) {
+        return acme_host_add(e, a->mx);
+    }
+    if (a->acme_contact != NULL && c->acme_directory[0] == '\0' && c->cluster_mx_hosts[0] != '\0') {
+        return acme_host_add(e, c->cluster_mx_hosts);
+    }
+    return OK;
 }
 
 /* --- the smarthost --- */
@@ -317,6 +418,9 @@ enum err settings_write(struct setup *s)
     TRY(certificate_set(&e));
     TRY(acme_set(&e));
     TRY(console_set(&e));
+    TRY(confine_set(&e));
+    TRY(mx_set(&e));
+    TRY(mx_acme_set(&e));
     if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {
         return OK;
     }

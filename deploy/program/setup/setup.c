@@ -19,9 +19,12 @@ const char setup_more[] =
     "leave open; otherwise it takes the defaults. Another run adds what is missing, and changes no password.\n"
     "`--config` FILE: the configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
     ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.*, relay.* and, at the "
-    "first run, api.listen are changed there. The server restarts if they need that.\n"
+    "first run, api.listen and confine.enabled are changed there. The server restarts if they need that.\n"
     "`--hostname` NAME: this server's name in DNS. The default is the configured one, else the machine's if it lies in "
     "the domain, else mail.DOMAIN.\n"
+    "`--mx` NAME: port 25 and the relay run as users of their own, which cannot read stored mail. NAME is this "
+    "machine's name in MX records, and becomes public.mx and cluster.mx_hosts. A first run also empties lmtp.listen. "
+    "The installed service restarts.\n"
     "`--user` NAME: an account, NAME@DOMAIN. `--passwords` FILE has a line for each of them; - is standard input. "
     "Without "
     "that file and without a terminal, passwords are made up and printed.\n"
@@ -48,7 +51,19 @@ static enum err setup_load(struct setup *s)
 static enum err setup_configure(struct setup *s)
 {
     TRY(settings_write(s));
-    return setup_server_update(s);
+    TRY(separate_share_password(s));
+    TRY(setup_server_update(s));
+    return separate_start(s);
+}
+
+static enum err setup_undo(struct setup *s, enum err cause)
+{
+    bool restored = settings_undo(s);
+    separate_undo(s);
+    if (restored) {
+        return EXPLAIN(&s->why, cause, "\n%s is as it was before", s->file);
+    }
+    return cause;
 }
 
 static enum err setup_steps(struct setup *s)
@@ -57,12 +72,12 @@ static enum err setup_steps(struct setup *s)
     s->renews = !s->terminal && s->answers.certificate_file != NULL && settings_have_tls(s);
     TRY(setup_server_find(s));
     TRY(answers_complete(s));
+    TRY(separate_check(s));
     TRY(settings_check_unedited(s));
     enum err e = setup_configure(s);
-    if (e != OK && settings_undo(s)) {
-        return EXPLAIN(&s->why, e, "\n%s is as it was before", s->file);
+    if (e != OK) {
+        return setup_undo(s, e);
     }
-    TRY(e);
     return accounts_add(s);
 }
 

@@ -4,11 +4,16 @@
 #include <sys/stat.h>
 
 #include "deploy/config/config.h"
+#include "deploy/config/installed.h"
 #include "proto/base/explain.h"
 
 #define SETUP_USERS_MAX 100
-#define SETUP_REPLACED_MAX 3 /* key, certificate and the smarthost's password */
+#define SETUP_REPLACED_MAX 6 /* two keys, their certificates, mx.env and the smarthost's password */
 #define SETUP_FILE_BYTES_MAX (1024 * 1024)
+#define SETUP_UNIT "pillarbox.service"
+#define SETUP_MX_USER "pillarbox-mx"
+#define SETUP_RELAY_USER "pillarbox-relay"
+#define SETUP_MX_FILES INSTALLED_FOLDER "/mx" /* .pem, .key and .env, as its unit names them */
 #define SETUP_API_LISTEN "*:8443"
 #define SETUP_ACME_DIRECTORY "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -22,6 +27,7 @@ struct setup_user {
 struct setup_answers {
     const char *domain;
     const char *hostname;
+    const char *mx;
     struct setup_user users[SETUP_USERS_MAX];
     size_t n_users;
     const char *passwords_file;
@@ -52,6 +58,7 @@ struct setup {
     bool password_changed; /* the smarthost's, which the server reads only at its start */
     bool renews;           /* a script gives a new certificate to a server that has one */
     bool console_started;  /* systemd runs the API */
+    bool separated;        /* this run has linked the drop-in for the MX frontend and the relay */
     struct config config;  /* what the file says now */
     struct buf before;     /* the file's text at the start */
     struct setup_replaced replaced[SETUP_REPLACED_MAX];
@@ -88,6 +95,16 @@ bool setup_server_is_installed(const struct setup *s);
 MUST_CHECK enum err setup_server_find(struct setup *s);
 /* Reloads each process, and restarts it where setup's keys need that. */
 MUST_CHECK enum err setup_server_update(struct setup *s);
+
+/* separate.c */
+/* Refuses --mx where it would not work, or would protect nothing. */
+MUST_CHECK enum err separate_check(struct setup *s);
+/* Lets a relay with a user of its own read the smarthost's password. */
+MUST_CHECK enum err separate_share_password(struct setup *s);
+/* With --mx: restarts the server with the MX frontend and the relay beside it. */
+MUST_CHECK enum err separate_start(struct setup *s);
+/* After settings_undo: makes it one process again, if it was before this run. */
+void separate_undo(struct setup *s);
 
 /* accounts.c */
 MUST_CHECK enum err accounts_add(struct setup *s);
