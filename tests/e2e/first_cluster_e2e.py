@@ -1,4 +1,4 @@
-"""deploy/docs/operating/first-cluster.md, followed as it stands. Its four machines share a loopback, with a DNS and an ACME authority."""
+"""deploy/docs/operating/first-cluster.md, followed as it stands. Its five machines share a loopback, with a DNS and an ACME authority."""
 # Covers: deploy/scripts
 
 import glob
@@ -14,7 +14,7 @@ from dns_lab import DnsLab
 from machine import CONFIG, eventually, sh
 
 NODES = ("node-1", "node-2", "node-3")
-FRONTEND = "frontend-1"
+FRONTEND, MX = "frontend-1", "mx-1"
 # apt-get lays out what the package has. A unit runs as the package's user, and keeps the name and the folders of its machine.
 STAND_INS = f"""
 cd /run/home
@@ -27,8 +27,8 @@ apt-get() {{
 systemctl() {{
     [ "$1" = enable ] || return 0
     local unit=${{@: -1}}
-    unshare --mount --uts setpriv --reuid pillarbox --regid pillarbox --init-groups --inh-caps +net_bind_service --ambient-caps +net_bind_service \\
-        pillarbox "${{unit#*@}}" --config {CONFIG} </dev/null &>>"/run/$(hostname).log" &
+    unshare --mount --uts setsid --fork setpriv --reuid pillarbox --regid pillarbox --init-groups --inh-caps +net_bind_service --ambient-caps +net_bind_service \\
+        pillarbox "${{unit#*@}}" --config {CONFIG} </dev/null &>>"/run/$(hostname).log"
 }}
 """
 
@@ -45,9 +45,9 @@ class FirstCluster(machine.PageCase):
     def setUpClass(cls):
         machine.boot()
         shutil.copy(pillarbox.binary(), "/run/stand-ins/pillarbox")
-        cls.add_addresses("10.0.0.1", "10.0.0.2", "10.0.0.3", "192.0.2.25")
-        machine.add_lines("/etc/hosts", "192.0.2.25 mail.example.org\n")
-        cls.dns = DnsLab("mail.example.org A 192.0.2.25")
+        cls.add_addresses("10.0.0.1", "10.0.0.2", "10.0.0.3", "192.0.2.25", "192.0.2.26")
+        machine.add_lines("/etc/hosts", "192.0.2.25 mail.example.org\n192.0.2.26 mx.example.org\n")
+        cls.dns = DnsLab("mail.example.org A 192.0.2.25\nmx.example.org A 192.0.2.26")
         cls.pebble = Pebble(cls.dns.settings()["dns.servers"], 80)
         cls.addClassCleanup(cls.dns.close)
         cls.addClassCleanup(cls.pebble.close)
@@ -57,7 +57,7 @@ class FirstCluster(machine.PageCase):
 
     def tearDown(self):
         logs = sh("cat /dev/null " + " ".join(glob.glob("/run/*.log")))
-        print(logs[-20000:])
+        print(logs[-20000:], sh("pillarbox ctl health", check=False))
         self.assertNotRegex(logs, pillarbox.DEFECT)
 
     def log_in(self, name):
@@ -80,25 +80,38 @@ class FirstCluster(machine.PageCase):
             machine.add_lines(CONFIG, f"acme.directory: {settings['acme.directory']}\nacme.ca_file: {ca}\nacme.private_addresses: true\n")
         return block
 
-    def test_four_empty_machines_become_a_healthy_cluster_with_a_customer(self):
-        for name in (*NODES, FRONTEND):
+    def as_frontend(self, block):
+        machine.add_lines(CONFIG, 'smtp.listen: ""\nacme.listen: 192.0.2.25:80\n')
+        return self.with_pebble(block)
+
+    def as_mx(self, block):
+        sh(f"sed -i 's/frontend-1/mx-1/; s/mail.example.org/mx.example.org/' {CONFIG}")
+        machine.add_lines(CONFIG, "acme.listen: 192.0.2.26:80\nadmin.listen: 127.0.0.1:2082\n")  # the machines share their ports
+        return self.with_pebble(block).replace("frontend", "mx")
+
+    def test_five_empty_machines_become_a_healthy_cluster_with_a_customer(self):
+        for name in (*NODES, FRONTEND, MX):
             self.log_in(name)
             self.follow("1. Install")
         for number, name in enumerate(NODES, 1):
             self.log_in(name)
             self.follow("2. Start the storage nodes", edit=lambda block: self.as_node(number, block))
+        self.log_in(MX)
+        self.follow("3. Start the frontends", edit=self.as_mx)
+        eventually(lambda: sh("curl -fs 127.0.0.1:2082/readyz", check=False), "the MX frontend")
         self.log_in(FRONTEND)
-        self.follow("3. Start the frontend", edit=self.with_pebble)
+        self.follow("3. Start the frontends", edit=self.as_frontend)
         self.log_in(NODES[1])
 
         def ready():
             said = self.follow("4. Look at the cluster", check=False)
-            return said.count("member") == 3 and re.search(r"mail.example.org\s+valid", said) and said
-        print(eventually(ready, "three members and a certificate"))
+            return said.count("member") == 3 and len(re.findall(r"example.org\s+valid", said)) == 2 and said
+        print(eventually(ready, "three members and two certificates"))
         eventually(lambda: "handshake" not in sh("curl -sS imaps://mail.example.org", check=False), "the frontend to load it")
+        eventually(lambda: "250 " in sh("curl -sS --ssl-reqd -X NOOP smtp://mx.example.org", check=False), "the MX frontend to load its own")
         records = self.follow("5. Add a customer")
         self.assertRegex(records, r"(?s)v=DMARC1.*rua=mailto:postmaster@acme.example.*v=TLSRPTv1")
-        sh(r"printf 'Subject: Hello\r\n\r\n' | curl -sS -T - smtp://mail.example.org/localhost --mail-rcpt postmaster")
+        sh(r"printf 'Subject: Hello\r\n\r\n' | curl -sS -T - smtp://mx.example.org/localhost --mail-rcpt postmaster")
         self.dns.publish("\n".join(line for line in records.splitlines() if " IN " in line))
         self.assertIn("It works.", self.follow("6. Receive the first mail"))
         os.mkdir("/run/backup")
