@@ -61,6 +61,11 @@ static enum err describe_mail(struct search *s)
     return ascii_domain(s->query->domain, s->arena, &s->mail.to_domain);
 }
 
+bool router_has_mx_host(const struct router *r, struct slice name)
+{
+    return route_mx_is_among(name, r->cfg.mx_hosts);
+}
+
 enum err router_domain_ends_here(struct router *r, const char *domain, bool *out)
 {
     const Pb__ReadResolveResult *found;

@@ -78,6 +78,8 @@ struct route {
 /* Blocks the fiber for DNS, policies and the directory, unless all is in the caches. The route lies in the arena. A
  * domain that cannot be reached is OK without hops. ERR_NOMEM, ERR_SHUTDOWN. */
 MUST_CHECK enum err router_find(struct router *r, const struct route_query *q, struct arena *arena, struct route *out);
+/* Whether the name is that of one of our MX frontends. */
+bool router_has_mx_host(const struct router *r, struct slice name);
 /* For mail whose MX records lead to this server: whether our own port 25 takes it and keeps it, so that it is no loop.
  * Such mail is another customer's for a pending domain, or was queued before its domain was ours. Blocks the fiber, and
  * fails as backend_call does. */

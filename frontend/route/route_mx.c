@@ -5,6 +5,7 @@
 #include "frontend/dns/dns_packet.h"
 #include "frontend/dns/endpoint.h"
 #include "proto/base/buf.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/domain_name.h"
 
@@ -98,20 +99,20 @@ static enum err no_hosts(struct route_mx *mx, const char *status, const char *te
 }
 
 /* Hosts that are no better than we are would pass the mail back to us. */
-static uint32_t own_preference(const struct dns_record *sorted, size_t n, const char *own_host)
+static uint32_t own_preference(const struct dns_record *sorted, size_t n, const char *own_hosts)
 {
     for (size_t i = 0; i < n; i++) {
-        if (slice_ieq_str(sorted[i].data, own_host)) {
+        if (route_mx_is_among(sorted[i].data, own_hosts)) {
             return sorted[i].preference;
         }
     }
     return UINT32_MAX;
 }
 
-static enum err add_hosts(struct route_mx *mx, const struct dns_record *sorted, size_t n, const char *own_host,
+static enum err add_hosts(struct route_mx *mx, const struct dns_record *sorted, size_t n, const char *own_hosts,
                           struct arena *arena)
 {
-    uint32_t own = own_preference(sorted, n, own_host);
+    uint32_t own = own_preference(sorted, n, own_hosts);
     for (size_t i = 0; i < n && sorted[i].preference < own && mx->n_hosts < ROUTE_MX_HOSTS_MAX; i++) {
         if (domain_name_valid(sorted[i].data, DOMAIN_DNS) || route_mx_is_address(sorted[i].data)) {
             TRY(add_host(mx, sorted[i].data, sorted[i].preference, arena));
@@ -139,7 +140,7 @@ static int by_preference(const void *left, const void *right)
     return slice_cmp(a->data, b->data);
 }
 
-enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, const char *own_host, struct arena *arena,
+enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, const char *own_hosts, struct arena *arena,
                               struct route_mx *out)
 {
     *out = (struct route_mx){.secure = answer->secure};
@@ -148,10 +149,10 @@ enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, con
     }
     if (answer->n_records == 0) {
         const struct dns_record itself = {.data = slice_str(domain)};
-        return add_hosts(out, &itself, 1, own_host, arena);
+        return add_hosts(out, &itself, 1, own_hosts, arena);
     }
     qsort(answer->records, answer->n_records, sizeof(*answer->records), by_preference);
-    return add_hosts(out, answer->records, answer->n_records, own_host, arena);
+    return add_hosts(out, answer->records, answer->n_records, own_hosts, arena);
 }
 
 enum err route_mx_from_literal(const char *literal, struct arena *arena, struct route_mx *out)
@@ -167,4 +168,14 @@ enum err route_mx_from_literal(const char *literal, struct arena *arena, struct 
     }
     TRY(add_host(out, address, 0, arena));
     return name_site(out, arena);
+}
+
+bool route_mx_is_among(struct slice host, const char *hosts)
+{
+    for (struct slice rest = slice_str(hosts); rest.n > 0 && host.n > 0;) {
+        if (slice_ieq(piece_take(&rest, ','), host)) {
+            return true;
+        }
+    }
+    return false;
 }

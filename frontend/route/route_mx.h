@@ -23,8 +23,10 @@ struct route_mx {
     } hosts[ROUTE_MX_HOSTS_MAX]; /* the best one first */
 };
 
+/* hosts: names with commas between them, as own_hosts below; may be NULL. */
+bool route_mx_is_among(struct slice host, const char *hosts);
 /* From the domain's MX records, which it sorts. The result lies in the arena. ERR_NOMEM. */
-MUST_CHECK enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, const char *own_host,
+MUST_CHECK enum err route_mx_from_answer(const char *domain, struct dns_answer *answer, const char *own_hosts,
                                          struct arena *arena, struct route_mx *out);
 /* From "[192.0.2.1]" or "[IPv6:2001:db8::1]". */
 MUST_CHECK enum err route_mx_from_literal(const char *literal, struct arena *arena, struct route_mx *out);

@@ -13,12 +13,25 @@ _Static_assert(SMARTHOSTS_MAX <= ROUTE_MX_HOSTS_MAX, "smarthosts are a struct ro
 struct resolution {
     struct router *router;
     const char *domain;
-    const char *own_host; /* which is left out of the MX hosts */
+    bool with_own; /* our own hosts are not left out of the MX hosts */
     const struct lookup_cache_item *mx;
     const Pb__Route *route;
 };
 
 /* --- MX records --- */
+
+/* NULL without memory. */
+static const char *own_hosts_of(const struct resolution *of, struct arena *arena)
+{
+    const struct router_config *cfg = &of->router->cfg;
+    if (of->with_own) {
+        return "";
+    }
+    if (slice_str(cfg->mx_hosts).n == 0) {
+        return cfg->hostname;
+    }
+    return arena_printf(arena, "%s,%s", cfg->hostname, cfg->mx_hosts);
+}
 
 static enum err mx_make(const void *arg, struct lookup_cache_item *item)
 {
@@ -31,7 +44,9 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
     } else {
         struct dns_answer answer;
         TRY(route_lookup_query(&l, "", of->domain, DNS_MX, &answer));
-        TRY(route_mx_from_answer(of->domain, &answer, of->own_host, &item->arena, mx));
+        const char *own = own_hosts_of(of, &item->arena);
+        TRY_ALLOC(own);
+        TRY(route_mx_from_answer(of->domain, &answer, own, &item->arena, mx));
     }
     item->value = mx;
     item->ttl_ms = l.ttl_ms;
@@ -40,14 +55,14 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
 
 enum err route_resolve_mx(struct router *r, const char *domain, struct lookup_cache_item **held)
 {
-    const struct resolution of = {.router = r, .domain = domain, .own_host = r->cfg.hostname};
+    const struct resolution of = {.router = r, .domain = domain};
     return lookup_cache_get(&r->mx_sets, slice_str(domain), mx_make, &of, held);
 }
 
-/* The key has the domain's NUL, and so is no domain's. No record names the host ".". */
+/* The key has the domain's NUL, and so is no domain's. */
 enum err route_resolve_mx_with_own(struct router *r, const char *domain, struct lookup_cache_item **held)
 {
-    const struct resolution of = {.router = r, .domain = domain, .own_host = "."};
+    const struct resolution of = {.router = r, .domain = domain, .with_own = true};
     return lookup_cache_get(&r->mx_sets, slice_make(domain, strlen(domain) + 1), mx_make, &of, held);
 }
 

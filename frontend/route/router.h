@@ -13,6 +13,7 @@ struct router_config {
     struct dns_config dns;
     bool smarthosts_by_system; /* their names are asked of the resolvers of /etc/resolv.conf */
     const char *hostname;
+    const char *mx_hosts;                /* the names of our MX frontends, with commas between them; may be NULL */
     const char *authorities;             /* path of a PEM file; NULL: none is trusted */
     struct smarthost_options smarthosts; /* for mail whose transport no route sets */
     enum route_dkim dkim;                /* for mail of which no route says it */

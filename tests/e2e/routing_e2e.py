@@ -13,6 +13,8 @@ BUSY = Rule("banner", "421 4.3.2 busy")
 
 
 class MxRecords(RoutingCase):
+    settings = {"cluster.mx_hosts": "mx1.example.test, mx2.example.test"}
+
     def test_the_best_host_that_works_gets_the_mail(self):
         first, second, third = self.remote(BUSY), self.remote(), self.remote()
         self.lab.publish(f"""order.test MX 30 a.order.test
@@ -128,6 +130,15 @@ class MxRecords(RoutingCase):
         self.ends("best.test", "5.4.6", "mx.we.test leads back")
         self.ends("backup.test", "4.3.2")
         self.assertEqual((len(better.connections), we.commands("MAIL"), worse.connections), (1, [], []))
+
+    def test_our_mx_frontends_are_known_by_their_records_and_greetings(self):
+        primary, we = self.site("primary.test", BUSY), self.site("ours.test", name="MX1.example.test")
+        self.lab.publish(f"""secondary.test MX 1 mx.primary.test
+                             secondary.test MX 2 mx2.example.test
+                             mx2.example.test A {we.host}""")
+        self.ends("secondary.test", "4.3.2")
+        self.assertEqual((len(primary.connections), we.connections), (1, []))
+        self.ends("ours.test", "5.4.6", "mx.ours.test leads back")
 
     def test_a_backup_mx_passes_mail_only_to_better_hosts(self):
         first, last = self.site("first.test", BUSY), self.site("last.test")

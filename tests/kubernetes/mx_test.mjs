@@ -58,6 +58,7 @@ await runTests({
     assert.equal(named(managed, 'Certificate/pillarbox-mx').spec.issuerRef.name, 'pillarbox-mx-ca');
     const acme = checked(await rendered({ ...ON, acme: ACME, proxy: PROXY }));
     assert.deepEqual([key(acme, 'storage', 'cluster.mx_hosts'), frontend(acme, 'acme.hosts'), key(acme, 'mx', 'hostname')], [HOST, HOST, HOST]);
+    assert.equal(frontend(acme, 'cluster.mx_hosts'), HOST);
     assert.deepEqual([mounted(acme, 'mx'), key(acme, 'mx', 'acme.hosts'), port25(acme)], [['pillarbox-mx'], undefined, { 'mx-balancer': 'mx' }]);
     const own = checked(await rendered({ ...ON, certificates: { generate: false }, tls: { secretName: 'users' }, mx: { enabled: true, tlsSecretName: 'servers' } }));
     assert.deepEqual([mounted(own, 'mx'), kind(own, 'Secret')], [['pillarbox-mx', 'servers'], []]);

@@ -64,6 +64,7 @@ enum err routing_open(const struct config *c, struct backend *backend, struct ro
                                       .dns = routing_dns_config(c),
                                       .smarthosts_by_system = c->dns_smarthosts_by_system,
                                       .hostname = c->hostname,
+                                      .mx_hosts = c->cluster_mx_hosts,
                                       .authorities = authorities_path(c),
                                       .smarthosts = smarthosts_of(c),
                                       .port = (uint16_t)c->relay_port,

@@ -270,7 +270,12 @@ static enum err connect_to_hop(struct relay_session *s, const struct route_hop *
 static bool greets_as_we_do(const struct relay_session *s)
 {
     struct slice words = slice_str(s->reply.text);
-    return slice_eq_str(piece_take(&words, ' '), "220") && slice_ieq_str(piece_take(&words, ' '), s->config->hostname);
+    if (!slice_eq_str(piece_take(&words, ' '), "220")) {
+        return false;
+    }
+    const struct slice name = piece_take(&words, ' ');
+    return slice_ieq_str(name, s->config->hostname) ||
+           (s->config->router != NULL && router_has_mx_host(s->config->router, name));
 }
 
 /* A smarthost on this machine may share our name. */

@@ -93,6 +93,9 @@ public.ports: standard
 public.hostname: {{ include "pillarbox.publicName" (list . "mail") }}
 public.mx: {{ include "pillarbox.publicName" (list . "mx") }}
 {{- end }}
+{{- if (.Values.mx).enabled }}
+cluster.mx_hosts: {{ include "pillarbox.publicName" (list . "mx") | lower }}
+{{- end }}
 public.spf: {{ .Values.spf | default "unknown" | quote }}
 frontend.storage: {{ include "pillarbox.seeds" . }}
 # The program would start a loop for each CPU of the host.
