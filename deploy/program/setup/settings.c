@@ -311,6 +311,9 @@ static enum err mx_name_set(struct edit *e)
     if (s->config.public_mx[0] == '\0' || strcmp(s->config.public_mx, s->config.cluster_mx_hosts) == 0) {
         TRY(key_set(e, "public.mx", name));
     }
+    if (s->config.smtp_authserv_id[0] == '\0') { /* else port 25 would let forged results of the server's name pass */
+        TRY(key_set(e, "smtp.authserv_id", s->answers.hostname));
+    }
     return key_set(e, "cluster.mx_hosts", name);
 }
 
