@@ -3,7 +3,7 @@
 #
 #   ./bench/compare.sh [--quick] [--seconds N] [--rounds N] [--only ROW]... [--before FILE] [--without SERVER]... [--tuned]
 #                      [--mail NAME=DIR]... [--texts N] [--sorted N] [--keep DIR] [--flush-delay-ms N] [--bin FILE] [--data DIR] [--port-base N]
-#                      [--day-memory MIB] [--day-load N] [--large-mb N] [--one-node] [--json FILE] [--list]
+#                      [--day-memory MIB] [--day-load N] [--large-mb N] [--one-node] [--mx] [--json FILE] [--list]
 #
 #   --quick            small mailboxes and 2 seconds each: shows that it works, not how fast
 #   --seconds N        length of each measurement (5; a step of the row `day`: 10)
@@ -19,6 +19,7 @@
 #   --day-load N       runs the row `day` at N arrivals a second, instead of looking for the highest load
 #   --large-mb N       the store of the row `large`, which runs only with --only large (30000)
 #   --one-node         the server `cluster` has one storage node: shows what calls cost without replication
+#   --mx               the server `cluster` is confined, and takes SMTP by an MX frontend
 #   --tuned            also Dovecot with login processes that serve many connections (service_count = 0)
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox
@@ -93,6 +94,7 @@ while [ $# -gt 0 ]; do
     --large-mb) large_mb=${2:?--large-mb needs a number}; shift 2 ;;
     --keep) keep=${2:?--keep needs a folder}; shift 2 ;;
     --only) only+=("${2:?--only needs a row}"); shift 2 ;;
+    --mx) cluster_mx=1; shift ;;
     --one-node) cluster_nodes=1; shift ;;
     --tuned) tuned=true; shift ;;
     --flush-delay-ms) flush_delay=${2:?--flush-delay-ms needs a number}; shift 2 ;;

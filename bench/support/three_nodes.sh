@@ -16,6 +16,7 @@ leaders_spread() {
 # three_nodes_start SERVER [OPTION]...: returns when the cluster is at rest. It takes pillarbox_start's $environment.
 three_nodes_start() {
   local d=$data/$1
+  if [ "$1" = cluster ] && [ -n "${cluster_mx:-}" ]; then set -- "$@" --mx --set confine.enabled=true; fi
   in_cgroup "$1" "$d.log" env "${environment[@]}" PB_BIN="$(realpath "$(program_of "$1")")" PB_LOG_LEVEL=warn "$dev_cluster" start --dir "$d" \
     --nodes "$(nodes_of "$1")" --frontends 1 --insecure-auth --net "127.57.$(place_of "$1")" --port-base "$(port_of "$1" 0)" --flush-delay-ms "$flush_delay" \
     --set "dns.servers=127.0.0.1:$((base + 53))" "${@:2}"
