@@ -48,7 +48,7 @@ class Frontend:
 
 
 class Cluster:
-    def __init__(self, program, nodes=3, settings=(), frontends=2, net=None, base=None):
+    def __init__(self, program, nodes=3, settings=(), frontends=2, net=None, base=None, mx=False):
         self.folder = tempfile.mkdtemp(prefix="pb-cluster-")
         self.dir = os.path.join(self.folder, "cluster")
         self.nodes, self.n_frontends = nodes, frontends
@@ -57,6 +57,7 @@ class Cluster:
         self.base = base = base or int(os.environ.get("PB_CLUSTER_PORTS", "12000"))
         self.first = ["start", "--nodes", str(nodes), "--frontends", str(frontends), "--insecure-auth", "--net", net, "--port-base",
                       str(base), "--shards", str(SHARDS), "--set", "storage.map_size=8 GiB", "--set", "storage.reserve=1 MiB"]
+        self.first += ["--mx"] * mx
         for s in settings:
             self.first += ["--set", s]
 
@@ -72,7 +73,7 @@ class Cluster:
         need("mount")
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m", "tmpfs", os.path.join(self.dir, "node-2")], check=True)
         self.run(*self.first)
-        self.must_have_callers(self.n_frontends, 0)
+        self.must_have_callers(self.n_frontends * (1 + ("--mx" in self.first)), 0)
 
     def host(self, node):
         return f"{self.net}.{10 + node}"

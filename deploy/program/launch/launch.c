@@ -4,12 +4,12 @@
 #include <stdio.h>
 
 #include "deploy/program/service/fallback.h"
+#include "deploy/program/service/monitor.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/signals.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "deploy/program/service/monitor.h"
 
 bool launch_options_parse(const struct command *self, int argc, char **argv, struct config_options *o)
 {

@@ -10,10 +10,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "deploy/program/service/main_pid.h"
 #include "proto/base/hash.h"
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
-#include "deploy/program/service/main_pid.h"
 
 #define NAME_START "pillarbox/"
 #define BACKLOG 16

@@ -3,10 +3,10 @@
 #include <sys/stat.h>
 
 #include "deploy/config/config_keys.h"
+#include "deploy/program/service/confinement.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "deploy/program/service/confinement.h"
 
 #define LIST_BYTES_MAX (16 * 1024)
 

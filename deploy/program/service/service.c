@@ -4,7 +4,9 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "deploy/program/service/confinement.h"
 #include "deploy/program/service/fallback.h"
+#include "deploy/program/service/main_pid.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/reload.h"
 #include "deploy/program/service/signals.h"
@@ -14,8 +16,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "deploy/program/service/confinement.h"
-#include "deploy/program/service/main_pid.h"
 
 #define READY_MS_MAX 5000
 #define READY_POLL_MS 20

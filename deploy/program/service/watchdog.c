@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
+#include "deploy/program/service/main_pid.h"
 #include "deploy/program/service/notify.h"
 #include "proto/base/job.h"
 #include "proto/base/liveness.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
-#include "deploy/program/service/main_pid.h"
 
 #define START_LOOK_MS 1000
 #define START_MORE_US 30000000 /* how long a start may stand still */

@@ -82,6 +82,9 @@ static void missing_evaluate(const struct health_survey *s, const struct health_
     } else {
         return;
     }
+    if (p->report->role == PB__PROCESS__ROLE__MX) {
+        x->affected = "Mail from servers that verify certificates, as with MTA-STS, is deferred.";
+    }
     if (p->report->uptime_ms < FIRST_ORDER_MS) {
         x->severity = HEALTH_NOTE;
     }
