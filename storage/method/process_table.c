@@ -5,12 +5,10 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 #include "proto/cluster/figures.h"
 #include "storage/mailbox/pb.h"
 
 #define PAGE_REPORTS 96 /* with the rest of the answer they fit into a frame */
-#define REPORT_ARENA_BYTES (1 << 20)
 
 struct process {
     uint64_t run;
@@ -136,19 +134,6 @@ static uint64_t place_of(const Pb__Process *report)
     return hash_stable(report->name, strlen(report->name)) ^ (hash_stable(report->listen, strlen(report->listen)) << 1);
 }
 
-/* protobuf-c takes field number 0 in a long tag, packs it in a short one, and refuses that. One such report would make
- * a whole page fail. */
-static enum err entry_put_if_readable(struct process_table *t, struct process fresh, uint64_t uptime_ms)
-{
-    ProtobufCMessage *again;
-    SCOPED_ARENA(arena, REPORT_ARENA_BYTES);
-    TRY(pb_unpack(&pb__process__descriptor, slice_make(fresh.report, fresh.report_bytes), &arena, &again));
-    (void)pthread_mutex_lock(&t->lock);
-    const enum err e = entry_put(t, fresh, uptime_ms);
-    (void)pthread_mutex_unlock(&t->lock);
-    return e;
-}
-
 enum err process_table_put(struct process_table *t, const Pb__Process *report, uint64_t now_ms)
 {
     struct process fresh = {.run = report->run,
@@ -168,7 +153,9 @@ enum err process_table_put(struct process_table *t, const Pb__Process *report, u
     fresh.report = mem_alloc(fresh.report_bytes);
     TRY_ALLOC(fresh.report);
     (void)pb__process__pack(report, fresh.report);
-    const enum err e = entry_put_if_readable(t, fresh, report->uptime_ms);
+    (void)pthread_mutex_lock(&t->lock);
+    enum err e = entry_put(t, fresh, report->uptime_ms);
+    (void)pthread_mutex_unlock(&t->lock);
     if (e != OK) {
         mem_free(fresh.report);
     }

@@ -1,72 +1,22 @@
 #include "storage/search/search_internal.h"
 
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/pb_check.h"
 #include "storage/search/search_text.h"
 
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-
-/* Field numbers of read.proto. */
-#define FIELD_READ_SEARCH_KEY 3
-#define FIELD_SEARCH_KEY_CHILDREN 2
 
 /* Order among siblings that are decided at the same level. */
 enum cost { COST_ROW, COST_SET, COST_ROW_MORE, COST_ID, COST_CACHED, COST_HEADER, COST_TEXT, COSTS };
 
 /* --- nesting --- */
 
-static uint64_t wire_varint(struct reader *r)
-{
-    uint64_t v = 0;
-    for (unsigned shift = 0; shift < 70; shift += 7) {
-        uint8_t b = reader_u8(r);
-        v |= shift < 64 ? (uint64_t)(b & 0x7f) << shift : 0;
-        if ((b & 0x80) == 0) {
-            return v;
-        }
-    }
-    r->failed = true;
-    return 0;
-}
-
-static enum err check_depth(struct slice packed, uint64_t field, unsigned depth)
-{
-    struct reader r = reader_make(packed);
-    if (depth > SEARCH_DEPTH_MAX) {
-        return ERR_LIMIT;
-    }
-    while (reader_left(&r) > 0) {
-        uint64_t tag = wire_varint(&r);
-        struct slice inner = slice_make(NULL, 0);
-        switch (tag & 7) {
-        case 0:
-            (void)wire_varint(&r);
-            break;
-        case 1:
-            (void)reader_bytes(&r, 8);
-            break;
-        case 2:
-            inner = reader_bytes(&r, (size_t)wire_varint(&r));
-            break;
-        case 5:
-            (void)reader_bytes(&r, 4);
-            break;
-        default:
-            return ERR_INVAL;
-        }
-        if (r.failed) {
-            return ERR_INVAL;
-        }
-        if (tag >> 3 == field && inner.n > 0) {
-            TRY(check_depth(inner, FIELD_SEARCH_KEY_CHILDREN, depth + 1));
-        }
-    }
-    return OK;
-}
+_Static_assert(SEARCH_DEPTH_MAX == PB_DEPTH_MAX, "a search is the deepest request");
 
 enum err search_check_depth(struct slice packed)
 {
-    return check_depth(packed, FIELD_READ_SEARCH_KEY, 0);
+    return pb_check(&pb__read_search__descriptor, packed);
 }
 
 /* --- keys --- */

@@ -9,6 +9,7 @@ extern "C" {
 #include "proto/base/assert.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/pb_check.h"
 #include "storage/method/process_table.h"
 #include "deploy/admin/verbs/context/text.h"
 }
@@ -45,7 +46,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct process_table *table = nullptr;
     ProtobufCMessage *message = nullptr;
     SCOPED_ARENA(arena, 64 << 20);
-    if (pb_unpack(&pb__process__descriptor, slice_make(data, size), &arena, &message) != OK) {
+    if (pb_check(&pb__process__descriptor, slice_make(data, size)) != OK ||
+        pb_unpack(&pb__process__descriptor, slice_make(data, size), &arena, &message) != OK) {
         return 0;
     }
     Pb__Process *report = reinterpret_cast<Pb__Process *>(message);

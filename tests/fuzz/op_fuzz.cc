@@ -18,6 +18,7 @@ extern "C" {
 #include "storage/apply/precheck.h"
 #include "storage/check/check.h"
 #include "storage/kv/kv_mem.h"
+#include "storage/mailbox/pb_check.h"
 #include "storage/method/read.h"
 #include "storage/method/method.h"
 #include "storage/method/node_info.h"
@@ -40,6 +41,7 @@ constexpr uint8_t kScriptedFrom = 240; /* no method has such a number: these cho
 
 constexpr uint8_t kOfGuestFrom = 232; /* nor these: a guest gets some rights, and makes the request that follows */
 constexpr uint8_t kImport = 231;      /* nor this: the first steps of an import make a further account */
+constexpr uint8_t kUnknown = 230;     /* nor this: the following requests have unknown fields */
 constexpr uint64_t kImported = 13;
 
 const method kMethods[] = {
@@ -155,6 +157,9 @@ bool claims_packed(method m, const std::string &op)
 void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, const std::string &body, bool compressed)
 {
     entry_head h = head_of(s, in, m, how);
+    if (op.size() > RPC_FRAME_BYTES_MAX || pb_check(method_info(m)->request, packed_mail::view(op)) != OK) {
+        return;
+    }
     enum err form = storage_packed_check(m, packed_mail::view(op), packed_mail::view(body));
     must(!fatal(form));
     if (form != OK && (how & CHECK) != 0) {
@@ -291,6 +296,10 @@ void request(Shard *s, Input *in)
 {
     uint8_t number = in->u8();
     std::string front;
+    if (number == kUnknown) {
+        words().unknown_bytes = in->u16();
+        return;
+    }
     if (number == kImport) {
         some_import(s, in);
         return;
@@ -340,6 +349,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     Input in = {data, size};
     uint8_t which = in.u8();
     Shard *s = shards[which % 2];
+    words().unknown_bytes = 0;
     s->begin();
     for (unsigned i = 0; i < which / 64u; i++) {
         s->damage(&in);

@@ -55,7 +55,8 @@ struct Words {
     std::vector<std::string> strings;
     std::vector<std::string> records;
     std::vector<std::string> rows;
-    uint64_t size = 0; /* of the body that comes with the message */
+    uint64_t size = 0;        /* of the body that comes with the message */
+    size_t unknown_bytes = 0; /* of an unknown field in each inner message. 0: it has none */
 };
 
 inline void varint(std::string *out, uint64_t v)
@@ -102,6 +103,17 @@ inline std::string text_of(const std::string &name, uint8_t choice, Input *in, c
     return in->bytes(choice < 250 ? in->u8() : in->u16());
 }
 
+/* protobuf-c keeps such a field, and packs it into any row that is made from the message. */
+inline std::string unknown_field(const Words &w)
+{
+    std::string out;
+    if (w.unknown_bytes > 0) {
+        varint(&out, 1000 << 3 | 2);
+        varint(&out, w.unknown_bytes);
+    }
+    return out.append(w.unknown_bytes, 'u');
+}
+
 std::string build(const ProtobufCMessageDescriptor *d, Input *in, const Words &w, unsigned depth);
 
 inline void field_put(const ProtobufCFieldDescriptor *f, uint8_t choice, Input *in, const Words &w, unsigned depth,
@@ -112,7 +124,8 @@ inline void field_put(const ProtobufCFieldDescriptor *f, uint8_t choice, Input *
         if (f->type != PROTOBUF_C_TYPE_MESSAGE) {
             s = text_of(f->name, choice, in, w);
         } else if (depth > 0) {
-            s = build(static_cast<const ProtobufCMessageDescriptor *>(f->descriptor), in, w, depth - 1);
+            s = build(static_cast<const ProtobufCMessageDescriptor *>(f->descriptor), in, w, depth - 1) +
+                unknown_field(w);
         }
         varint(out, f->id << 3 | 2);
         varint(out, s.size());

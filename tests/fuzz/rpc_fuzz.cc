@@ -20,6 +20,7 @@ extern "C" {
 #include "proto/rpc/transport/frame.h"
 #include "proto/rpc/transport/socket.h"
 #include "proto/rpc/transport/stream.h"
+#include "storage/mailbox/pb_check.h"
 }
 
 namespace
@@ -32,11 +33,10 @@ void must(bool x)
     }
 }
 
-/* Whatever unpacks packs into the size that is announced. (It need not unpack again: the library keeps unknown fields
- * of tag 0, which it then refuses to read.) */
+/* What passes a node's check and unpacks is packed into the size that is announced, and passes and unpacks again. */
 void unpack(const ProtobufCMessageDescriptor *d, slice bytes)
 {
-    if (d == nullptr) {
+    if (pb_check(d, bytes) != OK || d == nullptr) {
         return;
     }
     ProtobufCMessage *m = protobuf_c_message_unpack(d, nullptr, bytes.n, bytes.p);
@@ -48,9 +48,8 @@ void unpack(const ProtobufCMessageDescriptor *d, slice bytes)
     must(packed != nullptr);
     must(protobuf_c_message_pack(m, packed) == n);
     ProtobufCMessage *again = protobuf_c_message_unpack(d, nullptr, n, packed);
-    if (again != nullptr) {
-        protobuf_c_message_free_unpacked(again, nullptr);
-    }
+    must(again != nullptr && pb_check(d, slice_make(packed, n)) == OK);
+    protobuf_c_message_free_unpacked(again, nullptr);
     free(packed);
     protobuf_c_message_free_unpacked(m, nullptr);
 }

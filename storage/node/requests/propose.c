@@ -13,6 +13,7 @@
 #include "storage/archive/archive_orders.h"
 #include "storage/directory/revocations.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/pb_check.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
@@ -93,24 +94,6 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
     return storage_packed_check(r->head.method, op, r->attach);
 }
 
-/* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all that
- * the messages below have). */
-static bool has_field(struct slice message, uint64_t field)
-{
-    struct reader r = reader_make(message);
-    while (reader_left(&r) > 0) {
-        uint64_t tag = reader_varint(&r);
-        if (tag >> 3 == field) {
-            return true;
-        }
-        uint64_t value = reader_varint(&r);
-        if ((tag & 7) == 2) {
-            (void)reader_bytes(&r, value);
-        }
-    }
-    return false;
-}
-
 #define DELIVER_FIELD_HANDOFFS 5 /* proto/schema/op.proto */
 #define APPEND_FIELD_REPLACE_UID 15
 #define SEND_FIELD_SETTLES 12
@@ -125,7 +108,7 @@ static bool keeps_expunged(const struct proposer *p, unsigned method, struct sli
     struct volume_stats v;
     bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
                     method == METHOD_ACCOUNT_REMOVE || method == METHOD_IMPORT_FOLDER ||
-                    (method == METHOD_APPEND && has_field(op, APPEND_FIELD_REPLACE_UID));
+                    (method == METHOD_APPEND && pb_has_field(op, APPEND_FIELD_REPLACE_UID));
     if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
         return false;
     }
@@ -182,7 +165,7 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     if (status == OK) {
         write_count(w, result);
     }
-    if (status == OK && makes_handoffs(w->write.method) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
+    if (status == OK && makes_handoffs(w->write.method) && pb_has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx,
                             (struct shard_id){w->write.proposal.shard}); /* made by apply: for accounts that moved */
     }
@@ -212,9 +195,9 @@ static void reply(struct node_write *w, enum err status, struct slice result)
 static void reply_after_handoffs(struct node_write *w, enum err status, struct slice result)
 {
     bool has_handoffs =
-        has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || has_field(result, RESULT_FIELD_HANDED_OFF);
+        pb_has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || pb_has_field(result, RESULT_FIELD_HANDED_OFF);
     if (status == OK && has_handoffs &&
-        !has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a pending delivery are not active yet */
+        !pb_has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a pending delivery are not active yet */
         w->proposer->on.reply_after_handoffs(w->proposer->on.ctx, w->request, result);
         mem_free(w);
     } else {
@@ -286,7 +269,7 @@ static enum err import_admit(const struct node_common *n, const struct rpc_reque
 
 bool propose_settles_parcels(const struct rpc_request *r)
 {
-    return r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES);
+    return r->head.method == METHOD_SEND && pb_has_field(r->meta, SEND_FIELD_SETTLES);
 }
 
 void propose_request(struct proposer *p, struct rpc_request *r)
@@ -309,7 +292,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         refuse(r, e);
         return;
     }
-    if (r->head.method == METHOD_CLUSTER_SET && has_field(r->meta, CLUSTER_FIELD_LEVEL)) {
+    if (r->head.method == METHOD_CLUSTER_SET && pb_has_field(r->meta, CLUSTER_FIELD_LEVEL)) {
         refuse(r, ERR_PERM); /* the directory's leader alone knows when (level.c) */
         return;
     }
@@ -325,7 +308,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     if (propose_settles_parcels(r)) {
         w->write.proposal.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
     }
-    if (r->head.method == METHOD_RESTORE && !has_field(r->meta, RESTORE_FIELD_DATA)) {
+    if (r->head.method == METHOD_RESTORE && !pb_has_field(r->meta, RESTORE_FIELD_DATA)) {
         w->write.proposal.grows = false; /* a restore that has filled the disk can be thrown away */
     }
     w->done = makes_handoffs(r->head.method) ? reply_after_handoffs : reply;

@@ -2,6 +2,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "storage/mailbox/pb_check.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 #include "storage/node/cluster/node_table.h"
@@ -48,6 +49,7 @@ static enum err request_admit(struct requests *all, struct rpc_request *r, bool 
         return unknown_shard(all, r->head.shard);
     }
     metric_inc(info->write ? &metric_writes : &metric_reads);
+    TRY(pb_check(info->request, r->meta)); /* before anything unpacks it */
     TRY(callers_allow(&all->callers, r, out_mx_mail));
     TRY(mx_mail_count_dsn(all->mx_mail, r));
     if (info->write || r->head.account.v != 0) {

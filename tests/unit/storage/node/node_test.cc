@@ -80,13 +80,8 @@ TEST_F(NodeTest, NonsenseIsRefusedWithItsReason)
         if (method_info(m) == nullptr) {
             continue;
         }
-        enum err e = ERR_UNSUPPORTED;
-        EXPECT_TRUE(eventually([&] { /* the cluster's level rises a moment after the start */
-                                     struct rpc_call c = call_of(1, alice.id, m, "\xff\xff\xff\xff\xff", "");
-                                     e = run(&c).e();
-                                     return e != ERR_UNSUPPORTED;
-        }));
-        EXPECT_TRUE(e == ERR_CORRUPT || e == ERR_INVAL) << method_info(m)->name << " " << err_name(e);
+        struct rpc_call c = call_of(1, alice.id, m, "\xff\xff\xff\xff\xff", "");
+        EXPECT_EQ(ERR_INVAL, run(&c).e()) << method_info(m)->name;
     }
     EXPECT_EQ(0u, inbox(alice).messages);
 }
@@ -111,7 +106,10 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
             continue;
         }
         bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
-        std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
+        std::string request = mail ? "" : "\15abcd\25abcd\35abcd"; /* fields 1 to 3 with a type that apply refuses */
+        if (m == METHOD_CLUSTER_SET) {
+            request = "\25abcd"; /* no caller may set field 1 */
+        }
         if (m == METHOD_RESTORE) {
             request = "\x2a\x01x"; /* only a step with data grows */
         }
