@@ -152,6 +152,21 @@ bool claims_packed(method m, const std::string &op)
     return brings_mail && storage_op_level(m, packed_mail::view(op)) >= LEVEL_PACKED;
 }
 
+/* Each mail that a grant lists is whole, since the node looks it up without a further check. */
+void grant(method m, const std::string &request)
+{
+    for (restricted caller : {RESTRICTED_MX, RESTRICTED_RELAY}) {
+        arena a;
+        arena_init(&a, 16 << 20);
+        grant_context g = {caller, "mx.example.test", &a, nullptr};
+        const bool granted = storage_method_grant(m, packed_mail::view(request), &g) == OK;
+        for (const grant_mail *it = g.mails; granted && it != nullptr; it = it->next) {
+            must(it->mail->message != nullptr && it->mail->n_parcels > 0 && it->mail->parcels[0]->n_rcpts > 0);
+        }
+        arena_fini(&a);
+    }
+}
+
 /* compressed: by `compress`. Other bytes that claim to be may not decode. Apply takes them, even past the leader's
  * check, and the shard has a damaged mail from then on. */
 void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, const std::string &body, bool compressed)
@@ -160,6 +175,7 @@ void write(Shard *s, Input *in, method m, uint8_t how, const std::string &op, co
     if (op.size() > RPC_FRAME_BYTES_MAX || pb_check(method_info(m)->request, packed_mail::view(op)) != OK) {
         return;
     }
+    grant(m, op);
     enum err form = storage_packed_check(m, packed_mail::view(op), packed_mail::view(body));
     must(!fatal(form));
     if (form != OK && (how & CHECK) != 0) {
@@ -334,6 +350,7 @@ void request(Shard *s, Input *in)
         }
         write(s, in, m, how, op, body, compressed);
     } else {
+        grant(m, op);
         read(s, m, op);
     }
 }
