@@ -213,6 +213,7 @@ class Separate(Case):
             self.assertIn("confine.ready", self.sh("journalctl --sync; journalctl --unit " + name))
         self.deliver("25", "curl -sS --ssl-reqd --cacert /etc/pillarbox/mx.pem --resolve mx.example.org:25:127.0.0.1", "smtp://mx.example.org:25")
         self.assertEqual(self.subjects(), ["25"])
+        self.assertRegex(self.sh("grep authserv_id /etc/pillarbox/pillarbox.yaml"), HOST)
         self.assertIn("MX 10 mx.example.org.", self.sh("pillarbox ctl domain dns example.org"))
         self.sh(f"{CURL} smtps://{HOST} --mail-from {ALICE} --mail-rcpt bob@elsewhere.example --crlf -T -", input=f"From: {ALICE}\n\nText.\n")
         wait_for("the relay tries the smarthost", lambda: "bob@elsewhere.example" in self.sh("journalctl --sync; journalctl --unit pillarbox-relay"))
