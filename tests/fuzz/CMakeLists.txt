@@ -1,11 +1,12 @@
 # Every <name>_fuzz.cc is a libFuzzer target when PB_FUZZ is on (clang): its test is a short run. In all other builds the
 # same file is linked with a small main that replays tests/data/fuzz/<name>/, so that what was once found stays fixed.
-# The short run has a fixed seed, so that it gives the same result twice. To look for new faults, run the targets for long by hand.
+# The short run has a fixed seed, so that it gives the same result twice. README.md says how to look for new faults.
 
 # What each target links (one line a target), and the corpora it has besides its own folder.
 set(LINK_acme pb_acme)
 set(LINK_api pb_api)
 set(LINK_arc pb_verify)
+set(LINK_archive pb_storage)
 set(LINK_backup pb_backup pb_kv)
 set(LINK_config pb_connections)
 set(LINK_dns pb_route)
@@ -32,6 +33,7 @@ set(LINK_passwords pb_migration)
 set(LINK_peer pb_replication pb_kv)
 set(LINK_pop3 pb_pop3)
 set(LINK_proxy pb_net)
+set(LINK_reader pb_protocols)
 set(LINK_records pb_storage pb_message)
 set(LINK_relay pb_relay)
 set(LINK_report pb_report)
@@ -53,7 +55,9 @@ set(LINK_sts pb_route)
 set(LINK_srs pb_smtp pb_sign)
 set(LINK_tables pb_node)
 set(LINK_take pb_storage_check pb_storage pb_message)
+set(LINK_tls pb_net)
 set(LINK_token pb_auth)
+set(LINK_values pb_abuse pb_imap pb_relay)
 set(LINK_wal pb_kv)
 set(LINK_zone pb_zone)
 foreach(name dkim dmarc downgrade lmtp mime pop3 records sieve_mail smtp sort)
@@ -62,6 +66,10 @@ endforeach()
 set(CORPUS_arc ${CMAKE_SOURCE_DIR}/tests/data/auth/dkim)
 set(CORPUS_dkim_verify ${CMAKE_SOURCE_DIR}/tests/data/auth/dkim_rfc)
 set(CORPUS_pack ${CMAKE_SOURCE_DIR}/tests/data/packed)
+
+# The functions that a target replaces, so that the input takes the place of a server.
+set(WRAP_reader source_log_in dial_free dial_write dial_flush dial_read dial_peek dial_consume dial_failure backend_pause)
+set(WRAP_s3 http_pool_fetch file_read)
 
 set(PB_FUZZ_SECONDS 5 CACHE STRING "Length of a short run of one fuzz target, after its corpus")
 
@@ -79,6 +87,9 @@ foreach(source ${fuzz_sources})
   add_executable(fuzz_${name} ${source})
   target_link_libraries(fuzz_${name} PRIVATE ${LINK_${name}} pb_flags)
   target_compile_options(fuzz_${name} PRIVATE -Wall -Wextra)
+  foreach(symbol ${WRAP_${name}})
+    target_link_options(fuzz_${name} PRIVATE LINKER:--wrap=${symbol})
+  endforeach()
   if(PB_FUZZ)
     set(found ${CMAKE_CURRENT_BINARY_DIR}/corpus_${name})
     file(MAKE_DIRECTORY ${found})
