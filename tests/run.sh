@@ -5,6 +5,7 @@
 #   tests/run.sh rest             the rest of the short run; CI runs both. Like those below, it installs other mail servers and Chromium
 #   tests/run.sh long             larger sizes, fuzzing, other programs at length
 #   tests/run.sh LABEL...         those with some labels, of basic rest quick full fuzz e2e cluster sim
+#   tests/run.sh fuzzers [S]      each fuzzer for ten minutes, or for S seconds (tests/fuzz/README.md)
 #   tests/run.sh --changed        only those that the change can affect, in minutes (tests/support/changed.py)
 #
 # tests/README.md says what is tested, and how to run one test or some for hours.
@@ -19,6 +20,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 jobs=$(nproc)
+slots=$((jobs * 7 / 2)) # ctest_merge.py counts halves of a processor, and tests seldom use all that they ask for
 # Clones share what they have compiled.
 export CCACHE_BASEDIR="$PWD" CCACHE_NOHASHDIR=true CCACHE_MAXSIZE=${CCACHE_MAXSIZE:-10G}
 export CCACHE_DEPEND=true CCACHE_INODECACHE=true # a miss then costs no run of the preprocessor, and no header is hashed twice
@@ -69,7 +71,7 @@ build_basic() {
 }
 build_release() { configure release -DPB_TESTS=ON && build release "$@"; }
 # clang warns of more than gcc does; our warnings are errors in the builds by gcc.
-build_fuzz() { configure fuzz -DPB_WERROR=OFF && build fuzz fuzzers; }
+build_fuzz() { configure fuzz -DPB_WERROR=OFF -DPB_FUZZ_SECONDS="$1" && build fuzz fuzzers; }
 
 # The folders of code with threads. Only their tests are built and run again under TSan.
 threaded='^unit_(frontend_(abuse|auth|backend|dns|net|sign)|proto_(base|rpc)|replication_reads|storage_(kv|mailbox|node))'
@@ -139,9 +141,16 @@ prepare_labels() {
     # Without sanitizers and with optimisation a simulator gets six times as far.
     phase "build simulators" build_release sim_mail sim_queue sim_outcome sim_shares sim_import sim_long_time sim_archive sim_planted sim_gossip sim_cluster
     lists+=('build/release=long:^sim_')
-    phase "build fuzz" build_fuzz
+    phase "build fuzz" build_fuzz 5
     lists+=(build/fuzz=long)
   fi
+}
+
+prepare_fuzzers() {
+  phase "install packages" ./deploy/scripts/install_deps.sh test
+  phase "build fuzz" build_fuzz "$fuzz_seconds"
+  lists=(build/fuzz=long)
+  slots=$((jobs * 2)) # a whole processor for each
 }
 
 prepare_changed() {
@@ -164,12 +173,13 @@ labels=("$@")
 case $* in
   basic) prepare=prepare_basic ;;
   --changed) prepare=prepare_changed labels=() ;;
+  fuzzers | fuzzers\ [1-9]*) prepare=prepare_fuzzers labels=(long) fuzz_seconds=${2:-600} ;;
   *) prepare=prepare_labels ;;
 esac
 for label in "${labels[@]}"; do
   case $label in
     basic | rest | quick | full | fuzz | e2e | cluster | sim | long) ;;
-    *) echo "usage: tests/run.sh [--changed | long | basic|rest|quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
+    *) echo "usage: tests/run.sh [--changed | fuzzers [SECONDS] | long | basic|rest|quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
   esac
 done
 
@@ -187,11 +197,10 @@ export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:suppressions=$PWD/tests/supp
 plain=()
 if setarch "$(uname -m)" -R true 2>/dev/null; then plain=(setarch "$(uname -m)" -R); fi
 
-# ctest_merge.py counts halves of a processor, and tests seldom use all that they ask for.
 status=0
 before=$SECONDS
 echo "== tests"
-"${plain[@]}" python3 tests/support/summary.py --logs "build/log/$run-$(date +%Y%m%d-%H%M%S)" --count "$count" build/tests -j $((jobs * 7 / 2)) --timeout 600 2>&1 |
+"${plain[@]}" python3 tests/support/summary.py --logs "build/log/$run-$(date +%Y%m%d-%H%M%S)" --count "$count" build/tests -j "$slots" --timeout 600 2>&1 |
   tee "build/log/ctest-$run.log" || status=$?
 took "$before" tests
 took "$started" "in all"
