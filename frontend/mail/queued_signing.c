@@ -54,6 +54,13 @@ static bool has_bare_line_end(struct slice text)
     return false;
 }
 
+/* Whether the signer finds the same fields as the checks do. It would skip a first line with Return-Path. */
+static bool is_seen_whole(const struct spooled_message *mail)
+{
+    const struct slice header = buf_slice(&mail->header);
+    return mail->state != SPOOLED_CUT && !has_bare_line_end(header) && !slice_istarts_with(header, "Return-Path:");
+}
+
 /* ERR_PERM, ERR_INVAL, ERR_LIMIT: no script of the owner writes such a message. */
 static enum err reply_check(const struct signing *s, const struct account_ref *owner, struct identity_authors *out)
 {
@@ -62,7 +69,7 @@ static enum err reply_check(const struct signing *s, const struct account_ref *o
     TRY(fields_select(s, "From", &from));
     TRY(fields_select(s, "Auto-Submitted", &automatic));
     TRY(identity_check_authors(s->content->cfg->backend, owner, buf_slice(&from), s->arena, out));
-    if (out->foreign || out->domain == NULL || has_bare_line_end(buf_slice(&s->mail->header)) ||
+    if (out->foreign || out->domain == NULL || !is_seen_whole(s->mail) ||
         !slice_istarts_with(buf_slice(&automatic), "Auto-Submitted: auto-")) {
         return ERR_PERM;
     }
