@@ -44,7 +44,7 @@ struct Side {
         c.cluster_node_ca = (node_ca = files.chain("node-ca.crt", nodes)).c_str();
         c.cluster_frontend_ca =
             (frontend_ca = frontends.empty() ? "" : files.chain("frontend-ca.crt", frontends)).c_str();
-        c.cluster_operator_ca = c.cluster_api_ca = "";
+        c.cluster_operator_ca = c.cluster_api_ca = c.cluster_mx_ca = c.cluster_relay_ca = "";
         c.cluster_ca_grace_ms = grace_ms;
         enum err e =
             tls == nullptr ? cluster_tls_open(&c, side, &tls, &text) : cluster_tls_reload(&c, side, tls, &text);

@@ -25,6 +25,7 @@ enum err open_side(const Keys &k, enum cluster_side side, struct rpc_tls **out, 
     c.cluster_frontend_ca = k.frontend_ca.c_str();
     c.cluster_operator_ca = k.operator_ca.c_str();
     c.cluster_api_ca = k.api_ca.c_str();
+    c.cluster_mx_ca = c.cluster_relay_ca = "";
     struct buf text;
     buf_init(&text, 4096);
     enum err e = cluster_tls_open(&c, side, out, &text);
