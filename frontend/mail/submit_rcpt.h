@@ -3,7 +3,7 @@
 
 #include "frontend/mail/submit_config.h"
 
-#define SUBMIT_RCPTS_MAX 100 /* of a list */
+#define SUBMIT_RCPTS_MAX 400 /* of a list: as many as one address can lead to */
 
 struct submit_rcpt {
     char *address;

@@ -37,6 +37,7 @@ struct resolver {
     struct work work[DIR_WORK_MAX]; /* each address once for each forwarder */
     bool follow_forwards;
     size_t n;
+    bool overflow;              /* `work` lacks an address */
     bool reached[DIR_WORK_MAX]; /* for each work: it is an account or a remote address */
     struct forward *forwards;   /* that were followed */
     bool has_delimiters;        /* they are read for the first unknown name that may have one */
@@ -52,6 +53,8 @@ static void enqueue(struct resolver *r, const struct work *w)
     }
     if (r->n < DIR_WORK_MAX) {
         r->work[r->n++] = *w;
+    } else {
+        r->overflow = true;
     }
 }
 
@@ -65,7 +68,7 @@ static void add_target(struct resolver *r, const struct dir_target *t)
             return;
         }
     }
-    if (r->out->n < (r->follow_forwards ? DIR_WORK_MAX : DIR_TARGETS_MAX)) {
+    if (r->out->n < DIR_WORK_MAX) { /* each work gives one at most */
         r->out->targets[r->out->n++] = *t;
     }
 }
@@ -543,7 +546,7 @@ static enum err mark_other_owners(const struct store *s, struct dir_resolved *io
 
 static enum err resolve_all(struct resolver *r)
 {
-    for (size_t i = 0; i < r->n; i++) {
+    for (size_t i = 0; i < r->n && !r->overflow; i++) {
         struct slice domain;
         enum err e = resolve_one(r, &r->work[i], &domain);
         if (e != OK && e != ERR_NOTFOUND) {
@@ -556,10 +559,13 @@ static enum err resolve_all(struct resolver *r)
             add_other(r, &r->work[i], domain.n > 0);
         }
     }
+    if (r->overflow) {
+        r->out->n = r->out->n_answering = r->out->n_nobody = 0;
+    }
     TRY(add_vain_forwarders(r));
     drop_answering_targets(r->out);
     if (r->out->domain.n > 0) {
-        r->out->kind = r->out->n > 0 ? DIR_LOCAL : DIR_NO_SUCH_USER;
+        r->out->kind = r->out->n > 0 || r->overflow ? DIR_LOCAL : DIR_NO_SUCH_USER;
         TRY(store_required(dir_domain_get(r->store, r->out->domain, &r->out->row)));
         return mark_other_owners(r->store, r->out);
     }

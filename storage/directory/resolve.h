@@ -1,6 +1,8 @@
 /* Resolves an address to the accounts and remote addresses that get its mail. Aliases may name each other: loops are
- * cut, and there are at most DIR_TARGETS_MAX results and four times as many look-ups. A name that is unknown as it
- * stands is looked up without a detail (proto/message/detail.h), the longest name first. The listed names of a relayed
+ * cut. One that leads to more than DIR_WORK_MAX addresses, itself included, is DIR_LOCAL with no target, since mail
+ * for some of them would be lost to the others.
+ *
+ * An unknown name is looked up without a detail (proto/message/detail.h), longest first. The listed names of a relayed
  * domain (relayed.h) count as names. The rest is relayed if the domain has no list, or goes to the alias "@domain".
  * That is the domain's catch-all, or with the target "@other" it leads to the same name in that domain of ours. The
  * detail goes along through aliases. A domain is found in both its spellings. "postmaster" without a domain is that of
@@ -58,7 +60,6 @@ struct dir_resolved {
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */
 MUST_CHECK enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out);
-/* An account that forwards is a target only if its forward leads back to it, or to nobody. Up to DIR_WORK_MAX results,
- * so that the forwards of a full alias displace nobody. */
+/* An account that forwards is a target only if its forward leads back to it, or to nobody. */
 MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address,
                                           struct dir_resolved *out);

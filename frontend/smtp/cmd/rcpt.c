@@ -12,6 +12,7 @@ static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};
 static const struct smtp_status no_relay = {550, "5.7.1", SMTP_NO_RELAY_TEXT};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
+static const struct smtp_status too_large = {450, "4.2.4", "this alias leads to too many addresses"};
 
 static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
 {
@@ -59,6 +60,9 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
 {
     if (r->no_domains) {
         return no_domains;
+    }
+    if (r->n_targets == 0 && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        return too_large;
     }
     if (r->n_targets == 0) {
         return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : smtp_status_of_unknown();

@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/message/mail_address.h"
-#include "storage/directory/directory.h"
+#include "storage/directory/resolve.h"
 
 const struct verb_param verb_alias_targets_params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
@@ -35,7 +35,8 @@ struct change {
     /* What would happen to mail for the alias. */
     bool anybody; /* gets it, here or elsewhere */
     bool loop;
-    bool keeps; /* that account gets a copy */
+    bool nested; /* a target is an alias, or forwards */
+    bool keeps;  /* that account gets a copy */
 };
 
 static bool names(struct verb *v, char **list, size_t n, const char *address)
@@ -113,6 +114,7 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     }
     bool loop = names(v, r->aliases, r->n_aliases, ch->address) || names(v, r->nobody, r->n_nobody, ch->address);
     ch->loop = ch->loop || loop;
+    ch->nested = ch->nested || r->n_aliases > 0 || r->forwarded != NULL;
     ch->anybody = ch->anybody || r->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
     const Pb__ReadResolveResult *followed = r->forwarded != NULL ? r->forwarded : r;
     ch->keeps =
@@ -168,6 +170,20 @@ static enum err change_make(struct verb *v, const char *address, struct change *
     return verb_alias_change(v, ch->address, change_edit, ch);
 }
 
+static bool is_too_large(const Pb__ReadResolveResult *r)
+{
+    return r != NULL && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && r->n_targets == 0;
+}
+
+static void size_warn(struct verb *v, const struct change *ch)
+{
+    const Pb__ReadResolveResult *r;
+    if (ch->nested && verb_resolve(v, ch->address, &r) == OK && (is_too_large(r) || is_too_large(r->forwarded))) {
+        verb_warn(v, "%s leads to %d addresses or more: its mail is %s", ch->address, DIR_WORK_MAX,
+                  is_too_large(r) ? "deferred" : "not forwarded");
+    }
+}
+
 enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const char **out_address,
                                    struct verb_targets *out_old)
 {
@@ -186,6 +202,7 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
         return verb_fail_on(v, e, "target", address, "an alias has %d targets at most", DIR_TARGETS_MAX);
     }
     TRY(e);
+    size_warn(v, &ch);
     const bool no_copy = ch.account != 0 && ch.anybody && !ch.keeps;
     if (ch.old.n == 0) {
         verb_created(v);

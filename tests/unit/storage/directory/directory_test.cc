@@ -278,7 +278,7 @@ TEST_F(Directory, aliases_expand_and_loops_are_cut)
     EXPECT_EQ("bob@example.test", resolve("team@example.test"));
 }
 
-TEST_F(Directory, expansion_is_bounded)
+TEST_F(Directory, an_expansion_has_all_targets_or_none)
 {
     for (int i = 0; i < 6; i++) {
         std::vector<std::string> t;
@@ -290,10 +290,14 @@ TEST_F(Directory, expansion_is_bounded)
         }
         ASSERT_EQ(OK, alias("a" + std::to_string(i) + "@example.test", t));
     }
-    Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
-    q.address = const_cast<char *>("a0@example.test");
-    Result r = s.read(METHOD_RESOLVE, &q.base);
-    EXPECT_EQ(100u, UNPACK(Pb__ReadResolveResult, pb__read_resolve_result, r)->n_targets);
+    for (auto [address, n] : {std::pair{"a3@example.test", 298u}, {"a2@example.test", 0u}, {"a0@example.test", 0u}}) {
+        Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
+        q.address = const_cast<char *>(address);
+        Result r = s.read(METHOD_RESOLVE, &q.base);
+        auto found = UNPACK(Pb__ReadResolveResult, pb__read_resolve_result, r);
+        EXPECT_EQ(PB__READ_RESOLVE_RESULT__KIND__LOCAL, found->kind) << address;
+        EXPECT_EQ(n, found->n_targets) << address;
+    }
     EXPECT_EQ(ERR_LIMIT, alias("big@example.test", std::vector<std::string>(101, "x@y.test")));
 }
 
