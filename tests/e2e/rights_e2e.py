@@ -24,6 +24,7 @@ KINDS = ("mx", "relay", "frontend", "api", "operator", "node")
 SHARD = 1
 MX_HOST, IMAP_HOST = "mx.example.test", "mail.example.test"
 LIMIT = 3
+CHUNK_BYTES = 128 * 1024
 NUMBERS = itertools.count()
 UID_1 = b"\x01\x01\x00"
 FETCH_RECORD, FETCH_CONTENT = 1 << 10, 1 << 11
@@ -149,6 +150,11 @@ class Methods(Case):
             argv = self.server.argv("storage", "node-1", f"cluster.{own}_ca={self.server.certs}/{other}-ca.pem", f"data_dir={self.server.folder}/second")
             self.assertIn("a CA that signs for no other kind", subprocess.run(argv, capture_output=True, text=True, timeout=60).stderr)
 
+    def test_a_node_with_an_address_has_no_restricted_sockets(self):
+        for kind in "mx", "relay":
+            argv = self.server.argv("storage", "node-1", f"storage.{kind}_sockets={self.server.folder}", f"data_dir={self.server.folder}/second")
+            self.assertIn("are for a single server", subprocess.run(argv, capture_output=True, text=True, timeout=60).stderr)
+
 
 class Secrets(Case):
     def plant(self, ann):
@@ -234,7 +240,15 @@ class QueueCase(Case):
         return self.mx.call("send", {**self.described, "mails": [mail], **fields}, SHARD, attach=self.text, request_id=request_id).status
 
     def delivery(self, **fields):
-        return self.mx.call("deliver", {**self.described, "outcomes": True, **fields}, SHARD, self.id, attach=self.text).status
+        large = len(self.text) > CHUNK_BYTES
+        fields = {**self.described, "outcomes": True, **fields, **({"body": self.upload()} if large else {})}
+        return self.mx.call("deliver", fields, SHARD, self.id, attach=b"" if large else self.text).status
+
+    def upload(self):
+        index = self.mx.call("stage_begin", {"account": self.id, "size": len(self.text)}, SHARD, self.id).fields["staged_index"]
+        for at in range(0, len(self.text), CHUNK_BYTES):
+            self.mx.call("stage_chunk", {"account": self.id, "staged_index": index, "offset": at}, SHARD, self.id, attach=self.text[at:at + CHUNK_BYTES])
+        return {"staged_index": index, "size": len(self.text)}
 
     def recipient(self, outcome, **fields):
         return {"account": self.id, "has_outcome": True, "outcome": pack("Outcome", outcome), **fields}
@@ -311,12 +325,13 @@ class Queueing(QueueCase):
         self.server.arrange("vacation", "set", self.user, "--text", "Away.")
         keys, boss, automatic = keys_of(self.server.arrange("domain", "dns", DOMAIN).stdout), f"chief@{DOMAIN}", "Auto-Submitted: auto-replied\r\n"
         rows = [(self.user, automatic, self.user), (boss, automatic, self.user), (self.user, "", self.user), (self.user, automatic, boss),
-                (self.user, f"{automatic}From: {boss}\r\n", self.user), (self.user, f"{automatic}X: y\rFrom: {boss}\r\n", self.user)]
+                (self.user, f"{automatic}From: {boss}\r\n", self.user), (self.user, f"{automatic}X: y\rFrom: {boss}\r\n", self.user),
+                (self.user, automatic + f"X: {'y' * 900}\r\n" * 1200 + f"From: {boss}\r\n", self.user)]
         for number, (author, fields, sender) in enumerate(rows):
             self.write(make_message(author, fields))
             self.assertEqual(self.by_script(reply(self.user, f"r{number}@far.test", reverse_path=sender)), ["OK"])
         left = [self.left_for(f"r{number}@far.test") for number in range(len(rows))]
-        self.assertEqual([(m.sender, b"DKIM-Signature" in m.data) for m in left], [(self.user, True)] + [("", False)] * 5)
+        self.assertEqual([(m.sender, b"DKIM-Signature" in m.data) for m in left], [(self.user, True)] + [("", False)] * 6)
         self.assertTrue(verify([left[0].data], keys)[0])
 
     def test_a_relay_seals_no_fields_or_chains_of_the_frontends_choice(self):

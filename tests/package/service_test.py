@@ -242,7 +242,7 @@ class Separate(Case):
         self.set_up()
         self.sh(f"pillarbox setup example.org --certificate {CERTIFICATE} --key {CERTIFICATE[:-3]}key")
         before = self.sh("cat " + CONFIG)
-        for line, words in (("storage.listen: tcp://127.0.0.1:2100", "protects nothing"), ("relay.enabled: false", "starts a relay"), ("", "needs a certificate")):
+        for line, words in (("storage.listen: tcp://127.0.0.1:2100", "needs a server without"), ("relay.enabled: false", "starts a relay"), ("", "needs a certificate")):
             self.assertIn(words, self.sh(f"echo '{line}' >>{CONFIG}; ! {self.SWITCH} sed -i '$d' {CONFIG}"))
         self.assertIn("does not start", self.sh("echo broken | tee /etc/pillarbox/mx.{pem,key}; ! " + self.SWITCH))
         self.assertEqual((self.sh("cat " + CONFIG), self.owner(25)), (before, "pillarbox"))

@@ -42,10 +42,28 @@ static enum err location_check(const char *key, const char *name, struct buf *wh
     return OK;
 }
 
+/* A caller leaves the socket by which it has found a node for the addresses that the node announces. */
+static enum err restricted_sockets_check(const struct config *c, struct buf *why)
+{
+    static const char *const keys[] = {"storage.listen", "storage.publish", "cluster.rpc_address",
+                                       "cluster.events_address"};
+    const bool has_sockets = c->storage_mx_sockets[0] != '\0' || c->storage_relay_sockets[0] != '\0';
+    for (size_t i = 0; has_sockets && i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (config_text(c, config_key_find(keys[i]))[0] != '\0') {
+            return EXPLAIN(why, ERR_INVAL,
+                           "%s: storage.mx_sockets and storage.relay_sockets are for a single server; "
+                           "a node with addresses needs cluster.mx_ca and cluster.relay_ca instead",
+                           keys[i]);
+        }
+    }
+    return OK;
+}
+
 enum err config_check_storage(const struct config *c, struct buf *why)
 {
     TRY(room_check(c, why));
     TRY(archive_keys_check(c, why));
+    TRY(restricted_sockets_check(c, why));
     TRY(location_check("cluster.zone", c->cluster_zone, why));
     return location_check("cluster.host", c->cluster_host, why);
 }

@@ -34,8 +34,8 @@ enum err separate_check(struct setup *s)
     }
     if (!setup_server_is_installed(s) || SYSTEMCTL("is-active", SETUP_UNIT) != OK) {
         problem = "needs a single server that runs as " SETUP_UNIT;
-    } else if (s->config.storage_listen[0] != '\0' && s->config.cluster_certificate[0] == '\0') {
-        problem = "protects nothing while storage.listen has no certificate: every local user can read mail there";
+    } else if (s->config.storage_listen[0] != '\0' || s->config.storage_publish[0] != '\0') {
+        problem = "needs a server without storage.listen and storage.publish";
     } else if (!s->config.relay_enabled) {
         problem = "starts a relay, but relay.enabled is false";
     } else if (would_lose_certificate(s)) {
