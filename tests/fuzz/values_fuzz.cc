@@ -171,7 +171,7 @@ void as_bounce(slice text)
         SCOPED_BUF(out, 16 << 20);
         ASSERT(relay_dsn_write(&dsn, &out) == OK);
         const std::string notice = text_of(buf_slice(&out));
-        const std::string own = notice.substr(0, notice.find("\r\n\r\n", notice.find("Final-Recipient:")));
+        const std::string own = notice.substr(0, notice.find("\r\n\r\n", notice.find("\r\nAction: ")));
         ASSERT(own.find("\nBcc:") >= own.find("\r\n\r\n"));
         for (size_t i = 1; i < own.size(); i++) {
             ASSERT(own[i] != '\0' && (own[i] == '\n') == (own[i - 1] == '\r'));
