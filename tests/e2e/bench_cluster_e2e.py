@@ -46,7 +46,7 @@ class Zones(unittest.TestCase):
         lines = compare("--only", "lmtp_4k_1", "--one-node", "--before", program(),
                         *(word for server in ("pillarbox", "before", "dovecot", "dovecot_fsync") for word in ("--without", server)))
         cpu_us = {line["server"]: line["server_cpu_us_per_op"] for line in lines}
-        self.assertLess(cpu_us["one_node"], 0.75 * cpu_us["cluster_before"])
+        self.assertLess(cpu_us["cluster"], 0.75 * cpu_us["cluster_before"])
 
 
 class Large(unittest.TestCase):
