@@ -259,9 +259,9 @@ class QueueCase(Case):
     def script(self, text, *options, owner=None):
         self.server.arrange("sieve", "put", owner or self.user, "--no-wait", *options, stdin=text)
 
-    def alias(self, target):
+    def alias(self, *targets):
         alias = f"alias{next(NUMBERS)}@{DOMAIN}"
-        self.server.arrange("alias", "add", alias, target)
+        self.server.arrange("alias", "add", alias, *targets)
         return alias
 
 
@@ -340,6 +340,15 @@ class Queueing(QueueCase):
         for number, signing in enumerate(rows):
             self.assertEqual(self.send(forward(self.alias(f"s{number}@far.test"), f"s{number}@far.test", signing={"kind": 1, **signing})), "OK")
         self.assertEqual([b"ARC-Seal" in self.left_for(f"s{number}@far.test").data for number in range(len(rows))], [True, False, False, False])
+
+
+class ManyRates(QueueCase):
+    settings = {"limits.mx_forwards_hour": 1, "relay.hold": "nothing needs to leave"}
+
+    def test_targets_at_their_limit_delay_no_others(self):
+        aliases = [self.alias(*(f"t{n}-{k}@far.test" for k in range(100))) for n in range(15)]
+        found = [transact(self.smtp(), "ben@far.test", [alias], make_message())[:3] for alias in aliases * 2]
+        self.assertEqual(found, ["250"] * len(aliases) + ["451"] * len(aliases))
 
 
 class Rates(QueueCase):

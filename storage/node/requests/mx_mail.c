@@ -17,6 +17,7 @@
 #define CHECK_MS_MAX 10000
 #define ARENA_BYTES (16 * 1024 * 1024)
 #define RATES 65536
+#define RATE_PROBES 16
 #define HOUR_US UINT64_C(3600000000)
 #define LOG_PAUSE_MS 1000
 
@@ -24,6 +25,12 @@
     METRIC_COUNTER_L(var, "pillarbox_mx_mail_refused_total", "Mail of MX frontends that storage has not queued", labels)
 METRIC_REFUSED(metric_no_rule, "reason=\"no_rule\"");
 METRIC_REFUSED(metric_rate, "reason=\"rate\"");
+
+/* A rate is the time at which all that was counted has expired. */
+struct named_rate {
+    uint64_t hash;
+    uint64_t us;
+};
 
 struct mx_mail {
     const struct cluster *cluster;
@@ -35,8 +42,7 @@ struct mx_mail {
     struct rpc_request *waiting[WAITING_MAX];
     uint32_t first, n_waiting;
     uint64_t next_log_ms;
-    /* A rate is the time at which all that was counted has expired. Names with the same hash share one. */
-    uint64_t *rates_us;
+    struct named_rate *rates;
     uint64_t total_us, dsns_us;
 };
 
@@ -59,6 +65,7 @@ static enum err rate_take(const struct mx_mail *x, uint64_t *io_rate_us, uint32_
     return OK;
 }
 
+/* A new name takes the lowest rate near its place, which has nearly always expired. */
 static uint64_t *rate_of(const struct mx_mail *x, const char *name)
 {
     uint8_t folded[512];
@@ -66,7 +73,19 @@ static uint64_t *rate_of(const struct mx_mail *x, const char *name)
     for (size_t i = 0; i < n; i++) {
         folded[i] = (uint8_t)(name[i] | 0x20);
     }
-    return &x->rates_us[hash_table_key(folded, n) % RATES];
+    const uint64_t hash = hash_table_key(folded, n);
+    struct named_rate *lowest = &x->rates[hash % RATES];
+    for (size_t i = 0; i < RATE_PROBES; i++) {
+        struct named_rate *rate = &x->rates[(hash + i) % RATES];
+        if (rate->hash == hash) {
+            return &rate->us;
+        }
+        if (rate->us < lowest->us) {
+            lowest = rate;
+        }
+    }
+    lowest->hash = hash;
+    return &lowest->us;
 }
 
 static enum err count_targets(struct mx_mail *x, const Pb__QueueMail *mail)
@@ -212,8 +231,8 @@ static enum err mx_mail_start(struct mx_mail *x)
         .name = "pb-mx-mail", .threads = THREADS, .owner = x, .take = waiting_take, .run = request_run};
     metric_register(&metric_no_rule);
     metric_register(&metric_rate);
-    x->rates_us = mem_sparse(RATES, sizeof(*x->rates_us));
-    TRY_ALLOC(x->rates_us);
+    x->rates = mem_sparse(RATES, sizeof(*x->rates));
+    TRY_ALLOC(x->rates);
     return pool_open(&threads, &x->threads);
 }
 
@@ -236,7 +255,7 @@ void mx_mail_close(struct mx_mail *x)
 {
     if (x != NULL) {
         pool_close(x->threads);
-        mem_sparse_free(x->rates_us);
+        mem_sparse_free(x->rates);
         mem_free(x);
     }
 }
