@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/explain.h"
+#include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/outage.h"
 
@@ -62,8 +63,10 @@ void spool_fini(struct spool *s)
     spool_init(s, s->place);
 }
 
-static enum err error_of(int number)
+static enum err failure_log(const struct spool *s, int number)
 {
+    log_warn("spool.failed", "a message cannot be written to the spool", LOG_SLICE("path", slice_str(s->place->folder)),
+             LOG_STR("why", strerror(number)));
     if (number == ENOSPC || number == EDQUOT || number == EFBIG || number == EMFILE || number == ENFILE) {
         return ERR_FULL;
     }
@@ -76,12 +79,12 @@ static enum err file_append(struct spool *s, struct slice bytes)
         s->fd = file_open(s->place->folder);
     }
     if (s->fd < 0) {
-        return error_of(errno);
+        return failure_log(s, errno);
     }
     for (size_t done = 0; done < bytes.n;) {
         ssize_t n = pwrite(s->fd, bytes.p + done, bytes.n - done, (off_t)(s->file_bytes + done));
         if (n < 0) {
-            return error_of(errno);
+            return failure_log(s, errno);
         }
         done += (size_t)n;
     }

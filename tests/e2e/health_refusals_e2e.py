@@ -118,6 +118,7 @@ class Clients(RefusalCase):
         health.finds(server, "PillarboxSpoolFailing")
         health.finds(server, "PillarboxConnectionsRefused", "limit of connections")
         self.assertIn("net.connections_max", server.logs())
+        self.assertRegex(server.logs(), "spool.failed.*No such file")
         self.assertRegex(server.get("/metrics")[1], r'pillarbox_outage_seconds\{cause="filter"\} \d\d')
         self.addCleanup(Milter(path).close)
         eventually(lambda: self.offer(server) == 250, "the filter's verdict")
