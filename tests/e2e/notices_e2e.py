@@ -128,6 +128,14 @@ class AtOnce(Case):
         self.server.ctl("queue", "release", "--to", "fixed@far.test")
         self.assertIn(CONTENT.encode(), self.left_for("fixed@far.test").data)
 
+    def test_what_cannot_reach_too_large_an_alias_stays_with_its_user(self):
+        staff = self.alias("staff", *(self.alias(f"part{n}", *(f"m{n}-{k}@far.test" for k in range(100))) for n in range(4)))
+        forwards, redirects = self.forwarder("writes-to-staff"), self.scripted("redirects-to-staff", f'redirect "{staff}";')
+        self.lmtp().sendmail(staff, [forwards], make_message(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
+        self.assertEqual(self.owner_is_told(forwards, "gone-writes-to-staff@far.test", "5.1.1").get_payload(0).get_payload(), CONTENT)
+        self.receive(STRANGER, redirects)
+        self.assertIn(CONTENT, [m.get_payload() for m in wait_inbox(self.imap(redirects))])
+
     def test_a_dsn_that_is_refused_causes_nothing(self):
         user = self.forwarder("twice")
         self.receive("gone-sender@proven.test", user)
