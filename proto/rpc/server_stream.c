@@ -378,7 +378,7 @@ static void peer_run(struct peer *p, struct rpc_poll_event event)
         why = rpc_stream_violation(p->stream);
     }
     if (why != NULL && !p->closed) {
-        rpc_refusal_log(&p->port->refusal, "rpc.refused", p->port->url, why);
+        rpc_refusal_log(&p->port->refusal, "rpc.refused", p->port->url, p->who.address, why);
     }
     peer_known(p); /* the limit for unidentified peers is over */
     (void)pthread_mutex_lock(&ss->mutex);

@@ -68,7 +68,7 @@ static void accepted_close(struct links_accepted *a)
 
 static void accepted_refuse(struct links_accepted *a, const char *why)
 {
-    rpc_refusal_log(&a->links->refusal, "links.refused", a->links->cfg.listen_url, why);
+    rpc_refusal_log(&a->links->refusal, "links.refused", a->links->cfg.listen_url, a->ip.text, why);
     accepted_close(a);
 }
 

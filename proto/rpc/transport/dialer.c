@@ -127,7 +127,7 @@ static void attempt_end(struct rpc_dial *d)
     const bool was_up = d->greeted;
     const char *why = d->stream != NULL ? rpc_stream_tls_failure(d->stream) : NULL;
     if (why != NULL) {
-        rpc_refusal_log(&d->refusal, "rpc.tls_failed", d->url, why);
+        rpc_refusal_log(&d->refusal, "rpc.tls_failed", d->url, "", why);
     }
     (void)pthread_mutex_lock(&d->mutex);
     const bool lasted = was_up && clock_mono_ms(clock_system()) - d->since_ms >= LASTING_MS;

@@ -117,7 +117,7 @@ static void redial_log_failure(struct rpc_redial *r, struct rpc_stream *s)
 {
     const char *why = rpc_stream_tls_failure(s);
     if (why != NULL) {
-        rpc_refusal_log(&r->refusal, "rpc.tls_failed", r->url, why);
+        rpc_refusal_log(&r->refusal, "rpc.tls_failed", r->url, "", why);
     }
 }
 
@@ -162,7 +162,7 @@ static void conn_close(struct rpc_redial *r, struct rpc_nng_conn *c)
     SCOPED_BUF(failure, 1024);
     rpc_nng_conn_close(c, &failure);
     if (failure.len > 0 && buf_append_u8(&failure, 0) == OK) {
-        rpc_refusal_log(&r->refusal, "rpc.tls_failed", r->url, (const char *)buf_slice(&failure).p);
+        rpc_refusal_log(&r->refusal, "rpc.tls_failed", r->url, "", (const char *)buf_slice(&failure).p);
     }
 }
 

@@ -9,5 +9,5 @@ struct rpc_refusal {
     uint64_t unlogged; /* since the last line */
 };
 
-/* event: the stable id; url: where we listen, or what we dial. */
-void rpc_refusal_log(struct rpc_refusal *r, const char *event, const char *url, const char *why);
+/* event: the stable id; url: where we listen, or what we dial; from: the caller's address, or "". */
+void rpc_refusal_log(struct rpc_refusal *r, const char *event, const char *url, const char *from, const char *why);

@@ -73,7 +73,8 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     if ((last == 0 || now - last >= LOG_PAUSE_MS) &&
         __atomic_compare_exchange_n(&c->refused_ms, &last, now, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
         log_warn("rpc.forbidden", refusal_text(r->caller), LOG_STR("method", method_info(r->head.method)->name),
-                 LOG_U64("account", r->head.account.v), LOG_U64("shard", r->head.shard.v));
+                 LOG_U64("account", r->head.account.v), LOG_U64("shard", r->head.shard.v),
+                 LOG_STR("from", r->peer != NULL ? r->peer->address : ""));
     }
 }
 
