@@ -7,9 +7,11 @@ import itertools
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import case
+import health
 import pillarbox
 import remote
 from cluster_tls_e2e import TlsServer, make_certs
@@ -233,6 +235,9 @@ class QueueCase(Case):
         self.id = self.account(self.user)
         self.write(make_message())
 
+    def receive(self, address, body="text\r\n"):
+        return transact(self.smtp(), "ben@far.test", [address], make_message("ben@far.test", f"To: {address}\r\n", body))[:9]
+
     def write(self, text):
         self.text, self.described = text, self.content(self.user, text)
 
@@ -342,20 +347,51 @@ class Queueing(QueueCase):
         self.assertEqual([b"ARC-Seal" in self.left_for(f"s{number}@far.test").data for number in range(len(rows))], [True, False, False, False])
 
 
+class RelaySpool(QueueCase):
+    settings = {"relay.enabled": "false"}
+
+    def test_a_relay_without_a_spool_sends_unsealed_and_health_says_so(self):
+        s, spool = self.server, pathlib.Path(self.server.folder, "spool")
+        spool.mkdir()
+        s.processes.append(pillarbox.Process("relay", s.argv("relay", "relay-1", "admin.listen=", f"smtp.spool_dir={spool}"), s.folder))
+        s.await_log(r'(?s)\[relay.log\].*"frontend.ready"')
+        s.ctl("queue", "stop")
+        shutil.rmtree(spool)
+        for to, lines in ("small@far.test", 1), ("large@far.test", 100000):
+            self.assertEqual(self.receive(self.alias(to), "text\r\n" * lines), "250 2.0.0")
+        self.assertRegex(s.ctl("queue", "show", "--to", "large@far.test").stdout, "origin +an MX frontend")
+        s.ctl("queue", "start")
+        self.assertEqual([b"ARC-Seal" in self.left_for(f"{size}@far.test").data for size in ("small", "large")], [True, False])
+        health.wait(s, lambda verdict: "without our signature" in str(health.named(verdict, "spool_failing")), "the finding")
+
+
+class BreakIn(QueueCase):
+    def test_a_stolen_key_is_shut_out(self):
+        s, port = self.server, int(self.server.rpc.rsplit(":", 1)[1])
+        self.assertEqual(self.mx.call("fetch", {}, SHARD).status, "ERR_PERM")
+        s.await_log(r'rpc.forbidden.*"from":"127.0.0.1:')
+        for file in list(pathlib.Path(s.certs).glob("mx-*")):
+            file.rename(file.with_name("stolen-" + file.name))
+        self.assertEqual(make_certs(s.certs, "--nodes", "1", "--mx", "1").returncode, 0)
+        self.assertEqual(s.processes[0].terminate(), 0)
+        s.processes[0] = pillarbox.Process("storage", s.argv("storage", "node-1"), s.folder)
+        eventually(lambda: self.receive(self.user) == "250 2.0.0", "the MX frontend to use its new key")
+        with self.assertRaises((OSError, EOFError)):
+            Node("127.0.0.1", port, f"{s.certs}/stolen-mx-1").call("resolve", {"address": self.user})
+        s.await_log(r'rpc.refused.*"from":"127.0.0.1:')
+
+
 class ManyRates(QueueCase):
     settings = {"limits.mx_forwards_hour": 1, "relay.hold": "nothing needs to leave"}
 
     def test_targets_at_their_limit_delay_no_others(self):
         aliases = [self.alias(*(f"t{n}-{k}@far.test" for k in range(100))) for n in range(15)]
-        found = [transact(self.smtp(), "ben@far.test", [alias], make_message())[:3] for alias in aliases * 2]
+        found = [self.receive(alias)[:3] for alias in aliases * 2]
         self.assertEqual(found, ["250"] * len(aliases) + ["451"] * len(aliases))
 
 
 class Rates(QueueCase):
     settings = {"limits.mx_user_recipients_hour": LIMIT, "limits.mx_recipients_hour": LIMIT + 1, "limits.mx_forwards_hour": LIMIT}
-
-    def receive(self, address):
-        return transact(self.smtp(), "ben@far.test", [address], make_message("ben@far.test", f"To: {address}\r\n"))[:9]
 
     def test_forwards_are_deferred_for_each_target(self):
         busy, other = self.alias("busy@far.test"), self.alias("other@far.test")

@@ -30,6 +30,9 @@ static void message_say(struct verb *v, const Pb__QueueItem *item)
     if (m->sender[0] != '\0') {
         text_say(v, "sent as", m->reverse_path);
     }
+    if ((m->flags & QUEUE_FLAG_MX) != 0) {
+        text_say(v, "origin", "an MX frontend");
+    }
     text_say(v, "envelope id", m->envid);
     verb_say(v, NAME "%u bytes", "size", item->size);
 }

@@ -47,6 +47,9 @@ static void outage_add(const struct health_process *p, size_t cause, uint64_t se
     if (outages[cause].action != NULL) {
         x->action = outages[cause].action;
     }
+    if (p->report->role == PB__PROCESS__ROLE__RELAY && (cause == OUTAGE_SPOOL || cause == OUTAGE_SPOOL_SIZE)) {
+        x->affected = "Large mail of MX frontends leaves without our signature, and other large mail may wait.";
+    }
     if (x->command == NULL) {
         x->command = advice_log_command(f, p->report->pod, p->name);
     }
