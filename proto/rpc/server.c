@@ -154,10 +154,8 @@ void rpc_server_close(struct rpc_server *srv)
 
 void rpc_server_publish(struct rpc_server *srv, const struct rpc_hint *h)
 {
-    uint8_t p[RPC_HINT_BYTES];
-    rpc_hint_encode(h, p);
     if (srv->streams != NULL) {
-        server_stream_publish(srv, p, sizeof(p));
+        server_stream_publish(srv, h);
     }
     if (srv->hints != NULL) {
         inproc_port_publish(srv->hints, h);

@@ -41,7 +41,7 @@ void server_request_run(struct server_request *r);
 MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum rpc_caller unix_caller);
 /* Once, after the last server_stream_listen. */
 MUST_CHECK int server_stream_start(struct rpc_server *srv);
-void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n);
+void server_stream_publish(struct rpc_server *srv, const struct rpc_hint *h);
 void server_stream_cork(struct stream_server *ss);
 void server_stream_uncork(struct stream_server *ss);
 bool server_stream_sending(struct rpc_server *srv);

@@ -54,6 +54,7 @@ struct peer {
     uint64_t greet_until_ms; /* unidentified: no greeting inside TLS yet. 0: none. The I/O thread's. */
     bool pub;
     bool greeted;
+    bool restricted; /* an MX frontend or a relay; known from its greeting on */
     bool closed;
     bool paused;
     bool corked; /* it has frames that wait for rpc_server_uncork, and is in stream_server.corked */
@@ -224,6 +225,11 @@ static void peer_sent(void *user, uint32_t n)
     unlock_and_resume(ss);
 }
 
+static enum rpc_caller peer_caller(const struct peer *p)
+{
+    return p->port->local ? p->port->unix_caller : rpc_stream_peer(p->stream);
+}
+
 static void peer_frame(void *user, uint64_t tag, nng_msg *m)
 {
     struct peer *p = user;
@@ -234,7 +240,7 @@ static void peer_frame(void *user, uint64_t tag, nng_msg *m)
         return;
     }
     q->r.req.server = ss->srv;
-    q->r.req.caller = p->port->local ? p->port->unix_caller : rpc_stream_peer(p->stream);
+    q->r.req.caller = peer_caller(p);
     q->r.req.peer = &p->who;
     q->r.req.carries_large = rpc_stream_protocol(p->stream) != RPC_PROTOCOL_OLD;
     q->r.msg = m;
@@ -275,11 +281,13 @@ static struct metric *peer_metric(const struct peer *p)
 static void peer_greeted(void *user)
 {
     struct peer *p = user;
+    const enum rpc_caller caller = peer_caller(p);
     rpc_stream_subject(p->stream, p->who.subject, sizeof(p->who.subject));
     peer_known(p);
     metric_add(peer_metric(p), 1);
     (void)pthread_mutex_lock(&p->ss->mutex);
     p->greeted = true;
+    p->restricted = caller == RPC_CALLER_MX || caller == RPC_CALLER_RELAY;
     (void)pthread_mutex_unlock(&p->ss->mutex);
 }
 
@@ -520,19 +528,32 @@ int server_stream_start(struct rpc_server *srv)
     return ss->running ? 0 : EAGAIN;
 }
 
-void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n)
+static void hint_send(struct peer *peer, const struct rpc_hint *h)
+{
+    nng_msg *m = NULL;
+    if (nng_msg_alloc(&m, RPC_HINT_BYTES) != 0) {
+        return;
+    }
+    rpc_hint_encode(h, nng_msg_body(m));
+    if ((peer_holds(peer) ? rpc_stream_send_corked : rpc_stream_send)(peer->stream, 0, m, HINTS_QUEUED) != OK) {
+        nng_msg_free(m);
+    }
+}
+
+/* MX frontends and restricted relays watch no mailbox. They get only the node's heartbeat, which counts no hints. */
+void server_stream_publish(struct rpc_server *srv, const struct rpc_hint *h)
 {
     struct stream_server *ss = srv->streams;
     (void)pthread_mutex_lock(&ss->mutex);
     LIST_FOREACH (it, &ss->peers) {
         struct peer *peer = LIST_ENTRY(it, struct peer, node);
-        nng_msg *m = NULL;
-        if (!peer->pub || !peer->greeted || peer->closed || nng_msg_alloc(&m, n) != 0) {
+        if (!peer->pub || !peer->greeted || peer->closed) {
             continue;
         }
-        memcpy(nng_msg_body(m), p, n);
-        if ((peer_holds(peer) ? rpc_stream_send_corked : rpc_stream_send)(peer->stream, 0, m, HINTS_QUEUED) != OK) {
-            nng_msg_free(m);
+        if (!peer->restricted) {
+            hint_send(peer, h);
+        } else if (h->shard.v == RPC_HINT_SHARD_ALL) {
+            hint_send(peer, &(struct rpc_hint){.shard = h->shard, .epoch = h->epoch});
         }
     }
     (void)pthread_mutex_unlock(&ss->mutex);

@@ -8,17 +8,19 @@ import os
 import pathlib
 import re
 import shutil
+import struct
 import subprocess
 
 import case
 import health
 import pillarbox
 import remote
+import rpc_wire
 from cluster_tls_e2e import TlsServer, make_certs
 from dkim_verify import keys_of, verify
 from pillarbox import DOMAIN
 from queue_case import eventually
-from rpc_messages import FIELDS, METHODS, QUEUE_FLAGS, SCHEMA, SETTING_KINDS, Node, pack, pack_field
+from rpc_messages import FIELDS, METHODS, QUEUE_FLAGS, SCHEMA, SETTING_KINDS, Node, connect, pack, pack_field
 from sending import SendingCase, make_message, transact
 
 PAGE = pathlib.Path(pillarbox.ROOT, "deploy/docs/operating/security.md").read_text()
@@ -189,6 +191,23 @@ class Secrets(Case):
         for kind, expected in ("mx", {MX_HOST}), ("relay", {"queued", "route", "source", "dkim"}), ("operator", set(secrets)):
             replies = self.all_replies(kind, asking, ann)
             self.assertEqual({name for name, octets in secrets.items() if octets in replies}, expected, kind)
+
+    def hints(self, kind):
+        """(sequence number, account) of each hint that a subscriber gets."""
+        with connect("127.0.0.1", int(self.server.events.rsplit(":", 1)[1]), f"{self.server.certs}/{kind}-1") as s:
+            s.sendall(rpc_wire.SUB)
+            messages = rpc_wire.Messages()
+            while octets := s.recv(1 << 16):
+                yield from (struct.unpack_from("<QQ", hint.frame, 16) for hint in messages.feed(octets)[1])
+
+    def test_only_frontends_are_told_of_changes(self):
+        user = self.new_user("watched")
+        frontend, *restricted = subscribers = [self.hints(kind) for kind in ("frontend", "mx", "relay")]
+        for hints in subscribers:
+            next(hints)
+        self.deliver(user, make_message())
+        self.assertIn(self.account(user), (account for _, account in itertools.islice(frontend, 60)))
+        self.assertEqual([list(itertools.islice(hints, 3)) for hints in restricted], [[(0, 0)] * 3] * 2)
 
     def test_an_upload_is_only_for_the_kind_of_caller_that_began_it(self):
         user, text = self.new_user("uploader"), make_message()

@@ -68,15 +68,18 @@ class Reply(NamedTuple):
         return unpack(self.message, self.meta)
 
 
-class Node:
+def connect(host: str, port: int, identity: str) -> ssl.SSLSocket:
     """A connection with the certificate `identity`.pem."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.load_verify_locations(pathlib.Path(identity).with_name("node-ca.pem"))
+    context.load_cert_chain(identity + ".pem", identity + ".key")
+    return context.wrap_socket(socket.create_connection((host, port), timeout=60))
 
+
+class Node:
     def __init__(self, host: str, port: int, identity: str) -> None:
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False
-        context.load_verify_locations(pathlib.Path(identity).with_name("node-ca.pem"))
-        context.load_cert_chain(identity + ".pem", identity + ".key")
-        self.caller = rpc_wire.Caller(context.wrap_socket(socket.create_connection((host, port), timeout=60)))
+        self.caller = rpc_wire.Caller(connect(host, port, identity))
         self.close = self.caller.s.close
 
     def call(self, method: str, fields: dict, shard: int = 0, account: int = 0, front: bytes = b"", **more) -> Reply:
