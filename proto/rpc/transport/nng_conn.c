@@ -217,11 +217,14 @@ static bool protocol_open(struct rpc_nng_conn *c)
 /* The first socket starts nng's threads. They inherit the mask, and signals are the program's. */
 static enum err socket_open(struct rpc_nng_conn *c)
 {
+    static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER; /* nng asks without a lock whether it has started */
     sigset_t all, before;
     (void)sigfillset(&all);
     (void)sigdelset(&all, SIGSYS); /* a confined process handles it on each thread */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    (void)pthread_mutex_lock(&opening);
     bool opened = protocol_open(c);
+    (void)pthread_mutex_unlock(&opening);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!opened ||
         nng_socket_set_size(c->socket, NNG_OPT_RECVMAXSZ, sizeof(uint32_t) + RPC_LARGE_REPLY_BYTES_MAX) != 0 ||
