@@ -7,6 +7,7 @@ import os
 import pathlib
 import secrets
 import shutil
+import signal
 import subprocess
 import tempfile
 import time
@@ -322,6 +323,13 @@ class Long(ArchiveCase):
             site.says("mail", "compare", *who, "--octets")
         self.assertEqual(len(site.subjects("carol")), delivered)
 
+    def move_clock_under(self, ctl, ahead_s):
+        """Two processes see a move at different times, and storage would refuse a request in between as too old."""
+        ctl.send_signal(signal.SIGSTOP)
+        time.sleep(1)  # for a request that is on its way
+        self.move_clock(ahead_s)
+        ctl.send_signal(signal.SIGCONT)
+
     def test_an_import_gives_up_after_hours_and_the_next_outlasts_its_reservation(self):
         self.movable_clock()
         site = self.owner(settings=self.SMALL_DISK)
@@ -330,7 +338,7 @@ class Long(ArchiveCase):
         ctl, said = self.background(site, "mail", "import", *who)
         until(lambda: WAITS in said(), "the import waits")
         for hours in range(7, 70, 7):  # a trimmed log may give it a little room, after which it waits anew
-            self.move_clock(hours * 3600)
+            self.move_clock_under(ctl, hours * 3600)
             time.sleep(5)
             if ctl.poll() is not None:
                 break
@@ -338,7 +346,7 @@ class Long(ArchiveCase):
         self.assertIn("has made no room for hours", said())
         ctl, said = self.background(site, "mail", "import", *who)
         until(lambda: WAITS in said(), "the import waits")
-        self.move_clock((hours + 2) * 3600)
+        self.move_clock_under(ctl, (hours + 2) * 3600)
         self.bucket.mode = "ok"
         self.assertEqual(ctl.wait(300), 0, said())
         site.says("mail", "compare", *who, "--octets")
