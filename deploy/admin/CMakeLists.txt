@@ -27,7 +27,7 @@ pb_table(pb_ctl deploy/admin/ctl/cmd verb_def ctl)
 
 set(console ${CMAKE_SOURCE_DIR}/deploy/console)
 set(console_c ${CMAKE_BINARY_DIR}/gen/deploy/console_files.c)
-file(GLOB_RECURSE console_names CONFIGURE_DEPENDS RELATIVE ${console} ${console}/*.html ${console}/*.css ${console}/*.js ${console}/*.svg)
+file(GLOB_RECURSE console_names CONFIGURE_DEPENDS RELATIVE ${console} ${console}/*.html ${console}/*.css ${console}/*.js ${console}/*.json ${console}/*.svg)
 list(TRANSFORM console_names PREPEND ${console}/ OUTPUT_VARIABLE console_paths)
 add_custom_command(OUTPUT ${console_c} VERBATIM
   COMMAND ${CMAKE_COMMAND} -DOUT=${console_c} -DFROM=${console} "-DFILES=${console_names}" -P ${CMAKE_CURRENT_SOURCE_DIR}/api/console_files.cmake
