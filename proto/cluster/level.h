@@ -87,6 +87,8 @@
 #define LEVEL_SOURCE_LOGINS 10    /* a source's master logs in by a name of its own form, or by a token */
 #define LEVEL_DELIMITERS 10       /* the directory keeps the delimiters of addresses' details */
 #define LEVEL_COPY_STEPS 10       /* a COPY in steps keeps what it has shown */
+#define LEVEL_TEAMS 10            /* the directory marks teams' mailboxes */
+#define LEVEL_SCRIPT_COMPARE 10   /* a script is put only if no other writer has come between */
 #define LEVEL_DOMAIN_MOVES 10     /* a token may be unable to change a domain's owner */
 #define LEVEL_PENDING_DOMAINS 10  /* a domain is pending until DNS proves it */
 #define LEVEL_SPECIAL_FOLDERS 10  /* special uses follow the usual names, and a missing special folder is made */
