@@ -86,6 +86,7 @@
 #define LEVEL_LATE_FILES 10       /* a switched account knows the Maildir files that it has got */
 #define LEVEL_SOURCE_LOGINS 10    /* a source's master logs in by a name of its own form, or by a token */
 #define LEVEL_DELIMITERS 10       /* the directory keeps the delimiters of addresses' details */
+#define LEVEL_BRANDS 10           /* the directory keeps the brands of the cluster and of tenants */
 #define LEVEL_COPY_STEPS 10       /* a COPY in steps keeps what it has shown */
 #define LEVEL_TEAMS 10            /* the directory marks teams' mailboxes */
 #define LEVEL_SCRIPT_COMPARE 10   /* a script is put only if no other writer has come between */

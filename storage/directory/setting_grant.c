@@ -15,6 +15,7 @@ static const struct grant readable[] = {
     [PB__SETTING_KIND__SETTING_ANYONE_OWNERS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_DOMAIN_RENAME] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_DELIMITERS] = {.mx = true, .relay = true},
+    [PB__SETTING_KIND__SETTING_BRAND] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_SENDERS] = {.mx = true},
     [PB__SETTING_KIND__SETTING_ACME_HOST] = {.mx = true},
     [PB__SETTING_KIND__SETTING_ACME_CHALLENGES] = {.mx = true},
@@ -53,6 +54,7 @@ enum err setting_grant_read(struct grant_context *g, const void *request)
     const Pb__ReadSettings *req = request;
     TRY(grant_if(is_readable(g, req->kind) && !req->unproven));
     TRY(grant_if(req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE));
+    TRY(grant_if(req->kind != PB__SETTING_KIND__SETTING_BRAND || req->name[0] == '@'));
     return grant_if(req->kind != PB__SETTING_KIND__SETTING_ACME_HOST || is_mx_host(g, req->name));
 }
 

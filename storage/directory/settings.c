@@ -5,6 +5,7 @@
 #include "proto/mail/login.h"
 #include "proto/mail/script.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/brands.h"
 #include "storage/directory/login_names.h"
 #include "storage/directory/referrers.h"
 #include "storage/mailbox/pb.h"
@@ -44,6 +45,7 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_ARCHIVE, LEVEL_ARCHIVE, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_DELIMITERS, LEVEL_DELIMITERS, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_PUBLIC, LEVEL_PUBLIC, DIR_SETTING_WORD, 8 * 1024, 2},
+    {PB__SETTING_KIND__SETTING_BRAND, LEVEL_BRANDS, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SRS_SENDER, LEVEL_SRS_SENDERS, DIR_SETTING_WORD, 1024, 500000},
     {PB__SETTING_KIND__SETTING_LOGIN_NAMES, LEVEL_LOGIN_NAMES, DIR_SETTING_USER, 2048, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_IMPORT_ID, LEVEL_PRUNE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
@@ -143,6 +145,9 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
 {
     struct dir_account account;
     bool exists = true;
+    if (n->kind->id == PB__SETTING_KIND__SETTING_BRAND) {
+        return dir_brand_check_owner(s, n->text);
+    }
     if (n->form == DIR_SETTING_USER) {
         return dir_account_get(s, &n->owner, &account);
     }

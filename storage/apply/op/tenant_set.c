@@ -34,10 +34,11 @@ static enum err tenant_set_prepare(struct op_context *ox, const void *request, v
     return dir_serials_get(&ox->store, &p->serials);
 }
 
-static enum err tenant_claims_del(struct op_context *ox, uint64_t id)
+static enum err tenant_settings_del(struct op_context *ox, uint64_t id)
 {
     char name[24];
     snprintf(name, sizeof(name), "%" PRIu64, id);
+    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_BRAND, slice_str(name)));
     return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_CLAIMS, slice_str(name));
 }
 
@@ -72,7 +73,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
     }
     if (req->remove) {
         TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_TENANT, slice_str(t.name)}));
-        return tenant_claims_del(ox, t.id);
+        return tenant_settings_del(ox, t.id);
     }
     tenant_fill(req->tenant, &t);
     t.version = ox->pos.index;

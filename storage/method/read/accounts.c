@@ -1,8 +1,19 @@
 /* ReadAccounts: many accounts of a shard, for an operator's listings. ERR_LIMIT: too many. */
 #include "storage/method/account_answer.h"
+#include "storage/queue/hold.h"
 
 #define ACCOUNTS_MAX 1000
 #define ROW_HEAD_BYTES 4 /* protobuf's tag and length */
+
+static enum err hold_fill(struct read_context *rc, struct account_id account, Pb__ReadAccountResult *io)
+{
+    const struct store s = method_store(rc);
+    struct hold hold;
+    TRY(hold_get(&s, account, &hold));
+    io->held = hold.on;
+    io->hold_read = true;
+    return OK;
+}
 
 static enum err row_fill(struct read_context *rc, uint64_t account, bool credentials, Pb__ReadAccountResult *out)
 {
@@ -14,7 +25,8 @@ static enum err row_fill(struct read_context *rc, uint64_t account, bool credent
     if (e == ERR_NOTFOUND || e == ERR_MOVED || e == ERR_UNAVAILABLE) {
         return OK;
     }
-    return e;
+    TRY(e);
+    return hold_fill(rc, (struct account_id){account}, out);
 }
 
 static enum err accounts_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

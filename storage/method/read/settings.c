@@ -1,6 +1,7 @@
 /* ReadSettings: one setting by its name, or a page of those of a kind, by name or by version. A name that cannot exist
  * has no setting. Frontends get no DKIM keys of a pending domain, so nothing is signed or sealed in its name. */
 #include "proto/message/mail_address.h"
+#include "storage/directory/brands.h"
 #include "storage/directory/pending.h"
 #include "storage/directory/referrer_search.h"
 #include "storage/directory/renamed.h"
@@ -54,6 +55,9 @@ static enum err require_proven(const struct store *s, struct slice domain)
 static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadSettings *req, Pb__Setting **out)
 {
     struct dir_setting_name name;
+    if (req->kind == PB__SETTING_KIND__SETTING_BRAND && req->name[0] == '@') {
+        return dir_brand_of_domain(s, a, slice_str(req->name + 1), out);
+    }
     TRY(dir_setting_name_parse(a, req->kind, req->name, &name));
     if (name.form == DIR_SETTING_DOMAIN || name.form == DIR_SETTING_USER) {
         enum err e = respell(s, a, req->name, &name);
