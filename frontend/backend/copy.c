@@ -79,6 +79,7 @@ static enum err cross_open(const struct cross *c)
     op.copy_id = id_bytes(c->req->copy_id);
     op.continues = c->req->continues;
     op.last = c->req->last;
+    op.uidnext = c->req->uidnext;
     return account_call(c->backend, c->req->to, METHOD_CROSS_COPY_OPEN, &op.base, c->arena, NULL);
 }
 

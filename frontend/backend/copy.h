@@ -14,6 +14,7 @@ struct copy_request {
     const struct u128 *copy_id; /* of a COPY in several steps, which ends with the `last` one; else NULL */
     bool continues;             /* it is not the first step */
     bool last;
+    uint32_t uidnext; /* not 0, between accounts: ERR_STALE unless the folder has this UIDNEXT. Needs FEATURE_LEAVERS */
 };
 
 /* The result lies in the arena. Its MODSEQ is the destination's. Fails as OpCopy and OpMove do. Then nothing was copied

@@ -149,6 +149,7 @@
     X(BODY, body, 164, ReadBody, ReadBodyResult)                                                                       \
     X(SEARCH, search, 165, ReadSearch, ReadSearchResult)                                                               \
     X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult)                                                     \
+    X(DIGESTS, digests, 169, ReadDigests, ReadDigestsResult)                                                           \
     X(KEPT, kept, 170, ReadKept, ReadKeptResult)                                                                       \
     X(CROSS_COPY, cross_copy, 171, ReadCrossCopy, ReadCrossCopyResult)                                                 \
     X(HANDOFFS_ENDED, handoffs_ended, 172, ReadHandoffsEnded, ReadHandoffsEndedResult)                                 \

@@ -1,5 +1,6 @@
 /* OpAccountRemove: hides an account. OpPurge then deletes its rows in steps. If the account is kept, OpPurge deletes
- * only its queued mail and uploads, and the rest waits for OpAccountRestore or OpKeptDrop. ERR_NOTFOUND, ERR_LIMIT. */
+ * only its queued mail and uploads, and the rest waits for OpAccountRestore or OpKeptDrop. ERR_NOTFOUND, ERR_LIMIT,
+ * ERR_STALE, ERR_LOCKED. */
 #include "storage/apply/account/account_op.h"
 #include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/restorable.h"
@@ -8,6 +9,21 @@ struct plan {
     struct op_account *account;
     bool keep;
 };
+
+static enum err check_unchanged(struct op_context *ox, const Pb__OpAccountRemove *req, const struct op_account *a)
+{
+    struct key parcels;
+    bool none;
+    if (req->before_modseq == 0 || ox->head.level < LEVEL_LEAVERS) {
+        return OK;
+    }
+    if (a->row.modseq >= req->before_modseq) {
+        return ERR_STALE;
+    }
+    key_account(&parcels, &ox->store, a->id, ACCOUNT_PARCELS);
+    TRY(store_range_empty(&ox->store, &parcels, &none));
+    return none ? OK : ERR_LOCKED;
+}
 
 static enum err account_remove_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -24,7 +40,8 @@ static enum err account_remove_prepare(struct op_context *ox, const void *reques
     if (e == ERR_NOTFOUND && req->erase) {
         return account_op_restorable(ox, req->account, &p->account);
     }
-    return e;
+    TRY(e);
+    return check_unchanged(ox, req, p->account);
 }
 
 static enum err account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

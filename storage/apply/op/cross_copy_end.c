@@ -76,6 +76,9 @@ static enum err commit_check(struct op_context *ox, const Pb__OpCrossCopyEnd *re
     struct op_copying *c = &p->copying;
     c->moving = true; /* the receipt's references to the emails become the messages' */
     TRY(receipt_destination(ox, &p->work, &c->to, &c->rights));
+    if (row->uidnext != 0 && row->uidnext != c->to->row.uidnext) {
+        return ERR_STALE;
+    }
     TRY(rows_make(ox, req, &p->work.name, &c->rows));
     if (c->rows.n > 0) {
         TRY(quota_check_copy(ox, c->to, c->rows.n, op_rows_bytes(&c->rows)));

@@ -34,6 +34,9 @@ static enum err cross_copy_open_commit(struct op_context *ox, const void *reques
     row.copy_id = req->copy_id;
     row.last = req->last;
     row.continues = req->continues;
+    if (ox->head.level >= LEVEL_LEAVERS) {
+        row.uidnext = req->uidnext;
+    }
     return receipt_put(ox, &p->name, &row);
 }
 

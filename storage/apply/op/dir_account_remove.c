@@ -1,5 +1,6 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
- * shard. ERR_NOTFOUND, also if the entry's head names an account, and the name has passed to another. */
+ * shard. ERR_NOTFOUND, also if the entry's head names an account, and the name has passed to another.
+ * ERR_QUOTA. */
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 
@@ -8,7 +9,18 @@ struct plan {
     struct dir_account account;
     struct dir_counts counts;
     struct dir_ledger ledger;
+    struct dir_targets forward; /* that stays as an alias */
 };
+
+static enum err forward_keep(struct op_context *ox, struct plan *p)
+{
+    TRY(store_optional(dir_alias_get(&ox->store, &p->name, ox->arena, &p->forward)));
+    if (p->forward.n == 0) {
+        return OK;
+    }
+    TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_alias()));
+    return dir_ledger_check(&p->ledger);
+}
 
 static enum err dir_account_remove_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -22,6 +34,9 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
     }
     p->ledger = dir_op_ledger(ox);
     TRY(dir_ledger_sub_user(&p->ledger, &p->name));
+    if (req->keep_forward && ox->head.level >= LEVEL_LEAVERS) {
+        TRY(forward_keep(ox, p));
+    }
     return dir_counts_get(&ox->store, ox->head.level, &p->counts);
 }
 
@@ -35,6 +50,9 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
         TRY(departures_add_name(&ox->store, p->name.domain));
     }
     TRY(dir_op_name_del(ox, &p->name, &p->account, &p->counts));
+    if (p->forward.n > 0) {
+        TRY(dir_alias_put(&ox->store, &p->name, &p->forward));
+    }
     TRY(dir_ledger_store(&p->ledger));
     return dir_counts_put(&ox->store, &p->counts);
 }

@@ -5,6 +5,7 @@
 #include "proto/rpc/transport/frame.h"
 #include "proto/schema/archive.pb-c.h"
 #include "proto/schema/audit.pb-c.h"
+#include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "storage/mailbox/pb.h"
 
@@ -28,6 +29,8 @@ static const enum method api_methods[] = {
     METHOD_SCRIPT_PUT, METHOD_SCRIPT_ACTIVATE, METHOD_SCRIPT_RENAME, METHOD_SCRIPT_DELETE, METHOD_SCRIPT_LIST,
     METHOD_SCRIPT, METHOD_MAILBOXES, METHOD_MAILBOX_CREATE, METHOD_MAILBOX_RENAME, METHOD_MAILBOX_SUBSCRIBE,
     METHOD_RIGHTS_SET, METHOD_RIGHTS, METHOD_SHARE_POINTER_SET, METHOD_SHARE_POINTERS, METHOD_KEPT, METHOD_UNDELETE,
+    /* a leaver's folders */
+    METHOD_DIGESTS, METHOD_CROSS_COPY_OPEN, METHOD_CROSS_COPY,
     /* the queue, traces and reports */
     METHOD_QUEUE_LIST, METHOD_QUEUE_STATUS, METHOD_QUEUE_CHANGE, METHOD_QUEUE_SWITCH, METHOD_QUEUE_RELAYS,
     METHOD_SEND_COUNT, METHOD_SEND_COUNTS, METHOD_TRACE, METHOD_AUDIT, METHOD_TLS_COUNTS, METHOD_DMARC_COUNTS,
@@ -36,7 +39,8 @@ static const enum method api_methods[] = {
     METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES, METHOD_HEALTH, METHOD_PROCESS_REPORT,
     METHOD_ARCHIVE_STATUS};
 
-/* It may ask about the scrub and the archive's claim, and have a line stored for a command of its own. */
+/* It may ask about the scrub and the archive's claim, and have a line stored for a command of its own. It may
+ * start a cross copy that expunges nothing, and cancel one. */
 static bool api_may_ask(unsigned method, struct slice request)
 {
     ProtobufCMessage *m;
@@ -50,6 +54,12 @@ static bool api_may_ask(unsigned method, struct slice request)
     if (method == METHOD_ARCHIVE_ORDER) {
         return ((const Pb__ReadArchiveOrder *)(const void *)m)->kind == PB__READ_ARCHIVE_ORDER__KIND__OWNER;
     }
+    if (method == METHOD_CROSS_COPY_START) {
+        return !((const Pb__OpCrossCopyStart *)(const void *)m)->move;
+    }
+    if (method == METHOD_CROSS_COPY_END) {
+        return ((const Pb__OpCrossCopyEnd *)(const void *)m)->how == PB__OP_CROSS_COPY_END__HOW__CANCEL;
+    }
     return ((const Pb__OpAuditAdd *)(const void *)m)->n_lines == 0;
 }
 
@@ -60,6 +70,7 @@ bool api_may_call(unsigned method, struct slice request)
             return true;
         }
     }
-    return (method == METHOD_SCRUB || method == METHOD_ARCHIVE_ORDER || method == METHOD_AUDIT_ADD) &&
+    return (method == METHOD_SCRUB || method == METHOD_ARCHIVE_ORDER || method == METHOD_AUDIT_ADD ||
+            method == METHOD_CROSS_COPY_START || method == METHOD_CROSS_COPY_END) &&
            api_may_ask(method, request);
 }

@@ -296,6 +296,7 @@ class MethodFailure : public ::testing::Test
         add_mailbox(add);
         add_search(add);
         add_sort_keys(add);
+        add_digests(add);
         add_queue(add);
         return c;
     }
@@ -670,6 +671,14 @@ class MethodFailure : public ::testing::Test
                 return s.read(METHOD_SEARCH, &q.base);
             });
         }
+    }
+
+    void add_digests(Add add)
+    {
+        Pb__ReadDigests q = PB__READ_DIGESTS__INIT;
+        q.account = kAlice;
+        q.mailbox = inbox;
+        add(METHOD_DIGESTS, ask(&s, METHOD_DIGESTS, q));
     }
 
     void add_sort_keys(Add add)
