@@ -77,6 +77,7 @@
 #define LEVEL_SOURCES 9       /* the directory describes old servers from which accounts move in */
 
 #define LEVEL_HANDOFF_RECEIPTS 10 /* a handoff is applied once, however late, and follows its account */
+#define LEVEL_TRACE_USERS 10      /* the trace has the From field and the users' ids, and knows what it has dropped */
 #define LEVEL_REFERRERS 10        /* the directory indexes aliases by their targets, and grants by their addresses */
 #define LEVEL_SUBSCRIBED_NAMES 10 /* an account with many subscriptions also has them in the order of their names */
 #define LEVEL_STOPPING 10         /* nodes say whether Kubernetes stops their pod */

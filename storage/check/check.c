@@ -38,6 +38,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
+    case SHARD_TRACE_DROPPED:
     case SHARD_ARCHIVE:
     case SHARD_AUDIT:
         return true;

@@ -218,6 +218,7 @@ struct op_mail {
     struct slice threading;   /* empty unless the record is packed */
     struct msg_record fields; /* of a packed record only the hashes for threads */
     char *message_id;         /* for the trace; NULL: none */
+    Pb__TraceAuthor *author;  /* likewise */
 };
 
 /* The fields by which a request brings a mail. */

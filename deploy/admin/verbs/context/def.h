@@ -92,6 +92,7 @@ struct verb_param {
 
     const char *member;  /* its name in the API, if that is another: "quota_bytes"; "limits.users" is nested */
     enum verb_role role; /* the weakest that may give it, if that is stronger than the verb's */
+    const char *summary; /* for the API, in place of a `help` that fits only a command line */
 };
 
 /* --- results --- */
@@ -188,6 +189,7 @@ struct verb_def {
     enum verb_role role; /* the weakest that may run it */
     unsigned traits;
     const char *media_type; /* of a result that is a document */
+    const char *summary;    /* for the API, in place of a `help` that speaks of stdin, files or the exit status */
 };
 
 /* Begins the descriptor of cmd/NAME.c. */
