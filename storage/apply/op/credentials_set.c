@@ -1,5 +1,5 @@
 /* OpCredentialsSet: stores new verifiers under a new version, so that frontends drop the logins that they have cached.
- * A new password (if_version 0) also ends the user's sessions. ERR_NOTFOUND, ERR_STALE (if_version), ERR_LIMIT. */
+ * A new password (if_version 0) also ends the user's sessions. ERR_NOTFOUND, ERR_STALE (a condition), ERR_LIMIT. */
 #include "storage/apply/account/account_op.h"
 
 struct plan {
@@ -50,6 +50,10 @@ static enum err credentials_set_prepare(struct op_context *ox, const void *reque
         return ERR_STALE;
     }
     TRY(account_op_secret(ox, p->account, &p->secret));
+    if (req->unchanged_since != 0 && ox->head.level >= LEVEL_RECOVERY &&
+        req->unchanged_since < p->secret.credentials->password_since) {
+        return ERR_STALE;
+    }
     credentials_set_merge(ox, req, p);
     return account_op_check_credentials(p->secret.credentials);
 }

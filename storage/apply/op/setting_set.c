@@ -22,11 +22,14 @@ static int64_t expiry_s(const Pb__Setting *setting)
     if (setting->kind == PB__SETTING_KIND__SETTING_STS) {
         return setting->sts->expires_s;
     }
+    if (setting->kind == PB__SETTING_KIND__SETTING_LINK_RATE) {
+        return setting->link_rate->until_s;
+    }
     return setting->srs_sender->expires_s;
 }
 
-/* Nobody removes other domains' MTA-STS policies or the senders of SRS, so each new one takes its expired neighbours
- * away. */
+/* Nobody removes other domains' MTA-STS policies, the senders of SRS or the rates of links, so each new one takes its
+ * expired neighbours away. */
 static enum err find_expired(struct op_context *ox, struct plan *p)
 {
     Pb__Setting *next = &p->setting;
@@ -62,7 +65,8 @@ static enum err find_expired_jobs(struct op_context *ox, struct plan *p)
 static enum err check_room(struct op_context *ox, const struct dir_setting_kind *kind, struct plan *p)
 {
     uint32_t count;
-    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER) {
+    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER ||
+        kind->id == PB__SETTING_KIND__SETTING_LINK_RATE) {
         TRY(find_expired(ox, p));
     }
     TRY(dir_setting_count(&ox->store, kind->id, &count));

@@ -125,6 +125,9 @@ static bool may_read_settings(const Pb__ReadSettings *req)
     if (req->kind == PB__SETTING_KIND__SETTING_TOTP || req->kind == PB__SETTING_KIND__SETTING_API_JOB) {
         return false;
     }
+    if (req->kind == PB__SETTING_KIND__SETTING_RECOVERY || req->kind == PB__SETTING_KIND__SETTING_LINK_RATE) {
+        return false;
+    }
     return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || is_certificate(req->kind);
 }
 

@@ -37,6 +37,8 @@ struct SettingOp {
         setting.has_scripts = kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ? &mark : nullptr;
         setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
+        setting.recovery = kind == PB__SETTING_KIND__SETTING_RECOVERY ? &recovery : nullptr;
+        setting.link_rate = kind == PB__SETTING_KIND__SETTING_LINK_RATE ? &link_rate : nullptr;
         setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
         setting.sharing = kind == PB__SETTING_KIND__SETTING_SHARING ? &sharing : nullptr;
         setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
@@ -71,6 +73,8 @@ struct SettingOp {
     Pb__GlobalScripts globals = PB__GLOBAL_SCRIPTS__INIT;
     Pb__ApiJob api_job = PB__API_JOB__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
+    Pb__Recovery recovery = PB__RECOVERY__INIT;
+    Pb__LinkRate link_rate = PB__LINK_RATE__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
     Pb__Sharing sharing = PB__SHARING__INIT;
     Pb__FolderNamespace new_namespace = PB__FOLDER_NAMESPACE__INIT;
