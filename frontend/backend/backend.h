@@ -71,11 +71,12 @@ struct login_grant {
 struct account_ref {
     struct account_id id;
     struct shard_id shard;
-    uint64_t version; /* of the credentials, when they were verified; 0: not said */
-    uint64_t tenant;  /* the id of its tenant at the login; 0: none, or not said */
-    char name[256];   /* canonical "alice@example.test" */
-    bool local;       /* at that version it was neither remote nor frozen; false: it may be (frontend/proxy) */
-    bool by_password; /* the login gave the user's own password */
+    uint64_t version;    /* of the credentials, when they were verified; 0: not said */
+    uint64_t tenant;     /* the id of its tenant at the login; 0: none, or not said */
+    char name[256];      /* canonical "alice@example.test" */
+    bool local;          /* at that version it was neither remote nor frozen; false: it may be (frontend/proxy) */
+    bool by_password;    /* the login gave the user's own password */
+    bool last_login_due; /* the login has found the stored time of the last one out of date */
     struct login_grant grant;
     struct folder_namespace names; /* known after a login, and after one of the account's scripts was loaded */
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */

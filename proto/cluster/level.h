@@ -98,6 +98,9 @@
 #define LEVEL_SECURE_ACCOUNT 10   /* a stolen account is secured; a suspension ends sessions for good */
 #define LEVEL_LEAVERS 10          /* mailboxes are compared; a cross copy and a removal may have a condition */
 #define LEVEL_RECOVERY 10         /* the directory keeps recovery addresses, and links that set a password */
+#define LEVEL_DISPLAY_NAME 10     /* the directory keeps what users are called */
+#define LEVEL_LAST_LOGIN 10       /* credentials have the time of the last login */
+#define LEVEL_SECOND_FACTOR 10    /* recovery codes; mail programs may be restricted to application passwords */
 #define LEVEL_REMOVED_NAMES 10    /* a shard indexes the removed accounts that it keeps by their names */
 #define LEVEL_REMOVED_TARGETS 10  /* an alias passes over a target whose user was removed */
 #define LEVEL_PRUNE 10            /* the directory knows which aliases an import has made, and users' ids in a panel */

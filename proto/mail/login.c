@@ -2,6 +2,7 @@
 
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
+#include "proto/base/minmax.h"
 
 const char *login_protocol_name(enum login_protocol protocol)
 {
@@ -50,6 +51,11 @@ uint64_t app_password_id(const Pb__AppPassword *p)
     return get_le64(p->digest.data) | 1;
 }
 
+bool last_login_is_due(int64_t stored_s, int64_t now_s)
+{
+    return stored_s == 0 || stored_s <= now_s - LAST_LOGIN_PRECISION_S || stored_s >= now_s + LAST_LOGIN_PRECISION_S;
+}
+
 static bool has_app_password(const Pb__Credentials *c, uint64_t id)
 {
     for (size_t i = 0; i < c->n_app_passwords; i++) {
@@ -68,7 +74,8 @@ static bool began_before(struct login_session session, uint64_t version)
 bool login_session_goes_on(struct login_session session, const Pb__Credentials *c)
 {
     const bool by_own = !session.by_master && session.app_password == 0;
-    if (began_before(session, c->since) || (by_own && began_before(session, c->password_since))) {
+    if (began_before(session, c->since) ||
+        (by_own && began_before(session, u64_max(c->password_since, c->mail_password_since)))) {
         return false;
     }
     if (session.app_password != 0 && !has_app_password(c, session.app_password)) {

@@ -11,6 +11,8 @@
 #define MASTERS_MAX 100
 #define APP_PASSWORDS_MAX 20
 #define APP_PASSWORD_DIGEST_BYTES 32
+#define LAST_LOGIN_ACCOUNTS_MAX 500 /* of one OpLastLoginSet */
+#define LAST_LOGIN_PRECISION_S (6 * 3600)
 
 enum login_protocol {
     LOGIN_IMAP = 1 << 0,
@@ -32,6 +34,8 @@ bool login_name_valid(struct slice name);
 bool login_label_valid(struct slice name);
 /* How a session names its application password: by the first bytes of the digest. Never 0. */
 uint64_t app_password_id(const Pb__AppPassword *p);
+/* Whether a login replaces the stored time of the last one. It also replaces one that a wrong clock has set. */
+bool last_login_is_due(int64_t stored_s, int64_t now_s);
 
 /* How a session has logged in. */
 struct login_session {

@@ -78,6 +78,8 @@
     X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end))                             \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
+    X(LAST_LOGIN_SET, last_login_set, 82, OpLastLoginSet, NONE)                                                        \
+    X(APP_PASSWORDS_ONLY, app_passwords_only, 83, OpAppPasswordsOnly, NONE)                                            \
     X(ARCHIVE_PACK, archive_pack, 84, OpArchivePack, NONE)                                                             \
     X(ARCHIVE_EMAIL, archive_email, 85, OpArchiveEmail, NONE)                                                          \
     X(ARCHIVE_RECALL, archive_recall, 86, OpArchiveRecall, NONE)                                                       \
@@ -223,6 +225,7 @@
     X(RESOLVE)                                                                                                         \
     X(MAP)                                                                                                             \
     X(LOGIN)                                                                                                           \
+    X(LAST_LOGIN_SET)                                                                                                  \
     X(ACCOUNT)                                                                                                         \
     X(MAILBOXES)                                                                                                       \
     X(SELECT)                                                                                                          \

@@ -51,6 +51,7 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_IMPORT_ID, LEVEL_PRUNE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_FORMER_HOLDER, LEVEL_PRUNE, DIR_SETTING_WORD, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_TOTP, LEVEL_TOKENS, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_DISPLAY_NAME, LEVEL_DISPLAY_NAME, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_API_JOB, LEVEL_TOKENS, DIR_SETTING_WORD, 32 * 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_MASTER, LEVEL_MASTERS, DIR_SETTING_WORD, 16 * 1024, MASTERS_MAX},
     {PB__SETTING_KIND__SETTING_RECOVERY, LEVEL_RECOVERY, DIR_SETTING_USER, 4096, ONE_FOR_EACH_OWNER},
@@ -201,6 +202,9 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
     if (setting != NULL && setting->source != NULL &&
         (setting->source->login_format[0] != '\0' || setting->source->token_url[0] != '\0')) {
         return LEVEL_SOURCE_LOGINS; /* an older frontend would send the secret as a master's password */
+    }
+    if (setting != NULL && setting->totp != NULL && setting->totp->n_recovery_codes > 0) {
+        return LEVEL_SECOND_FACTOR;
     }
     if (setting != NULL && setting->route != NULL && setting->route->dkim[0] != '\0' && level < LEVEL_ROUTE_DKIM) {
         return LEVEL_ROUTE_DKIM;

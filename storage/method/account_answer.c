@@ -16,6 +16,7 @@ static enum err fill_secret(struct read_context *rc, const struct secret *secret
     Pb__Credentials *credentials = (Pb__Credentials *)message;
     answer->disabled = credentials->disabled;
     answer->folder_namespace = credentials->folder_namespace;
+    answer->last_login_s = rc->caller == RESTRICTED_NONE ? credentials->last_login_s : 0;
     /* Older programs made verifiers for SCRAM, too. No frontend needs them, and they are quick to guess against. */
     credentials->scram_salt = credentials->scram_sha256_stored = credentials->scram_sha256_server =
         credentials->scram_sha1_stored = credentials->scram_sha1_server = pb_bytes(slice_make(NULL, 0));

@@ -25,7 +25,9 @@
     SPECIAL(BLOCKED, "blocked_senders", TEXTS, CUSTOMER, \
             .setting = PB__SETTING_KIND__SETTING_SENDERS, .field = "blocked") \
     SPECIAL(ALLOWED, "allowed_senders", TEXTS, CUSTOMER, \
-            .setting = PB__SETTING_KIND__SETTING_SENDERS, .field = "allowed")
+            .setting = PB__SETTING_KIND__SETTING_SENDERS, .field = "allowed") \
+    ORDINARY(NAME, "name", TEXT, CUSTOMER, "what the person is called, such as Ann Smith", .words = "name", \
+             .setting = PB__SETTING_KIND__SETTING_DISPLAY_NAME, .field = "text")
 /* clang-format on */
 
 #define PROPERTY_ID(id, ...) PROPERTY_##id,

@@ -142,6 +142,14 @@ enum err account_op_secret_put(struct op_context *ox, struct op_account *a, cons
     return secret_put(&ox->store, a->id, &row);
 }
 
+enum err account_op_secret_amend(struct op_context *ox, const struct op_account *a, const struct account_secret *secret)
+{
+    struct secret row = {.version = a->row.secret_version, .name = secret->name};
+    TRY(pack_credentials(ox, secret->credentials, &row.credentials));
+    ox->changed = true;
+    return secret_put(&ox->store, a->id, &row);
+}
+
 enum err account_op_secret_renewed(struct op_context *ox, const struct op_account *a, struct account_secret *out)
 {
     struct account_secret old;
@@ -244,6 +252,7 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
         first.since = 0;
         first.password_since = 0;
         first.disabled_since = 0;
+        first.mail_password_since = 0;
         given = &first;
     }
     memset(&row, 0, sizeof(row));

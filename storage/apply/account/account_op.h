@@ -20,6 +20,9 @@ MUST_CHECK enum err account_op_secret(struct op_context *ox, const struct op_acc
 /* Stores others under a new version. The caller has checked their size. */
 MUST_CHECK enum err account_op_secret_put(struct op_context *ox, struct op_account *a,
                                           const struct account_secret *secret);
+/* The same under the present version, for a change that concerns no session and no remembered login. */
+MUST_CHECK enum err account_op_secret_amend(struct op_context *ox, const struct op_account *a,
+                                            const struct account_secret *secret);
 /* What to store so that no session goes on: the same name and password. ERR_LIMIT. */
 MUST_CHECK enum err account_op_secret_renewed(struct op_context *ox, const struct op_account *a,
                                               struct account_secret *out);

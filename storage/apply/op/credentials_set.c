@@ -32,6 +32,13 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
     if (ox->head.level >= LEVEL_SECURE_ACCOUNT) {
         p->made.disabled_since = old->disabled_since;
     }
+    if (ox->head.level >= LEVEL_SECOND_FACTOR) {
+        p->made.app_passwords_only = old->app_passwords_only;
+        p->made.mail_password_since = old->mail_password_since;
+    }
+    if (ox->head.level >= LEVEL_LAST_LOGIN) {
+        p->made.last_login_s = old->last_login_s;
+    }
     if (ox->head.level >= LEVEL_IMPORT_DIGEST && req->if_version != 0 && p->made.imported == NULL) {
         p->made.imported = old->imported;
     }

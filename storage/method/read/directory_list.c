@@ -6,10 +6,13 @@
 #include "storage/directory/alias_origin.h"
 #include "storage/directory/referrer_search.h"
 #include "storage/directory/settings.h"
+#include "storage/mailbox/name.h"
 #include "storage/method/read.h"
 
 #define LIST_MAX 1000
 #define SEARCH_ROWS_MAX 20000
+#define DISPLAY_NAME_ROWS 3 /* reading and folding one counts as so many rows of a search */
+#define DISPLAY_NAME_ARENA_BYTES (1024 * 1024)
 #define TABLE_KEY_BYTES (STORE_PREFIX_BYTES + 2)
 
 struct lister {
@@ -27,16 +30,39 @@ struct lister {
     char last[DIR_LOCAL_BYTES_MAX + DIR_DOMAIN_BYTES_MAX + 2];
 };
 
-static enum err add_item(struct lister *l)
+static enum err add_item(struct lister *l, const char *display_name)
 {
     Pb__DirectoryItem *item = arena_alloc(l->rc->arena, sizeof(*item));
     TRY_ALLOC(item);
     pb__directory_item__init(item);
     item->name = arena_strdup(l->rc->arena, l->last);
     TRY_ALLOC(item->name);
+    if (display_name[0] != '\0') {
+        item->display_name = arena_strdup(l->rc->arena, display_name);
+        TRY_ALLOC(item->display_name);
+    }
     l->items[l->n++] = item;
-    l->bytes += strlen(item->name) + 32;
+    l->bytes += strlen(item->name) + strlen(display_name) + 32;
     return OK;
+}
+
+/* The search also finds a user by the display name. */
+static enum err take_named_user(struct lister *l)
+{
+    Pb__Setting *setting = NULL;
+    struct slice folded;
+    SCOPED_ARENA(arena, DISPLAY_NAME_ARENA_BYTES);
+    TRY(store_optional(dir_setting_get(l->store, PB__SETTING_KIND__SETTING_DISPLAY_NAME, l->last, &arena, &setting)));
+    const char *text = setting != NULL ? setting->display_name->text : "";
+    if (!l->matches && text[0] != '\0') {
+        const enum err e = name_casefold(&arena, slice_str(text), &folded);
+        if (e == ERR_NOMEM) {
+            return e;
+        }
+        l->matches = e == OK && memmem(folded.p, folded.n, l->req->search, strlen(l->req->search)) != NULL;
+        l->passed += DISPLAY_NAME_ROWS;
+    }
+    return l->matches ? add_item(l, text) : OK;
 }
 
 /* ERR_LIMIT: the page is full. */
@@ -57,10 +83,13 @@ static enum err take_name(struct lister *l, const struct dir_name *name)
     end = mempcpy(end, name->domain.p, name->domain.n);
     *end = '\0';
     l->matches = strstr(l->last, l->req->search) != NULL;
+    if (l->table == DIRECTORY_NAMES && l->req->display_names) {
+        return take_named_user(l);
+    }
     if (!l->matches) {
         return OK;
     }
-    return add_item(l);
+    return add_item(l, "");
 }
 
 /* The targets of one alias lie in rows of their own, which come one after another. */

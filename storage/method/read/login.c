@@ -40,15 +40,19 @@ static enum err login_keep(const struct read_context *rc, const struct verified 
 static enum err login_query(const struct read_context *rc, const struct verified *v, Pb__ReadLoginResult *answer)
 {
     struct verified known;
-    struct folder_namespace names;
+    struct secret secret;
+    ProtobufCMessage *message;
     Pb__Remote *remote;
     const struct store store = method_store(rc);
     TRY(login_keep(rc, v, &answer->version));
-    TRY(secret_namespace(&store, v->account, &names));
-    answer->folder_namespace = namespace_message(names);
+    TRY(secret_get(&store, v->account, &secret));
+    TRY(pb_unpack_stored(&pb__credentials__descriptor, secret.credentials, rc->arena, &message));
+    const Pb__Credentials *credentials = (const Pb__Credentials *)(const void *)message;
+    answer->folder_namespace = namespace_message(namespace_of(credentials->folder_namespace));
+    answer->last_login_s = credentials->last_login_s;
     TRY(remote_get(&store, v->account, rc->wall_ms, rc->arena, &remote));
     answer->remote = !remote_served_here(remote);
-    if (v->version != 0) {
+    if (v->version != 0 || credentials->app_passwords_only) { /* an older frontend may have published the password */
         return OK;
     }
     enum verified_match match = verified_lookup(rc->logins, v, rc->now_ms, &known);

@@ -56,6 +56,7 @@ struct name_walk {
     char search[NAME_BYTES];
     char after[NAME_BYTES];
     struct verb_texts targets; /* aliases without one of these may be left out */
+    bool display_names;        /* users come with them, and the search matches them */
     bool ended;
 };
 
@@ -87,7 +88,7 @@ static enum err walk_domains_read(struct verb *v, const struct name_walk *w, Pb_
     return OK;
 }
 
-/* An older node does not search, and does not say where it has stopped. */
+/* An older node does not search, has no display names, and does not say where it has stopped. */
 static void walk_advance(struct name_walk *w, Pb__ReadDirectoryListResult *io)
 {
     size_t found = 0;
@@ -97,7 +98,7 @@ static void walk_advance(struct name_walk *w, Pb__ReadDirectoryListResult *io)
         snprintf(w->after, sizeof(w->after), "%s", io->items[io->n_items - 1]->name);
     }
     for (size_t i = 0; i < io->n_items; i++) {
-        if (strstr(io->items[i]->name, w->search) != NULL) {
+        if (io->items[i]->display_name[0] != '\0' || strstr(io->items[i]->name, w->search) != NULL) {
             io->items[found++] = io->items[i];
         }
     }
@@ -114,6 +115,7 @@ static enum err walk_next(struct verb *v, struct name_walk *w, size_t limit, con
     req.what = w->what;
     req.domain = w->domain;
     req.search = w->search;
+    req.display_names = w->display_names;
     req.after = w->after;
     req.targets = w->targets.list;
     req.n_targets = w->targets.n;
@@ -253,6 +255,7 @@ static enum err walk_params_take(struct verb *v, struct name_walk *w)
         snprintf(w->domain, sizeof(w->domain), "%s", domain);
         w->tenant = 0;
     }
+    w->display_names = true;
     return walk_search_take(v, w);
 }
 

@@ -35,7 +35,7 @@ MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, P
 /* clang-format off */
 #define VERB_LIST_PARAMS \
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"}, \
-    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only addresses that contain this", .label = "TEXT"}, \
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose address, or user's name, contains this", .label = "TEXT"}, \
     VERB_PAGE_PARAMS
 /* clang-format on */
 

@@ -5,7 +5,7 @@
 
 static const struct verb_param params[] = {
     VERB_LIST_PARAMS,
-    {"usage", PARAM_FLAG, PARAM_OPTION, "also each user's use, quota and state; the API always gives them"},
+    {"usage", PARAM_FLAG, PARAM_OPTION, "also each user's use, quota, state and last login; the API always gives them"},
     {NULL},
 };
 
@@ -19,6 +19,9 @@ static const struct verb_cell rows[] = {
     {"quota_messages", CELL_NUMBER, "its limit; 0: none", .only = FORM_JSON},
     {"percent", CELL_NUMBER, "of the quota that is nearer to its end", .only = FORM_TABLE | FORM_JSON},
     {"disabled", CELL_BOOL, "whether logins are refused", .before = "\tdisabled="},
+    {"name", CELL_TEXT, "what the person is called", .only = FORM_TABLE | FORM_JSON},
+    {"last_login", CELL_TIME, "when the user last logged in, if ever; up to six hours behind",
+     .only = FORM_TABLE | FORM_JSON},
     {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
      .only = FORM_LINES},
     {NULL},
@@ -28,12 +31,14 @@ static const struct verb_cell rows[] = {
 struct listed_account {
     struct verb_usage usage;
     bool disabled;
+    int64_t last_login_s;
 };
 
 static enum err listed_account_note(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *all)
 {
     (void)v;
-    ((struct listed_account *)all)[i] = (struct listed_account){verb_usage_of(account), account->disabled};
+    ((struct listed_account *)all)[i] =
+        (struct listed_account){verb_usage_of(account), account->disabled, account->last_login_s};
     return OK;
 }
 
@@ -60,7 +65,10 @@ static void user_row(struct verb *v, const Pb__DirectoryItem *item, const struct
              {"used_messages", .number = u->used_messages, .hidden = hidden},
              {"quota_messages", .number = u->quota_messages, .hidden = hidden},
              {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u), .hidden = hidden},
-             {"disabled", .flag = a->disabled, .hidden = hidden}, {"spelling", .text = people});
+             {"disabled", .flag = a->disabled, .hidden = hidden},
+             {"name", .text = item->display_name, .none = item->display_name[0] == '\0'},
+             {"last_login", .seconds = a->last_login_s, .none = a->last_login_s == 0, .hidden = hidden},
+             {"spelling", .text = people});
 }
 
 static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
