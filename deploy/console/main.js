@@ -2,8 +2,10 @@
 import { showJob } from './jobs.js';
 import { messageOf, toast } from './lib/actions.js';
 import { api, ApiError, events } from './lib/api.js';
-import { fill, text } from './lib/dom.js';
+import { fill } from './lib/dom.js';
+import { said } from './lib/server_texts.js';
 import { loadMe, me } from './lib/session.js';
+import { t } from './lib/texts.js';
 import { showOutage } from './outage.js';
 import { showShell, titleOf } from './shell.js';
 import { showSignIn } from './sign_in.js';
@@ -105,7 +107,7 @@ async function followOtherTab() {
     if (who() === before) return;
     closeDialogs();
     history.replaceState(null, '', location.pathname);
-    toast('Another tab has signed in as somebody else, and that holds for this one too.', 'info');
+    toast(t('session.other_tab'), 'info');
   }
   await enter();
 }
@@ -117,7 +119,7 @@ async function redeem(secret) {
   await untilAnswered(async () => {
     await api.post('/login', { link: secret });
     await untilAnswered(signedIn);
-  }, 'This link was used already, or has expired. Get a new one, or sign in here.');
+  }, t('session.link_used'));
 }
 
 async function follow() {
@@ -131,6 +133,6 @@ events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomE
 otherTabs.addEventListener('message', () => untilAnswered(followOtherTab));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
-events.addEventListener('warning', (event) => setTimeout(() => toast(text(/** @type {CustomEvent} */ (event).detail), 'warn')));
+events.addEventListener('warning', (event) => setTimeout(() => toast(said(/** @type {CustomEvent} */ (event).detail), 'warn')));
 addEventListener('hashchange', follow);
 follow();

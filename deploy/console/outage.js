@@ -2,6 +2,7 @@
 import { button } from './lib/actions.js';
 import { fill, h } from './lib/dom.js';
 import { clock } from './lib/format.js';
+import { t } from './lib/texts.js';
 import { muted } from './lib/ui.js';
 import { plainPage } from './sign_in.js';
 
@@ -13,7 +14,7 @@ export function showOutage(root, again) {
   let timer = 0;
 
   function later() {
-    fill(tried, `This page tries again by itself. The last try was at ${clock(Date.now() / 1000)}.`);
+    fill(tried, t('outage.tried', { time: clock(Date.now() / 1000) }));
     clearTimeout(timer);
     timer = setTimeout(retry, RETRY_MS);
   }
@@ -23,10 +24,10 @@ export function showOutage(root, again) {
     if (tried.isConnected) await again().catch(later);
   }
 
-  document.title = 'Not reachable · Pillarbox';
+  document.title = `${t('outage.tab')} · Pillarbox`;
   fill(root, plainPage(
-    h('div', { role: 'alert' }, h('h1', {}, 'The service cannot be reached'), muted('The server or your connection is down. This does not sign you out.')),
+    h('div', { role: 'alert' }, h('h1', {}, t('outage.title')), muted(t('outage.lead'))),
     tried,
-    h('div', {}, button('Try again', retry, { reads: true }))));
+    h('div', {}, button(t('common.try_again'), retry, { reads: true }))));
   later();
 }

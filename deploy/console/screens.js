@@ -1,5 +1,6 @@
 // The screens, in the order of the navigation. The first one that the caller may see is the start.
 import { may, me } from './lib/session.js';
+import { t } from './lib/texts.js';
 
 /**
  * @typedef {object} View what a screen gets. For #/domains/example.org/settings?a=b:
@@ -17,23 +18,23 @@ import { may, me } from './lib/session.js';
 
 /** @type {{title: string, screens: Screen[]}[]} */
 const GROUPS = [
-  { title: 'Service', screens: [
-    { name: 'cluster', title: 'Cluster', icon: 'cluster', role: 'operator' },
-    { name: 'tenants', title: 'Tenants', icon: 'tenant', role: 'provider' },
-    { name: 'queue', title: 'Queue', icon: 'queue', role: 'provider' },
+  { title: t('nav.service'), screens: [
+    { name: 'cluster', title: t('nav.cluster'), icon: 'cluster', role: 'operator' },
+    { name: 'tenants', title: t('nav.tenants'), icon: 'tenant', role: 'provider' },
+    { name: 'queue', title: t('nav.queue'), icon: 'queue', role: 'provider' },
   ] },
-  { title: 'Administration', screens: [
-    { name: 'domains', title: 'Domains', icon: 'domain', role: 'domain' },
-    { name: 'users', title: 'Users', icon: 'users', role: 'domain' },
-    { name: 'aliases', title: 'Aliases', icon: 'alias', role: 'domain' },
-    { name: 'find', title: 'Find a message', icon: 'search', role: 'domain' },
-    { name: 'access', title: 'Access', icon: 'key', role: 'domain' },
+  { title: t('nav.administration'), screens: [
+    { name: 'domains', title: t('nav.domains'), icon: 'domain', role: 'domain' },
+    { name: 'users', title: t('nav.users'), icon: 'users', role: 'domain' },
+    { name: 'aliases', title: t('nav.aliases'), icon: 'alias', role: 'domain' },
+    { name: 'find', title: t('nav.find'), icon: 'search', role: 'domain' },
+    { name: 'access', title: t('nav.access'), icon: 'key', role: 'domain' },
   ] },
-  { title: 'Mailbox', screens: [
-    { name: 'mail', title: 'My mail', icon: 'mail', role: 'user' },
-    { name: 'security', title: 'Security', icon: 'shield', role: 'user' },
-    { name: 'away', title: 'Away and forward', icon: 'away', role: 'user' },
-    { name: 'deleted', title: 'Deleted mail', icon: 'restore', role: 'user' },
+  { title: t('common.mailbox'), screens: [
+    { name: 'mail', title: t('nav.mail'), icon: 'mail', role: 'user' },
+    { name: 'security', title: t('nav.security'), icon: 'shield', role: 'user' },
+    { name: 'away', title: t('nav.away'), icon: 'away', role: 'user' },
+    { name: 'deleted', title: t('nav.deleted'), icon: 'restore', role: 'user' },
   ] },
 ];
 

@@ -5,13 +5,18 @@ import { fill, h, text } from './lib/dom.js';
 import { icon } from './lib/icons.js';
 import { failure, loading, refill } from './lib/live.js';
 import { me, whyLocked } from './lib/session.js';
+import { language, t } from './lib/texts.js';
 import { card, empty, notice, page } from './lib/ui.js';
 import { visibleGroups } from './screens.js';
 
-const ROLE_NAMES = { operator: 'Operator', provider: 'Provider', tenant: 'Administrator', domain: 'Administrator', user: 'User' };
+const ROLE_NAMES = { operator: t('role.operator'), provider: t('role.provider'), tenant: t('role.administrator'), domain: t('role.administrator'), user: t('role.user') };
 
 export function brand() {
   return h('span', { class: 'brand' }, h('img', { src: 'logo.svg', alt: '', width: 30, height: 30 }), 'Pillarbox');
+}
+
+export function translationNote() {
+  return language !== 'en' && h('p', { class: 'translation muted' }, t('shell.translation'));
 }
 
 /** @param {Element} screen */
@@ -20,8 +25,8 @@ export function titleOf(screen) {
 }
 
 function notFound() {
-  return page({ title: 'Not found' }, card({}, empty('search', 'There is nothing at this address',
-    'It may have been removed, or you may have no access to it. ', h('a', { href: '#/' }, 'Go to the start'), '.')));
+  return page({ title: t('shell.not_found') }, card({}, empty('search', t('shell.not_found_title'),
+    t('shell.not_found_why'), ' ', h('a', { href: '#/' }, t('shell.to_start')), '.')));
 }
 
 /** @param {string} name @param {import('./screens.js').View} view */
@@ -30,7 +35,7 @@ async function render(name, view) {
   if (!screen) return notFound();
   const module = await import(`./screens/${screen.name}.js`).catch(() => null);
   // A browser remembers a failed import until the page is loaded again.
-  if (!module) return page({ title: screen.title }, failure('This screen could not be loaded. Check your connection.', () => location.reload()));
+  if (!module) return page({ title: screen.title }, failure(t('shell.not_loaded'), () => location.reload()));
   try {
     return await module.default(view);
   } catch (error) {
@@ -51,17 +56,18 @@ function parseAddress() {
 /** @param {() => void} signedOut */
 function sidebar(signedOut) {
   /** @type {HTMLElement} */
-  const toggle = h('button', { type: 'button', class: 'button quiet menu', onclick: () => open(!element.classList.contains('open')) }, icon('menu'), 'Menu');
+  const toggle = h('button', { type: 'button', class: 'button quiet menu', onclick: () => open(!element.classList.contains('open')) }, icon('menu'), t('shell.menu'));
   const element = h('header', { class: 'sidebar', onkeydown: (event) => event.key === 'Escape' && open(false) },
     h('div', { class: 'sidebar-top' }, brand(), toggle),
-    h('nav', { 'aria-label': 'Screens', onclick: () => open(false) }, visibleGroups().map(({ title, screens }) => h('div', {},
+    h('nav', { 'aria-label': t('shell.screens'), onclick: () => open(false) }, visibleGroups().map(({ title, screens }) => h('div', {},
       h('p', { class: 'nav-title' }, title),
       h('ul', {}, screens.map((s) => h('li', {}, h('a', { href: `#/${s.name}` }, icon(s.icon), s.title))))))),
     h('div', { class: 'whoami' },
-      h('p', {}, text(me.mailbox ?? me.scope ?? 'Signed in by a link')),
+      h('p', {}, text(me.mailbox ?? me.scope ?? t('shell.by_link'))),
       h('p', { class: 'muted' }, ROLE_NAMES[me.role]),
-      button('Sign out', () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true }),
-      h('p', { class: 'version muted', title: 'The version of Pillarbox' }, me.version)));
+      button(t('common.sign_out'), () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true }),
+      h('p', { class: 'version muted', title: t('shell.version') }, me.version),
+      translationNote()));
   /** @param {boolean} is */
   function open(is) {
     element.classList.toggle('open', is);
@@ -76,7 +82,7 @@ export function showShell(root, signedOut) {
   const content = h('div', { tabindex: -1 });
   const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), content);
   const side = sidebar(signedOut);
-  const skip = h('a', { class: 'skip', href: '#content', onclick(event) { event.preventDefault(); main.focus(); } }, 'Skip to the content');
+  const skip = h('a', { class: 'skip', href: '#content', onclick(event) { event.preventDefault(); main.focus(); } }, t('shell.skip'));
   fill(root, h('div', { class: 'shell' }, skip, side, main));
   let turn = 0;
 

@@ -1,13 +1,14 @@
 import { api, ApiError } from './lib/api.js';
 import { fill, h } from './lib/dom.js';
 import { addressField, field, form } from './lib/form.js';
+import { t } from './lib/texts.js';
 import { muted, notice } from './lib/ui.js';
-import { brand } from './shell.js';
+import { brand, translationNote } from './shell.js';
 
 /** The frame of a page without the shell. @param {...import('./lib/dom.js').Child} children */
 export function plainPage(...children) {
   return h('main', { class: 'sign-in' },
-    h('div', { class: 'sign-in-form' }, brand(), ...children),
+    h('div', { class: 'sign-in-form' }, brand(), ...children, translationNote()),
     h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 })));
 }
 
@@ -22,8 +23,8 @@ export function showSignIn(root, signedIn, why) {
       await api.post('/login', { address: values.text('address'), password: values.raw('password'), code });
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 'totp_required') throw error;
-      fill(second, field('code', 'Code', {
-        required: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: 'Enter the six digits that your authenticator app shows.',
+      fill(second, field('code', t('common.code'), {
+        required: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: t('sign_in.code_hint'),
       }));
       second.querySelector('input')?.focus();
       return;
@@ -31,13 +32,13 @@ export function showSignIn(root, signedIn, why) {
     await signedIn();
   }
 
-  document.title = 'Sign in · Pillarbox';
+  document.title = `${t('sign_in.title')} · Pillarbox`;
   fill(root, plainPage(
-    h('div', {}, h('h1', {}, 'Sign in'), muted('Use the address and password of your mailbox.')),
+    h('div', {}, h('h1', {}, t('sign_in.title')), muted(t('sign_in.lead'))),
     why && notice('info', why),
-    form({ submit: 'Sign in', save, reads: true },
-      addressField('address', 'Address', { autocomplete: 'username', oninput: () => fill(second) }),
-      field('password', 'Password', { type: 'password', required: true, autocomplete: 'current-password' }),
+    form({ submit: t('sign_in.title'), save, reads: true },
+      addressField('address', t('common.address'), { autocomplete: 'username', oninput: () => fill(second) }),
+      field('password', t('common.password'), { type: 'password', required: true, autocomplete: 'current-password' }),
       second)));
   root.querySelector('input')?.focus();
 }

@@ -1,7 +1,10 @@
 // Buttons, and the short messages that say what came of pressing one.
+import { ApiError } from './api.js';
 import { h, text } from './dom.js';
 import { icon } from './icons.js';
+import { said } from './server_texts.js';
 import { whyLocked } from './session.js';
+import { t } from './texts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 
@@ -10,6 +13,11 @@ const TOAST_MS = { ok: 5000, info: 8000, warn: 12000, bad: 12000 };
 /** @param {unknown} error */
 export function messageOf(error) {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** @param {unknown} error */
+export function errorText(error) {
+  return error instanceof ApiError && error.detail ? said(error.detail) : text(messageOf(error));
 }
 
 /** Shows a message for some seconds, which screen readers read out. @param {Child} message @param {keyof typeof TOAST_MS} [tone] */
@@ -62,7 +70,7 @@ export function button(label, action, { icon: symbol, kind, name, reads } = {}) 
     'aria-label': name,
     'aria-disabled': locked !== '' && 'true',
     title: locked || (!label && name),
-    onclick: () => (locked ? toast(locked, 'info') : whileBusy(element, action).catch((error) => toast(text(messageOf(error)), 'bad'))),
+    onclick: () => (locked ? toast(locked, 'info') : whileBusy(element, action).catch((error) => toast(errorText(error), 'bad'))),
   }, symbol && icon(symbol), label && h('span', {}, label));
   return element;
 }
@@ -70,14 +78,14 @@ export function button(label, action, { icon: symbol, kind, name, reads } = {}) 
 /** @param {string} value */
 async function copy(value) {
   // Browsers have the clipboard only with HTTPS and on loopback.
-  if (!navigator.clipboard) throw new Error('This browser does not allow copying here. Select the text and copy it.');
+  if (!navigator.clipboard) throw new Error(t('ui.cannot_copy'));
   await navigator.clipboard.writeText(value);
-  toast('Copied.');
+  toast(t('ui.copied'));
 }
 
-/** A value in a fixed-width font, with a button that copies it. @param {string} value @param {string} what for screen readers */
-export function copyable(value, what) {
+/** A value in a fixed-width font, with a button that copies it. @param {string} value @param {string} name of the button, for screen readers: "Copy the key" */
+export function copyable(value, name) {
   return h('span', { class: 'copyable' },
     h('code', {}, value),
-    button('', () => copy(value), { icon: 'copy', kind: 'quiet', name: `Copy ${what}`, reads: true }));
+    button('', () => copy(value), { icon: 'copy', kind: 'quiet', name, reads: true }));
 }

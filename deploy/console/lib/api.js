@@ -1,5 +1,7 @@
 // Calls /v1. Answers are JSON as /v1/openapi.json describes it.
 import { sentence } from './format.js';
+import { translated } from './server_texts.js';
+import { t } from './texts.js';
 
 const JOB_POLL_MS = 500;
 /** @type {WeakMap<object, string | null>} the ETag of each answer */
@@ -10,11 +12,19 @@ const tags = new WeakMap();
 export class ApiError extends Error {
   /** @param {number} status 0 if there was no answer @param {{code?: string, field?: string, detail?: string, title?: string}} problem */
   constructor(status, problem) {
-    super(sentence(problem.detail || problem.title || `the server answered with status ${status}`));
+    super(sentence(problem.detail || problem.title || t('api.status', { status })));
     this.status = status;
     this.code = problem.code ?? '';
     this.field = problem.field ?? '';
+    /** The server's own words, if it is the server that refused. */
+    this.detail = '';
   }
+}
+
+/** @param {number} status @param {ConstructorParameters<typeof ApiError>[1]} problem as the server sent it */
+function refusal(status, problem) {
+  const detail = problem.detail || problem.title || '';
+  return Object.assign(new ApiError(status, { ...problem, detail: detail && (translated(detail) ?? detail) }), { detail });
 }
 
 /** Events with a detail: `signed-out` with its reason, `warning` with the server's text, and `job` with the job, while one runs and at its end. */
@@ -34,7 +44,7 @@ export function withQuery(base, query) {
 /** @param {string} method @param {string} route @param {unknown} [body] @param {Record<string, string>} [headers] @param {number} [waitMs] for the answer */
 async function send(method, route, body, headers, waitMs) {
   // The browser would resolve such a name, and send the request to another route.
-  if (/\/\.\.?(\/|$)/.test(route.split('?')[0])) throw new ApiError(404, { detail: 'A name of only dots cannot be used here.' });
+  if (/\/\.\.?(\/|$)/.test(route.split('?')[0])) throw new ApiError(404, { detail: t('api.only_dots') });
   const response = await fetch(`/v1${route}`, {
     method,
     headers: { 'X-Pillarbox-Console': '1', ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
@@ -42,18 +52,18 @@ async function send(method, route, body, headers, waitMs) {
     cache: 'no-store',
     signal: waitMs ? AbortSignal.timeout(waitMs) : null,
   }).catch(() => {
-    throw new ApiError(0, { detail: 'The server does not answer. Check your connection, and try again.' });
+    throw new ApiError(0, { detail: t('api.no_answer') });
   });
   const answer = await response.json().catch(() => null);
   if (response.status === 401 && route !== '/login') {
-    events.dispatchEvent(new CustomEvent('signed-out', { detail: 'Your session has ended. Sign in again to go on.' }));
-    throw new ApiError(401, { detail: 'Your session had ended. Try again.' });
+    events.dispatchEvent(new CustomEvent('signed-out', { detail: t('session.ended') }));
+    throw new ApiError(401, { detail: t('session.had_ended') });
   }
   // A proxy's answer has no problem, and the API's own words for an outage are meant for programs.
   if (response.status > 500 && (!answer?.code || answer.detail?.startsWith('storage does not answer now'))) {
-    throw new ApiError(response.status, { ...answer, detail: 'The service cannot be reached at the moment.' });
+    throw new ApiError(response.status, { ...answer, detail: t('api.outage') });
   }
-  if (!response.ok) throw new ApiError(response.status, answer ?? {});
+  if (!response.ok) throw refusal(response.status, answer ?? {});
   if (answer) tags.set(answer, response.headers.get('ETag'));
   return { status: response.status, answer };
 }
@@ -70,7 +80,7 @@ async function finish(job) {
   } finally {
     events.dispatchEvent(new CustomEvent('job', { detail: { id, state: 'ended' } }));
   }
-  if (job.problem) throw new ApiError(job.status, job.problem);
+  if (job.problem) throw refusal(job.status, job.problem);
   return job.result;
 }
 
@@ -78,7 +88,7 @@ async function finish(job) {
 async function call(...request) {
   const { status, answer } = await send(...request);
   const result = status === 202 ? await finish(answer) : answer;
-  for (const warning of result?.warnings ?? []) events.dispatchEvent(new CustomEvent('warning', { detail: sentence(warning) }));
+  for (const warning of result?.warnings ?? []) events.dispatchEvent(new CustomEvent('warning', { detail: warning }));
   return result;
 }
 
@@ -92,7 +102,7 @@ export function saver(route, shown) {
     const saved = await call('PATCH', route, body, tag ? { 'If-Match': tag } : {}).catch(async (error) => {
       if (error.status !== 412) throw error;
       tag = tags.get(await call('GET', route));
-      throw new ApiError(412, { detail: 'This was changed elsewhere after you opened it. Reload the page to see that change, or save again to replace it.' });
+      throw new ApiError(412, { detail: t('api.changed_elsewhere') });
     });
     tag = tags.get(saved);
     return saved;
@@ -105,7 +115,7 @@ export const api = {
   /** @param {string} route @param {object} [body] */
   post: (route, body = {}) => call('POST', route, body),
   /** A PUT that never replaces what exists. @param {string} route @param {object} body @param {string} field has the name, and gets that error */
-  create: (route, body, field, detail = 'This exists already.') => call('PUT', route, body, { 'If-None-Match': '*' }).catch((error) => {
+  create: (route, body, field, detail = t('api.exists')) => call('PUT', route, body, { 'If-None-Match': '*' }).catch((error) => {
     throw error.status === 412 ? new ApiError(412, { field, detail }) : error;
   }),
   /** @param {string} route @param {object} body */

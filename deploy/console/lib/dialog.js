@@ -1,7 +1,8 @@
 // Modal dialogs. The browser keeps the focus inside, closes them on Escape, and gives the focus back.
-import { button, copyable, messageOf, onThisScreen, toast } from './actions.js';
-import { h, newId, text } from './dom.js';
+import { button, copyable, errorText, onThisScreen, toast } from './actions.js';
+import { h, newId } from './dom.js';
 import { form } from './form.js';
+import { t } from './texts.js';
 import { notice, row } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -37,7 +38,7 @@ export function dialog(title, content) {
  */
 export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
   const after = done && onThisScreen(done);
-  const cancel = button('Cancel', () => element.close(), { reads: true });
+  const cancel = button(t('common.cancel'), () => element.close(), { reads: true });
   /** @type {HTMLDialogElement} */
   const element = dialog(title, (close) => form({
     submit,
@@ -45,10 +46,10 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
     buttons: cancel,
     async save(values) {
       // A request that is under way cannot be cancelled. If the dialog is closed meanwhile, a toast has the error.
-      cancel.textContent = 'Close';
+      cancel.textContent = t('common.close');
       const result = await save(values).catch((error) => {
-        cancel.textContent = 'Cancel';
-        if (!element.open) toast(text(messageOf(error)), 'bad');
+        cancel.textContent = t('common.cancel');
+        if (!element.open) toast(errorText(error), 'bad');
         throw error;
       });
       close();
@@ -64,8 +65,8 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
 export function secretDialog(title, secret, explanation) {
   dialog(title, (close) => [
     h('p', {}, explanation),
-    h('div', { class: 'secret' }, copyable(secret, 'it')),
-    notice('info', 'Copy it now. It is not shown again.'),
-    row(button('Done', close, { kind: 'primary', reads: true })),
+    h('div', { class: 'secret' }, copyable(secret, t('common.copy_it'))),
+    notice('info', t('ui.shown_once')),
+    row(button(t('common.done'), close, { kind: 'primary', reads: true })),
   ]);
 }

@@ -1,14 +1,17 @@
 // Forms. A field has the name of the API's member, so that the server's error appears at the field that it is about.
-import { messageOf, toast, whileBusy } from './actions.js';
+import { errorText, toast, whileBusy } from './actions.js';
 import { ApiError } from './api.js';
 import { fill, h, newId, text } from './dom.js';
-import { GIB } from './format.js';
+import { GIB, number } from './format.js';
 import { whyLocked } from './session.js';
+import { locale, rich, t } from './texts.js';
 import { notice, row } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./dom.js').Attributes} Attributes */
 /** @typedef {Attributes & {hint?: string}} FieldOptions attributes of the control, and a line below it */
+
+const SIZE_GIB_MAX = 2 ** 22;
 
 /** @param {Child} label @param {HTMLElement} control @param {string | undefined} hint */
 function labelled(label, control, hint) {
@@ -30,8 +33,9 @@ export function addressField(name, label, options) {
 
 /** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {FieldOptions} [options] */
 export function sizeField(name, label, size, options) {
-  return field(name, `${label} in GiB`,
-    { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', placeholder: 'No limit', hint: '0 means no limit.', ...options });
+  // The type `number` would take its decimal sign from the browser's menus, not from the page.
+  const value = size ? (size / GIB).toLocaleString(locale, { useGrouping: false, maximumSignificantDigits: 21 }) : '';
+  return field(name, t('form.in_gib', { label }), { inputmode: 'decimal', value, placeholder: t('common.no_limit'), hint: t('form.size_hint'), ...options });
 }
 
 /** @param {string} name @param {Child} label @param {string} value @param {FieldOptions} [options] */
@@ -55,20 +59,20 @@ export function checkbox(name, label, checked, hint) {
 export function newPasswordField() {
   const letters = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => 'abcdefghijkmnpqrstuvwxyz23456789'[byte % 32]).join('');
   const value = letters.replace(/.{4}(?=.)/g, '$&-');
-  return field('password', 'Password', { class: 'mono', value, required: true, minlength: 8, hint: 'Take this one or type another, and give it to the user.' });
+  return field('password', t('common.password'), { class: 'mono', value, required: true, minlength: 8, hint: t('form.password_hint') });
 }
 
 export function expiryField() {
-  return select('expires', 'Expires', [['', 'Never'], ['30d', 'In 30 days'], ['90d', 'In 90 days'], ['365d', 'In a year']]);
+  return select('expires', t('common.expires'), [['', t('common.never')], ['30d', t('form.in_30_days')], ['90d', t('form.in_90_days')], ['365d', t('form.in_a_year')]]);
 }
 
 /** Makes the user type a name before something large is destroyed. @param {string} name */
 export function nameConfirmation(name) {
   return {
-    field: field('confirmation', ['To confirm, type ', h('strong', {}, text(name))], { required: true }),
+    field: field('confirmation', rich('form.confirm', { name: h('strong', {}, text(name)) }), { required: true }),
     /** @param {Values} values */
     check(values) {
-      if (values.text('confirmation') !== name) throw fieldError('confirmation', 'This is not the same name.');
+      if (values.text('confirmation') !== name) throw fieldError('confirmation', t('form.other_name'));
     },
   };
 }
@@ -96,7 +100,14 @@ export class Values {
   number(name) { return Number(this.text(name)); }
 
   /** Of a `sizeField`. @param {string} name */
-  bytes(name) { return Math.ceil(this.number(name) * GIB); }
+  bytes(name) {
+    const typed = this.text(name);
+    const size = Number(typed.replace(',', '.'));
+    // Both signs are taken as decimal, except where the reader may have meant thousands.
+    const ambiguous = /[.,]\d{3}$/.test(typed) && !typed.includes(number(1.5, 1)[1]);
+    if (ambiguous || !(size >= 0 && size <= SIZE_GIB_MAX)) throw fieldError(name, t('form.bad_size', { example: number(2.5, 1), most: SIZE_GIB_MAX }));
+    return Math.ceil(size * GIB);
+  }
 
   /** Entries between line ends, commas or semicolons. Of "Name <address>", as mail programs copy it, the address. @param {string} name */
   list(name) {
@@ -121,11 +132,11 @@ function showError(element, general, error) {
   const control = error instanceof ApiError && element.elements.namedItem(error.field);
   const place = control instanceof HTMLElement && control.closest('.field')?.querySelector('.field-error');
   if (place) {
-    fill(place, text(messageOf(error)));
+    fill(place, errorText(error));
     control.setAttribute('aria-invalid', 'true');
     control.focus();
   } else {
-    fill(general, notice('bad', text(messageOf(error))));
+    fill(general, notice('bad', errorText(error)));
   }
 }
 

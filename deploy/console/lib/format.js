@@ -1,15 +1,18 @@
-// Numbers, sizes and times as people read them. The words are English; the order of dates follows the browser if that is English too.
+// Numbers, sizes, times and the names of folders, as people read them in their language.
+import { locale, t } from './texts.js';
 
-const LOCALE = navigator.languages.find((tag) => /^en(-[A-Z]{2})?$/.test(tag)) ?? 'en-GB';
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 /** @type {[Intl.RelativeTimeFormatUnit, number][]} */
 const SPANS = [['day', 86400], ['hour', 3600], ['minute', 60], ['second', 1]];
+const FOLDERS = new Map(Object.entries({
+  INBOX: t('folder.inbox'), Sent: t('folder.sent'), Drafts: t('folder.drafts'), Trash: t('folder.trash'), Junk: t('folder.junk'), Archive: t('folder.archive'),
+}));
 
 export const GIB = 2 ** 30;
 
 /** @param {number} n @param {number} [digits] at most so many after the point */
 export function number(n, digits = 0) {
-  return n.toLocaleString(LOCALE, { maximumFractionDigits: digits });
+  return n.toLocaleString(locale, { maximumFractionDigits: digits });
 }
 
 /** "1 user", "2 users". @param {number} n @param {string} one @param {string} [many] */
@@ -27,30 +30,35 @@ export function bytes(n) {
 /** "3 days", "36 hours". It is never rounded up, since it may say how long something is kept. @param {number} seconds */
 export function duration(seconds) {
   const [unit, size] = SPANS.find(([, s]) => seconds === s || seconds >= 2 * s) ?? ['second', 1];
-  return count(Math.floor(seconds / size), unit);
+  return Math.floor(seconds / size).toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
 }
 
 /** @param {number} time in Unix seconds, like all times here */
 export function date(time) {
-  return new Date(time * 1000).toLocaleDateString(LOCALE, { dateStyle: 'medium' });
+  return new Date(time * 1000).toLocaleDateString(locale, { dateStyle: 'medium' });
 }
 
 /** @param {number} time */
 export function dateTime(time) {
-  return new Date(time * 1000).toLocaleString(LOCALE, { dateStyle: 'medium', timeStyle: 'short' });
+  return new Date(time * 1000).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
 }
 
 /** @param {number} time */
 export function clock(time) {
-  return new Date(time * 1000).toLocaleTimeString(LOCALE, { timeStyle: 'short' });
+  return new Date(time * 1000).toLocaleTimeString(locale, { timeStyle: 'short' });
 }
 
 /** "5 minutes ago", "in 2 days". @param {number} time */
 export function relative(time) {
   const ahead = time - Date.now() / 1000;
-  if (Math.abs(ahead) < 45) return ahead > 5 ? 'in a moment' : 'just now';
+  if (Math.abs(ahead) < 45) return ahead > 5 ? t('time.soon') : t('time.just_now');
   const [unit, size] = SPANS.find(([, s]) => Math.abs(ahead) >= s) ?? ['second', 1];
-  return new Intl.RelativeTimeFormat(LOCALE).format(Math.round(ahead / size), unit);
+  return new Intl.RelativeTimeFormat(locale).format(Math.round(ahead / size), unit);
+}
+
+/** The standard folders are stored under English names, which mail programs translate too. @param {string} mailbox */
+export function folderName(mailbox) {
+  return FOLDERS.get(mailbox) ?? mailbox;
 }
 
 /** The API's texts begin in lower case and have no full stop. @param {string} words */

@@ -1,18 +1,19 @@
 // A part of a screen that loads by itself, and can be loaded again.
-import { button, messageOf } from './actions.js';
-import { fill, h, text } from './dom.js';
+import { button, errorText } from './actions.js';
+import { fill, h } from './dom.js';
+import { t } from './texts.js';
 import { notice, stack } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {HTMLElement & {reload: () => Promise<void>}} Live */
 
 export function loading() {
-  return h('div', { class: 'loading' }, h('span', { class: 'hidden' }, 'Loading…'), h('i'), h('i'), h('i'));
+  return h('div', { class: 'loading' }, h('span', { class: 'hidden' }, t('ui.loading')), h('i'), h('i'), h('i'));
 }
 
 /** @param {unknown} error @param {() => unknown} again */
 export function failure(error, again) {
-  return notice('bad', stack(h('p', {}, text(messageOf(error))), h('div', {}, button('Try again', again, { reads: true }))));
+  return notice('bad', stack(h('p', {}, errorText(error)), h('div', {}, button(t('common.try_again'), again, { reads: true }))));
 }
 
 /** Replaces the children. If one had the focus, the new control of the same name gets it. @param {HTMLElement} element @param {Child} content */

@@ -1,6 +1,7 @@
 // A plot of values over time. The marks are SVG that stretches; all text is HTML, so it keeps its size.
 import { fill, h, svg } from './dom.js';
 import { clock } from './format.js';
+import { t } from './texts.js';
 
 /**
  * @typedef {object} Series
@@ -93,5 +94,5 @@ export function plot({ name, kind, times, series, format }) {
     h('dl', { class: 'plot-legend' }, series.map((s, k) => h('div', { class: s.colour }, h('dt', {}, s.name), figures[k]))),
     h('div', { class: 'plot-y', 'aria-hidden': 'true' }, [format(top), format(top / 2), '0'].map((label) => h('span', {}, label))),
     area,
-    h('div', { class: 'plot-x', 'aria-hidden': 'true' }, [clock(times[0]), clock(times[times.length >> 1]), 'now'].map((label) => h('span', {}, label))));
+    h('div', { class: 'plot-x', 'aria-hidden': 'true' }, [clock(times[0]), clock(times[times.length >> 1]), t('time.now')].map((label) => h('span', {}, label))));
 }

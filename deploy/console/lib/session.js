@@ -1,5 +1,6 @@
 // Who is signed in. The server checks every request; this only decides what is worth showing.
 import { api } from './api.js';
+import { t } from './texts.js';
 
 const ROLES = /** @type {const} */ (['user', 'domain', 'tenant', 'provider', 'operator']);
 
@@ -38,7 +39,7 @@ export function may(role) {
 
 /** Why the caller cannot change anything; empty if changes are possible. */
 export function whyLocked() {
-  if (me?.suspended) return 'This account is suspended, so nothing can be changed. Mail still arrives. Ask your provider to resume it.';
-  if (me?.read_only) return 'Your access is read-only, so nothing can be changed.';
+  if (me?.suspended) return t('session.suspended');
+  if (me?.read_only) return t('session.read_only');
   return '';
 }

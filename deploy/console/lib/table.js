@@ -5,6 +5,7 @@ import { h, text } from './dom.js';
 import { number } from './format.js';
 import { icon } from './icons.js';
 import { live } from './live.js';
+import { rich, t } from './texts.js';
 import { empty, row } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -95,14 +96,14 @@ export function pagedTable({ route, query, columns, none, search, tools, every }
     const { after, skipped } = starts[starts.length - 1];
     const asked = word;
     const { items, next } = await readPage(route, { ...query, search: word }, after, () => word === asked);
-    const range = items.length ? `Rows ${number(skipped + 1)} to ${number(skipped + items.length)}` : 'No rows';
+    const range = items.length ? t('table.rows', { first: number(skipped + 1), last: number(skipped + items.length) }) : t('table.no_rows');
     if (!every) status.textContent = range;
-    if (items.length === 0 && !next && !after) return word ? empty('search', ['Nothing matches “', text(word), '”']) : none;
+    if (items.length === 0 && !next && !after) return word ? empty('search', rich('table.no_match', { word: text(word) })) : none;
     return [
       table(columns, items),
       Boolean(next || after) && h('div', { class: 'pager' }, h('span', { class: 'muted' }, range), row(
-        after && turn('Previous', starts.slice(0, -1), asked),
-        next && turn('Next', [...starts, { after: next, skipped: skipped + items.length }], asked))),
+        after && turn(t('table.previous'), starts.slice(0, -1), asked),
+        next && turn(t('table.next'), [...starts, { after: next, skipped: skipped + items.length }], asked))),
     ];
   }
 

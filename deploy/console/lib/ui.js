@@ -2,6 +2,7 @@
 import { h, newId } from './dom.js';
 import { bytes, dateTime, relative } from './format.js';
 import { icon } from './icons.js';
+import { t } from './texts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./icons.js').IconName} IconName */
@@ -83,7 +84,7 @@ export function meter(used, total, fixed) {
 /** "3 of 10" above a bar. @param {number} used @param {number} limit 0 for none @param {(n: number) => string} [format] @param {Tone} [fixed] */
 export function usage(used, limit, format = bytes, fixed) {
   return h('span', { class: 'usage' },
-    h('span', {}, format(used), limit > 0 && h('span', { class: 'muted' }, ` of ${format(limit)}`)),
+    h('span', {}, format(used), limit > 0 && h('span', { class: 'muted' }, ' ', t('common.of_limit', { limit: format(limit) }))),
     limit > 0 && meter(used, limit, fixed));
 }
 
@@ -94,6 +95,6 @@ export function when(time) {
 
 /** Links to the parts of a screen. @param {[href: string, label: string][]} links @param {string} current an href */
 export function tabs(links, current) {
-  return h('nav', { class: 'tabs', 'aria-label': 'Parts of this screen' },
+  return h('nav', { class: 'tabs', 'aria-label': t('ui.tabs') },
     links.map(([href, label]) => h('a', { href, 'aria-current': href === current && 'page' }, label)));
 }

@@ -6,6 +6,7 @@ import { h, text, texts } from '../lib/dom.js';
 import { addressField, textArea } from '../lib/form.js';
 import { icon } from '../lib/icons.js';
 import { pagedTable } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, page, row } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
 
@@ -13,13 +14,13 @@ import { domainFilter } from './domain_filter.js';
 
 /** @param {string[]} targets */
 function targetsField(targets) {
-  return textArea('targets', 'Delivers to', targets.join('\n'),
-    { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: 'One address a line, here or elsewhere.' });
+  return textArea('targets', t('aliases.targets'), targets.join('\n'),
+    { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: t('aliases.targets_hint') });
 }
 
 /** A forward is changed with its user. @param {Alias} a */
 function forwardLink({ alias }) {
-  return h('a', { class: 'button quiet', href: path`#/users/${alias}/away`, 'aria-label': `Edit the forward of ${alias}` }, icon('edit'));
+  return h('a', { class: 'button quiet', href: path`#/users/${alias}/away`, 'aria-label': t('aliases.edit_forward', { alias }) }, icon('edit'));
 }
 
 /** @param {import('../screens.js').View} view */
@@ -27,44 +28,44 @@ export default async function (view) {
   const filter = domainFilter(view, '#/aliases');
 
   const add = () => formDialog({
-    title: 'Add an alias', submit: 'Add alias', message: 'The alias is added.', done: list.reload,
+    title: t('aliases.add_title'), submit: t('aliases.add'), message: t('aliases.added'), done: list.reload,
     save: (values) => filter.create('aliases', values.text('address'), { targets: values.list('targets').map(filter.complete) }),
   },
-  addressField('address', 'Alias', { placeholder: filter.example('info'), hint: `${filter.example('')} catches all addresses that do not exist.` }),
+  addressField('address', t('aliases.alias'), { placeholder: filter.example('info'), hint: t('aliases.catch_all_hint', { example: filter.example('') }) }),
   targetsField([]));
 
   /** @param {Alias} a */
   const edit = ({ alias }) => api.get(path`/aliases/${alias}`).then(onThisScreen((/** @type {Alias} */ now) => {
     const store = saver(path`/aliases/${alias}`, now);
     formDialog({
-      title: ['Edit ', text(alias)], submit: 'Save', message: 'The alias is saved.', done: list.reload,
+      title: rich('common.edit_named', { name: text(alias) }), submit: t('common.save'), message: t('aliases.saved'), done: list.reload,
       save: (values) => store({ targets: values.list('targets').map(filter.complete) }),
     }, targetsField(now.targets));
   }));
 
   /** @param {Alias} a */
   const remove = ({ alias }) => formDialog({
-    title: ['Remove ', text(alias), '?'], submit: 'Remove alias', message: 'The alias is removed.', done: list.reload, danger: true,
+    title: rich('common.remove_question', { name: text(alias) }), submit: t('aliases.remove'), message: t('aliases.removed'), done: list.reload, danger: true,
     save: () => api.delete(path`/aliases/${alias}`),
-  }, h('p', {}, 'Its targets get no more mail through it. What they have stays.'));
+  }, h('p', {}, t('aliases.remove_effect')));
 
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/aliases',
     query: filter.query,
-    search: 'Search aliases',
+    search: t('aliases.search'),
     tools: filter.control,
-    none: empty('alias', 'No aliases yet', 'An alias such as info@ delivers to one or several people, and needs no mailbox of its own.'),
+    none: empty('alias', t('aliases.none'), t('aliases.none_hint')),
     /** @type {import('../lib/table.js').Column<Alias>[]} */
     columns: [
-      { title: 'Alias', cell: (a) => row(h('strong', {}, text(a.alias)),
-        a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? 'Alias domain' : 'Catch-all'),
-        a.forward && badge('plain', 'Forward of a user')) },
-      { title: 'Delivers to', cell: (a) => texts(a.targets) },
-      { title: 'Actions', kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
-        button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: `Edit ${a.alias}` }),
-        button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: `Remove ${a.alias}` })]) },
+      { title: t('aliases.alias'), cell: (a) => row(h('strong', {}, text(a.alias)),
+        a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? t('aliases.alias_domain') : t('aliases.catch_all')),
+        a.forward && badge('plain', t('aliases.user_forward'))) },
+      { title: t('aliases.targets'), cell: (a) => texts(a.targets) },
+      { title: t('common.actions'), kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
+        button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: t('common.edit_named', { name: a.alias }) }),
+        button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: t('common.remove_named', { name: a.alias }) })]) },
     ],
   });
-  return page({ title: 'Aliases', actions: button('Add alias', add, { icon: 'plus', kind: 'primary' }) }, card({}, list));
+  return page({ title: t('nav.aliases'), actions: button(t('aliases.add'), add, { icon: 'plus', kind: 'primary' }) }, card({}, list));
 }

@@ -5,6 +5,7 @@ import { fill, h } from '../lib/dom.js';
 import { checkbox, field, fieldError, fieldRow, form, textArea } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { myAddress } from '../lib/session.js';
+import { t } from '../lib/texts.js';
 import { badge, card, columns, page, stack } from '../lib/ui.js';
 
 /** @typedef {{enabled: boolean, active: boolean, subject: string, text: string, from: number | null, until: number | null}} Vacation */
@@ -27,9 +28,9 @@ function midnight(day, later) {
 
 /** @param {Vacation} vacation */
 function vacationState({ enabled, active, from }) {
-  if (active) return badge('ok', 'Answering now');
-  if (!enabled) return badge('plain', 'Off');
-  return from && from > Date.now() / 1000 ? badge('info', `Begins on ${date(from)}`) : badge('plain', 'Ended');
+  if (active) return badge('ok', t('away.answering'));
+  if (!enabled) return badge('plain', t('common.off'));
+  return from && from > Date.now() / 1000 ? badge('info', t('away.begins', { date: date(from) })) : badge('plain', t('away.ended'));
 }
 
 /** @param {Store} store @param {Vacation} vacation */
@@ -41,14 +42,14 @@ function vacationCard(store, vacation) {
     // A day that was left alone keeps its time, which ctl or the API may have set.
     const from = values.text('from') === first ? vacation.from : midnight(values.text('from'), 0);
     const until = values.text('until') === last ? vacation.until : midnight(values.text('until'), 1);
-    if (from && until && until <= from) throw fieldError('until', 'The last day is before the first.');
-    if (values.flag('enabled') && until && until < Date.now() / 1000) throw fieldError('until', 'This day is over, so nobody would get an answer.');
+    if (from && until && until <= from) throw fieldError('until', t('away.last_before_first'));
+    if (values.flag('enabled') && until && until < Date.now() / 1000) throw fieldError('until', t('away.day_over'));
     const saved = await store({ enabled: values.flag('enabled'), subject: values.text('subject'), text: values.raw('text'), from, until });
     fill(state, vacationState(saved));
-    toast(saved.enabled ? 'The away message is saved.' : 'The away message is saved, and off.');
+    toast(saved.enabled ? t('away.saved') : t('away.saved_off'));
   }
-  const enabled = checkbox('enabled', 'Answer automatically', vacation.enabled);
-  const message = textArea('text', 'Message', vacation.text ?? '', { rows: 8 });
+  const enabled = checkbox('enabled', t('away.enabled'), vacation.enabled);
+  const message = textArea('text', t('common.message'), vacation.text ?? '', { rows: 8 });
   // Whoever writes a message wants it sent, unless they have chosen otherwise on this page.
   let chosen = false;
   enabled.addEventListener('change', () => { chosen = true; });
@@ -56,13 +57,13 @@ function vacationCard(store, vacation) {
     const box = enabled.querySelector('input');
     if (box && !chosen) box.checked = true;
   });
-  return card({ title: 'Away message', lead: 'Answers people who write, but not mailing lists.', actions: state },
-    form({ submit: 'Save away message', save },
+  return card({ title: t('common.away_message'), lead: t('away.lead'), actions: state },
+    form({ submit: t('away.save'), save },
       enabled,
       fieldRow(
-        field('from', 'First day', { type: 'date', max: '9999-01-01', value: first, hint: 'If empty, from now.' }),
-        field('until', 'Last day', { type: 'date', max: '9999-01-01', value: last, hint: 'If empty, without an end.' })),
-      field('subject', 'Subject', { value: vacation.subject, dir: 'auto', autocapitalize: 'sentences', spellcheck: 'true' }),
+        field('from', t('away.first_day'), { type: 'date', max: '9999-01-01', value: first, hint: t('away.first_day_hint') }),
+        field('until', t('away.last_day'), { type: 'date', max: '9999-01-01', value: last, hint: t('away.last_day_hint') })),
+      field('subject', t('common.subject'), { value: vacation.subject, dir: 'auto', autocapitalize: 'sentences', spellcheck: 'true' }),
       message));
 }
 
@@ -72,13 +73,13 @@ function forwardCard(store, { targets, keep_copy }) {
   async function save(values) {
     const to = values.list('targets');
     const cut = to.find((address) => /@[^.@]*$/.test(address) && !targets.includes(address));
-    if (cut) throw fieldError('targets', `${cut} has no complete domain, so its mail would not arrive.`);
+    if (cut) throw fieldError('targets', t('forward.incomplete', { address: cut }));
     await store({ targets: to, keep_copy: values.flag('keep_copy') || to.length === 0 });
-    toast(to.length ? 'Mail is forwarded.' : 'Mail is not forwarded.');
+    toast(to.length ? t('forward.on') : t('forward.off'));
   }
-  return card({ title: 'Forward', lead: 'Sends new mail on to other addresses.' }, form({ submit: 'Save forward', save },
-    textArea('targets', 'Forward to', targets.join('\n'), { ...LIST, hint: 'One address a line. If empty, nothing is forwarded.' }),
-    checkbox('keep_copy', 'Keep a copy in this mailbox', keep_copy)));
+  return card({ title: t('common.forward'), lead: t('forward.lead') }, form({ submit: t('forward.save'), save },
+    textArea('targets', t('forward.to'), targets.join('\n'), { ...LIST, hint: t('forward.to_hint') }),
+    checkbox('keep_copy', t('forward.keep_copy'), keep_copy)));
 }
 
 /** @param {Store} store @param {{blocked: string[], allowed: string[]}} senders */
@@ -86,11 +87,11 @@ function sendersCard(store, { blocked, allowed }) {
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
     await store({ blocked: values.list('blocked'), allowed: values.list('allowed') });
-    toast('The senders are saved.');
+    toast(t('senders.saved'));
   }
-  return card({ title: 'Senders', lead: 'One address a line, or @example.org for a whole domain.' }, form({ submit: 'Save senders', save },
-    textArea('blocked', 'Blocked senders', blocked.join('\n'), { ...LIST, hint: 'Their mail is refused, or put into Junk.' }),
-    textArea('allowed', 'Allowed senders', allowed.join('\n'), { ...LIST, hint: 'Their mail stays out of Junk, unless the address is forged.' })));
+  return card({ title: t('senders.title'), lead: t('senders.lead') }, form({ submit: t('senders.save'), save },
+    textArea('blocked', t('senders.blocked'), blocked.join('\n'), { ...LIST, hint: t('senders.blocked_hint') }),
+    textArea('allowed', t('senders.allowed'), allowed.join('\n'), { ...LIST, hint: t('senders.allowed_hint') })));
 }
 
 /** @param {string} address */
@@ -102,5 +103,5 @@ export async function awayCards(address) {
 }
 
 export default async function () {
-  return page({ title: 'Away and forward' }, await awayCards(myAddress()));
+  return page({ title: t('nav.away') }, await awayCards(myAddress()));
 }

@@ -2,9 +2,10 @@
 import { button, copyable } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { h, text } from '../lib/dom.js';
-import { count, sentence } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
+import { said } from '../lib/server_texts.js';
+import { t } from '../lib/texts.js';
 import { badge, card, muted } from '../lib/ui.js';
 
 /** @typedef {{purpose: string, name: string, type: string, value: string | null, note: string | null, status?: string, reason?: string,
@@ -13,25 +14,25 @@ import { badge, card, muted } from '../lib/ui.js';
 const CHECK_EVERY_S = 30;
 /** @type {Record<string, [title: string, why: string]>} */
 const PURPOSES = {
-  claim: ['Proof', 'Shows that the domain is yours.'],
-  address: ['Server address', 'Where the mail server is.'],
-  MX: ['Receiving mail', 'Remove earlier MX records.'],
-  SPF: ['Allowed senders', 'Names your sending servers.'],
-  DKIM: ['Signatures', 'Lets others verify your mail.'],
-  DMARC: ['Forged mail', 'A stricter policy is correct too.'],
-  'MTA-STS': ['Encrypted delivery', 'Asks others to insist on TLS.'],
-  'TLS-RPT': ['Encryption reports', 'Asks others to report failures.'],
-  autoconfig: ['Mail programs', 'Lets them set themselves up.'],
+  claim: [t('dns.claim'), t('dns.claim_why')],
+  address: [t('dns.address'), t('dns.address_why')],
+  MX: [t('dns.mx'), t('dns.mx_why')],
+  SPF: [t('dns.spf'), t('dns.spf_why')],
+  DKIM: [t('dns.dkim'), t('dns.dkim_why')],
+  DMARC: [t('dns.dmarc'), t('dns.dmarc_why')],
+  'MTA-STS': [t('dns.sts'), t('dns.sts_why')],
+  'TLS-RPT': [t('dns.tlsrpt'), t('dns.tlsrpt_why')],
+  autoconfig: [t('common.mail_programs'), t('dns.autoconfig_why')],
 };
 /** @type {Record<string, [import('../lib/ui.js').Tone, string]>} */
 const STATES = {
-  ok: ['ok', 'Correct'],
-  shared: ['warn', 'Not the only one'],
-  missing: ['warn', 'Missing'],
-  wrong: ['bad', 'Wrong'],
-  optional: ['plain', 'Optional'],
-  unknown: ['info', 'Not known'],
-  skipped: ['plain', 'Not checked'],
+  ok: ['ok', t('dns.correct')],
+  shared: ['warn', t('dns.shared')],
+  missing: ['warn', t('dns.missing')],
+  wrong: ['bad', t('dns.wrong')],
+  optional: ['plain', t('dns.optional')],
+  unknown: ['info', t('dns.unknown')],
+  skipped: ['plain', t('dns.skipped')],
 };
 
 /** A correct record has a reason if further MX hosts stand beside it. @param {DnsRecord} record */
@@ -42,21 +43,21 @@ function isShared({ status, reason }) {
 /** @param {DnsRecord} record */
 function recordItem(record) {
   const { name, type, value, note, status, reason, published } = record;
-  const [tone, label] = STATES[isShared(record) ? 'shared' : status ?? ''] ?? ['plain', 'Checking…'];
+  const [tone, label] = STATES[isShared(record) ? 'shared' : status ?? ''] ?? ['plain', t('dns.checking')];
   // Where the record is simply absent, the badge says all.
   const remark = isShared(record) || ['wrong', 'unknown'].includes(status ?? '') ? reason : value === null && status !== 'ok' && note;
   return h('li', { class: 'record' },
     h('code', { class: 'record-type' }, type),
     h('div', { class: 'record-data' },
-      h('span', { class: 'muted' }, 'Name'),
+      h('span', { class: 'muted' }, t('common.name')),
       value === null ? h('code', {}, name) : [
-        copyable(name, `the name ${name}`),
-        h('span', { class: 'muted' }, 'Value'),
-        h('span', { class: 'record-value' }, copyable(value, `the value of ${type} ${name}`)),
+        copyable(name, t('dns.copy_name', { name })),
+        h('span', { class: 'muted' }, t('common.value')),
+        h('span', { class: 'record-value' }, copyable(value, t('dns.copy_value', { type, name }))),
       ],
-      published && published !== value && [h('span', { class: 'muted' }, 'Found'), h('span', { class: 'record-found' }, text(published))],
-      remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, text(sentence(remark)))),
-    badge(tone, value === null && tone === 'plain' ? 'Left out' : label));
+      published && published !== value && [h('span', { class: 'muted' }, t('dns.found')), h('span', { class: 'record-found' }, text(published))],
+      remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, said(remark))),
+    badge(tone, value === null && tone === 'plain' ? t('dns.left_out') : label));
 }
 
 /** @param {DnsRecord[]} records @param {() => unknown} again */
@@ -66,17 +67,16 @@ function verdict(records, again) {
   const [faults, unknown, optional] = [having('missing', 'wrong'), having('unknown'), having('optional')];
   /** @type {[boolean, 'ok' | 'warn' | 'info', string, string][]} */
   const cases = [
-    [records.every((r) => !r.status), 'info', 'Checking DNS…', 'These records belong at the domain’s DNS provider.'],
-    [faults > 0, 'warn', `${count(faults, 'record needs', 'records need')} attention`,
-      'Copy name and value to the domain’s DNS provider. A change can take an hour.'],
-    [records.some(isShared), 'warn', 'Mail may also go to another server', 'Remove the other MX records, unless they are meant as a backup.'],
-    [unknown > 0, 'info', `${count(unknown, 'record')} could not be checked`, 'The reason stands with each of them.'],
-    [true, 'ok', 'Everything that mail needs is in DNS',
-      optional ? `${count(optional, 'optional record is', 'optional records are')} not published.` : 'All records are correct.'],
+    [records.every((r) => !r.status), 'info', t('dns.checking_all'), t('dns.checking_advice')],
+    [faults > 0, 'warn', t('dns.faults', { count: faults }), t('dns.faults_advice')],
+    [records.some(isShared), 'warn', t('dns.other_server'), t('dns.other_server_advice')],
+    [unknown > 0, 'info', t('dns.unchecked', { count: unknown }), t('dns.unchecked_advice')],
+    [true, 'ok', t('dns.complete'),
+      optional ? t('dns.unpublished', { count: optional }) : t('dns.all_correct')],
   ];
   const [, tone, title, advice] = cases.find(([holds]) => holds) ?? cases[0];
   return h('div', { class: `verdict ${tone}` }, icon(tone), h('div', {}, h('h2', {}, title), muted(advice)),
-    button('Check again', again, { icon: 'refresh', reads: true }));
+    button(t('dns.check_again'), again, { icon: 'refresh', reads: true }));
 }
 
 /** @param {string} purpose @param {DnsRecord[]} records */

@@ -4,11 +4,12 @@ import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { form, nameConfirmation, select, sizeField } from '../lib/form.js';
-import { count, date } from '../lib/format.js';
+import { date } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
 import { may } from '../lib/session.js';
 import { table } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
 import { dnsRecords } from './dns.js';
 
@@ -18,10 +19,10 @@ import { dnsRecords } from './dns.js';
 
 /** @type {Record<string, [import('../lib/ui.js').Tone, string, (key: Key) => string]>} */
 const KEY_STATES = {
-  pending: ['info', 'New', () => 'Publish its DNS record, then start to use it.'],
-  signing: ['ok', 'Signing', (key) => `Since ${date(key.sign_from)}.`],
-  retired: ['plain', 'Retired', (key) => `Keep its DNS record until ${date(key.publish_until)}.`],
-  expired: ['plain', 'Expired', () => 'Its DNS record can be removed.'],
+  pending: ['info', t('dkim.new'), () => t('dkim.new_hint')],
+  signing: ['ok', t('dkim.signing'), (key) => t('dkim.since', { date: date(key.sign_from) })],
+  retired: ['plain', t('dkim.retired'), (key) => t('dkim.retired_hint', { date: date(key.publish_until) })],
+  expired: ['plain', t('common.expired'), () => t('dkim.expired_hint')],
 };
 
 /** @param {Domain} domain */
@@ -37,18 +38,18 @@ function keysCard({ domain }) {
     /** @type {Key[]} */
     const keys = await api.all(route);
     return [
-      keys.length === 0 ? empty('key', 'No keys', 'Mail from this domain is not signed.') : table([
-        { title: 'Selector', cell: (k) => h('code', {}, k.selector) },
-        { title: 'Algorithm', cell: (k) => (k.algorithm === 'rsa' ? 'RSA' : 'Ed25519') },
-        { title: 'State', cell: (k) => badge(KEY_STATES[k.state][0], KEY_STATES[k.state][1]) },
-        { title: 'Note', cell: (k) => muted(KEY_STATES[k.state][2](k)) },
+      keys.length === 0 ? empty('key', t('dkim.none'), t('dkim.none_hint')) : table([
+        { title: t('dkim.selector'), cell: (k) => h('code', {}, k.selector) },
+        { title: t('dkim.algorithm'), cell: (k) => (k.algorithm === 'rsa' ? 'RSA' : 'Ed25519') },
+        { title: t('common.state'), cell: (k) => badge(KEY_STATES[k.state][0], KEY_STATES[k.state][1]) },
+        { title: t('dkim.note'), cell: (k) => muted(KEY_STATES[k.state][2](k)) },
       ], keys),
       may('tenant') && row(keys.some((k) => k.state === 'pending')
-        ? button('Use the new keys', run('activate', 'The new keys sign from now on.'), { kind: 'primary' })
-        : button('Make new keys', run('rotate', 'The keys are made. Now publish their DNS records.'))),
+        ? button(t('dkim.activate'), run('activate', t('dkim.activated')), { kind: 'primary' })
+        : button(t('dkim.rotate'), run('rotate', t('dkim.rotated')))),
     ];
   });
-  return card({ title: 'Signing keys (DKIM)', lead: 'Outgoing mail is signed, so that others can tell it from forgeries.' }, list);
+  return card({ title: t('dkim.title'), lead: t('dkim.lead') }, list);
 }
 
 /** @param {Domain} domain */
@@ -58,12 +59,12 @@ function settingsCard(domain) {
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
     await store({ default_quota_bytes: values.bytes('default_quota_bytes'), dmarc: values.text('dmarc') });
-    toast('The settings are saved.');
+    toast(t('domain.saved'));
   }
-  return card({ title: 'Settings' }, form({ submit: 'Save settings', save },
-    sizeField('default_quota_bytes', 'Space of new users', default_quota_bytes),
-    select('dmarc', 'Incoming mail with a forged sender', [['mark', 'Deliver it'], ['quarantine', 'Put it into Junk'], ['reject', 'Refuse it']],
-      { value: dmarc, hint: 'For mail that fails DMARC. It is never treated more strictly than the sender’s domain asks.' })));
+  return card({ title: t('domain.settings') }, form({ submit: t('domain.save'), save },
+    sizeField('default_quota_bytes', t('domain.default_space'), default_quota_bytes),
+    select('dmarc', t('domain.dmarc'), [['mark', t('domain.dmarc_mark')], ['quarantine', t('domain.dmarc_quarantine')], ['reject', t('domain.dmarc_reject')]],
+      { value: dmarc, hint: t('domain.dmarc_hint') })));
 }
 
 /** @param {Domain} domain */
@@ -71,31 +72,31 @@ function removalCard({ domain }) {
   const confirmation = nameConfirmation(domain);
   /** @param {Domain} now */
   const remove = ({ users }) => formDialog({
-    title: ['Remove ', text(domain), '?'], submit: 'Remove domain', message: 'The domain is removed.', danger: true,
+    title: rich('common.remove_question', { name: text(domain) }), submit: t('domain.remove'), message: t('domain.removed'), danger: true,
     async save(values) {
       confirmation.check(values);
       await api.delete(path`/domains/${domain}`, { recursive: true });
     },
     done: () => location.replace('#/domains'),
-  }, h('p', {}, `This removes ${users === null ? 'its users' : count(users, 'user')} with their mail, and all its aliases and keys.`), confirmation.field);
-  return card({}, setting('Remove the domain', 'With all its users, aliases and mail.',
-    button('Remove', () => api.get(path`/domains/${domain}`).then(onThisScreen(remove)), { kind: 'danger' })));
+  }, h('p', {}, users === null ? t('domain.remove_all_effect') : t('domain.remove_effect', { count: users })), confirmation.field);
+  return card({}, setting(t('domain.removal'), t('domain.removal_hint'),
+    button(t('common.remove'), () => api.get(path`/domains/${domain}`).then(onThisScreen(remove)), { kind: 'danger' })));
 }
 
 /** @param {Domain} domain @param {() => unknown} changed */
 function pendingCard({ domain, record_name }, changed) {
   if (!record_name) {
-    return card({ title: 'Set aside', lead: 'Another customer has proven the domain that these users had. They keep their mail, and sign in with their new addresses.' });
+    return card({ title: t('domain.set_aside'), lead: t('domain.set_aside_lead') });
   }
   const declare = () => formDialog({
-    title: ['Declare ', text(domain), ' proven?'], submit: 'Declare proven', message: 'The domain is proven.',
+    title: rich('domain.declare_question', { domain: text(domain) }), submit: t('domain.declare'), message: t('domain.proven'),
     save: () => api.patch(path`/domains/${domain}`, { pending: false }),
     done: changed,
-  }, h('p', {}, 'It then gets all mail that your other customers send to it. This cannot be undone.'));
+  }, h('p', {}, t('domain.declare_effect')));
   return card({
-    title: 'Waiting for proof', actions: may('provider') && button('Declare proven', declare),
-    lead: 'Until DNS proves that the domain is yours, its mail is not signed, and other customers’ mail goes where its MX records say.',
-  }, muted('Publish the TXT record ', text(record_name), ' under “DNS records”. It is looked for automatically.'));
+    title: t('common.waiting_for_proof'), actions: may('provider') && button(t('domain.declare'), declare),
+    lead: t('domain.pending_lead'),
+  }, muted(rich('domain.pending_hint', { name: text(record_name) })));
 }
 
 /** @param {import('../screens.js').View} view */
@@ -107,17 +108,18 @@ export async function domainScreen({ params: [name, part], reload }) {
   const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
   const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
   return page({
-    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', 'Suspended'),
-      domain.pending && badge('warn', 'Pending')),
-    back: may('tenant') ? { href: '#/domains', label: 'Domains' } : undefined,
-    lead: domain.alias_of && ['Another name of ', text(domain.alias_of)],
+    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', t('common.suspended')),
+      domain.pending && badge('warn', t('common.pending'))),
+    back: may('tenant') ? { href: '#/domains', label: t('nav.domains') } : undefined,
+    lead: domain.alias_of && rich('common.alias_of', { domain: text(domain.alias_of) }),
     actions: [
-      h('a', { class: 'button', href: path`#/users?domain=${domain.domain}` }, icon('users'), domain.users === null ? 'Users' : count(domain.users, 'user')),
+      h('a', { class: 'button', href: path`#/users?domain=${domain.domain}` }, icon('users'),
+        domain.users === null ? t('nav.users') : t('count.users', { count: domain.users })),
       h('a', { class: 'button', href: path`#/aliases?domain=${domain.domain}` }, icon('alias'),
-        domain.aliases === null ? 'Aliases' : count(domain.aliases, 'alias', 'aliases')),
+        domain.aliases === null ? t('nav.aliases') : t('count.aliases', { count: domain.aliases })),
     ],
   },
   domain.pending && pendingCard(domain, reload),
-  may('tenant') && tabs([[href, 'DNS records'], [`${href}/settings`, 'Settings']], settings ? `${href}/settings` : href),
+  may('tenant') && tabs([[href, t('domain.dns')], [`${href}/settings`, t('domain.settings')]], settings ? `${href}/settings` : href),
   settings && may('tenant') ? [settingsCard(domain), keysCard(domain), removalCard(domain)] : dnsRecords(domain.domain));
 }

@@ -8,6 +8,7 @@ import { number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, facts, muted, page, row } from '../lib/ui.js';
 import { domainScreen } from './domain.js';
 import { tenantStats } from './tenant_stats.js';
@@ -21,26 +22,26 @@ function show(domain) {
   location.hash = path`#/domains/${domain}`;
 }
 
-const domainField = () => field('domain', 'Domain', { required: true, placeholder: 'example.org', inputmode: 'url' });
+const domainField = () => field('domain', t('common.domain'), { required: true, placeholder: 'example.org', inputmode: 'url' });
 
 /** For providers. @param {string | null} tenant */
 export function addDomain(tenant) {
   formDialog({
-    title: 'Add a domain', submit: 'Add domain', message: 'The domain is added. Now publish its DNS records.',
+    title: t('domains.add_title'), submit: t('common.add_domain'), message: t('domains.added'),
     save: (values) => api.create(path`/domains/${values.text('domain')}`,
       { tenant: values.text('tenant') || undefined, pending: values.flag('pending') || undefined }, 'domain'),
     done: ({ domain }) => show(domain),
-  }, domainField(), field('tenant', 'Tenant', { value: tenant, hint: 'If empty, it belongs to no customer.' }),
-  checkbox('pending', 'Wait for proof', false, 'Until DNS proves the domain, other customers’ mail does not go to it here, and its own is not signed.'));
+  }, domainField(), field('tenant', t('common.tenant'), { value: tenant, hint: t('domains.tenant_hint') }),
+  checkbox('pending', t('domains.wait'), false, t('domains.wait_hint')));
 }
 
 /** @param {() => unknown} changed */
 function claimDomain(changed) {
   formDialog({
-    title: 'Add a domain', submit: 'Continue',
+    title: t('domains.add_title'), submit: t('common.continue'),
     save: (values) => api.post('/domain-claims', { domain: values.text('domain') }),
     done: (/** @type {Claim} */ claim) => (claim.granted ? show(claim.domain) : changed()),
-  }, domainField(), muted('Next you get a DNS record, by which you prove that the domain is yours.'));
+  }, domainField(), muted(t('domains.claim_hint')));
 }
 
 /** @param {Claim} claim @param {() => unknown} changed */
@@ -48,40 +49,42 @@ function claimCard({ domain, record_name, record_value }, changed) {
   async function check() {
     const showIt = onThisScreen(show);
     if ((await api.post('/domain-claims', { domain })).granted) {
-      toast('The domain is added. Now publish its DNS records.');
+      toast(t('domains.added'));
       showIt(domain);
     } else {
-      toast('The record is not in DNS yet. A new record can take an hour to appear.', 'info');
+      toast(t('domains.not_in_dns'), 'info');
     }
   }
   return card({
-    title: row(text(domain), badge('warn', 'Waiting for proof')),
-    lead: 'Publish this record at the domain’s DNS provider, to prove that the domain is yours.',
+    title: row(text(domain), badge('warn', t('common.waiting_for_proof'))),
+    lead: t('domains.claim_lead'),
     actions: [
-      button('Withdraw', () => api.delete(path`/domain-claims/${domain}`).then(changed), { name: `Withdraw ${domain}` }),
-      button('Check now', check, { icon: 'refresh', name: `Check now: ${domain}` }),
+      button(t('domains.withdraw'), () => api.delete(path`/domain-claims/${domain}`).then(changed), { name: t('domains.withdraw_named', { domain }) }),
+      button(t('domains.check'), check, { icon: 'refresh', name: t('domains.check_named', { domain }) }),
     ],
-  }, facts([['Type', h('code', {}, 'TXT')], ['Name', copyable(record_name, 'the name')], ['Value', copyable(record_value, 'the value')]]));
+  }, facts([[t('domains.type'), h('code', {}, 'TXT')], [t('common.name'), copyable(record_name, t('domains.copy_name'))],
+    [t('common.value'), copyable(record_value, t('domains.copy_value'))]]));
 }
 
 /** @param {string | null} tenant only its domains */
 export function domainList(tenant) {
   /** @param {DomainRow} d @param {'users' | 'aliases'} kind */
-  const link = (d, kind) => h('a', { href: path`#/${kind}?domain=${d.domain}` }, number(d[kind] ?? 0), h('span', { class: 'hidden' }, ` ${kind}`));
+  const link = (d, kind) => h('a', { href: path`#/${kind}?domain=${d.domain}`, 'aria-label': t(`count.${kind}`, { count: d[kind] ?? 0 }) }, number(d[kind] ?? 0));
   /** @type {import('../lib/table.js').Column<DomainRow>[]} */
   const columns = [
-    { title: 'Domain', cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
-      d.alias_of && muted('Another name of ', text(d.alias_of)), d.relayed && muted('Relayed to another server'), d.pending && badge('warn', 'Pending')] },
-    { title: 'Tenant', cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted('None')) },
-    { title: 'Users', kind: 'number', cell: (d) => d.users !== null && link(d, 'users') },
-    { title: 'Aliases', kind: 'number', cell: (d) => d.aliases !== null && link(d, 'aliases') },
+    { title: t('common.domain'), cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
+      d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
+      d.pending && badge('warn', t('common.pending'))] },
+    { title: t('common.tenant'), cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
+    { title: t('nav.users'), kind: 'number', cell: (d) => d.users !== null && link(d, 'users') },
+    { title: t('nav.aliases'), kind: 'number', cell: (d) => d.aliases !== null && link(d, 'aliases') },
   ];
   return pagedTable({
     route: '/domains',
     query: { tenant },
-    search: 'Search domains',
-    none: empty('domain', 'No domains yet', 'A domain is the part of an address after the @. Add one to begin.'),
-    columns: columns.filter(({ title }) => title !== 'Tenant' || (may('provider') && !tenant)),
+    search: t('domains.search'),
+    none: empty('domain', t('domains.none'), t('domains.none_hint')),
+    columns: columns.filter(({ title }) => title !== t('common.tenant') || (may('provider') && !tenant)),
   });
 }
 
@@ -92,7 +95,8 @@ export default async function (view) {
   /** @type {import('../lib/live.js').Live | false} */
   const claims = me.role === 'tenant' && live(async () =>
     (await api.all('/domain-claims')).filter((claim) => !claim.granted && !claim.pending).map((claim) => claimCard(claim, view.reload)));
-  return page({ title: 'Domains', actions: button('Add domain', () => (claims ? claimDomain(claims.reload) : addDomain(null)), { icon: 'plus', kind: 'primary' }) },
+  const add = () => (claims ? claimDomain(claims.reload) : addDomain(null));
+  return page({ title: t('nav.domains'), actions: button(t('common.add_domain'), add, { icon: 'plus', kind: 'primary' }) },
     me.role === 'tenant' && tenantStats(await api.get(path`/tenants/${me.scope ?? ''}`)),
     claims,
     card({}, domainList(null)));

@@ -3,8 +3,9 @@ import { button } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
 import { field, fieldRow, form, select } from '../lib/form.js';
-import { count, dateTime } from '../lib/format.js';
+import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
+import { t } from '../lib/texts.js';
 import { badge, card, empty, facts, muted, page, row, when } from '../lib/ui.js';
 
 /**
@@ -21,21 +22,21 @@ import { badge, card, empty, facts, muted, page, row, when } from '../lib/ui.js'
 const PAGE_EVENTS = 100;
 /** @type {Record<string, [import('../lib/ui.js').Tone, string]>} the state in which an event leaves its recipients */
 const OUTCOMES = {
-  accepted: ['info', 'On its way'],
-  released: ['info', 'On its way'],
-  retried: ['info', 'On its way'],
-  delivered: ['ok', 'Delivered'],
-  forwarded: ['ok', 'Forwarded'],
-  junk: ['warn', 'In Junk'],
-  deferred: ['warn', 'Delayed'],
-  held: ['warn', 'Held'],
-  'account-held': ['warn', 'Held'],
-  discarded: ['plain', 'Discarded'],
-  refused: ['bad', 'Refused'],
-  failed: ['bad', 'Not delivered'],
-  expired: ['bad', 'Not delivered'],
-  dropped: ['bad', 'Not delivered'],
-  bounced: ['bad', 'Not delivered'],
+  accepted: ['info', t('find.on_its_way')],
+  released: ['info', t('find.on_its_way')],
+  retried: ['info', t('find.on_its_way')],
+  delivered: ['ok', t('find.delivered')],
+  forwarded: ['ok', t('find.forwarded')],
+  junk: ['warn', t('find.junk')],
+  deferred: ['warn', t('find.delayed')],
+  held: ['warn', t('common.held')],
+  'account-held': ['warn', t('common.held')],
+  discarded: ['plain', t('find.discarded')],
+  refused: ['bad', t('find.refused')],
+  failed: ['bad', t('find.not_delivered')],
+  expired: ['bad', t('find.not_delivered')],
+  dropped: ['bad', t('find.not_delivered')],
+  bounced: ['bad', t('find.not_delivered')],
 };
 
 /** The messages, newest first, each with its events from the oldest. @param {TraceEvent[]} events newest first */
@@ -67,12 +68,12 @@ function messageItem(events) {
   return h('li', {}, h('details', { class: 'message' },
     h('summary', {},
       h('span', { class: 'message-title' },
-        h('strong', {}, from ? text(from) : 'A mail system'), to.length > 0 && [h('span', { class: 'muted' }, ' to '), h('strong', {}, texts(to))],
+        h('strong', {}, from ? text(from) : t('find.mail_system')), to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), h('strong', {}, texts(to))],
         h('span', { class: 'message-last muted' }, text(told(latest, to).split(' The server ')[0]))),
       h('span', { class: 'row' }, outcomes(events), h('span', { class: 'muted' }, when(time)))),
     h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
       muted(dateTime(e.time)), h('p', {}, text(told(e, to)))))),
-    facts([Boolean(id) && ['Queue ID', h('code', {}, id)], Boolean(messageId) && ['Message-ID', h('code', {}, text(messageId ?? ''))]])));
+    facts([Boolean(id) && [t('find.queue_id'), h('code', {}, id)], Boolean(messageId) && [t('find.message_id'), h('code', {}, text(messageId ?? ''))]])));
 }
 
 /** @param {import('../screens.js').View} view */
@@ -91,19 +92,19 @@ export default async function (view) {
     const events = [...earlier, ...items];
     const messages = byMessage(events);
     const searched = Object.values(query).some(Boolean);
-    status.textContent = `${count(messages.length, 'message')} found`;
+    status.textContent = t('find.found', { count: messages.length });
     const more = () => {
       [earlier, after] = [events, next];
       return results.reload();
     };
     if (messages.length === 0 && !next) {
       return card({}, searched
-        ? empty('search', 'No such message is known',
-          'It never reached this server, or it is older than the history. Check the spelling, or ask the sender for the bounce.')
-        : empty('mail', 'No mail yet', 'Messages appear here when they arrive or leave.'));
+        ? empty('search', t('find.unknown'),
+          t('find.unknown_hint'))
+        : empty('mail', t('find.none'), t('find.none_hint')));
     }
-    return card({ title: searched ? 'Messages found' : 'Latest messages' },
-      h('ul', { class: 'messages' }, messages.map(messageItem)), next && row(button('Show older messages', more, { reads: true })));
+    return card({ title: searched ? t('find.results') : t('find.latest') },
+      h('ul', { class: 'messages' }, messages.map(messageItem)), next && row(button(t('find.older'), more, { reads: true })));
   });
 
   /** @param {import('../lib/form.js').Values} values */
@@ -114,11 +115,11 @@ export default async function (view) {
     return results.reload();
   }
 
-  return page({ title: 'Find a message', lead: 'See whether mail arrived or left, and if not, why. Its subject and text are never shown.' },
-    card({}, h('div', { class: 'find' }, form({ submit: 'Find', save, reads: true }, fieldRow(
-      field('from', 'From', { value: query.from, inputmode: 'email', placeholder: 'Address or domain' }),
-      field('to', 'To', { value: query.to, inputmode: 'email', placeholder: 'Address or domain' }),
-      field('message_id', 'ID', { placeholder: 'Message-ID or queue ID' }),
-      select('since', 'When', [['', 'At any time'], ['1h', 'In the last hour'], ['24h', 'In the last day'], ['7d', 'In the last week']]))))),
+  return page({ title: t('nav.find'), lead: t('find.lead') },
+    card({}, h('div', { class: 'find' }, form({ submit: t('find.submit'), save, reads: true }, fieldRow(
+      field('from', t('common.from'), { value: query.from, inputmode: 'email', placeholder: t('find.address_or_domain') }),
+      field('to', t('common.to'), { value: query.to, inputmode: 'email', placeholder: t('find.address_or_domain') }),
+      field('message_id', t('find.id'), { placeholder: t('find.id_hint') }),
+      select('since', t('find.when'), [['', t('find.any_time')], ['1h', t('find.last_hour')], ['24h', t('find.last_day')], ['7d', t('find.last_week')]]))))),
     status, results);
 }

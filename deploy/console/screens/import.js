@@ -2,9 +2,11 @@
 import { button } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { dialog, formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h } from '../lib/dom.js';
 import { checkbox, field, fieldError } from '../lib/form.js';
-import { count, number, sentence } from '../lib/format.js';
+import { number } from '../lib/format.js';
+import { said } from '../lib/server_texts.js';
+import { t } from '../lib/texts.js';
 import { facts, muted, notice, row } from '../lib/ui.js';
 
 /** @typedef {{line: number, message: string}} Remark */
@@ -15,7 +17,7 @@ const REMARKS_SHOWN = 20;
 
 /** Spreadsheets also write UTF-16 and Windows-1252. @param {File} file */
 async function read(file) {
-  if (file.size > FILE_BYTES_MAX) throw fieldError('file', 'The file is larger than 1.5 MiB. Split it into several.');
+  if (file.size > FILE_BYTES_MAX) throw fieldError('file', t('import.too_large'));
   const data = new Uint8Array(await file.arrayBuffer());
   if (data[0] + data[1] === 0xff + 0xfe) return new TextDecoder(data[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(data);
   try {
@@ -28,38 +30,36 @@ async function read(file) {
 /** @param {Remark[]} list */
 function remarks(list) {
   return h('ul', { class: 'remarks' },
-    list.slice(0, REMARKS_SHOWN).map(({ line, message }) => h('li', {}, line > 0 && h('strong', {}, `Line ${number(line)}: `), text(sentence(message)))),
-    list.length > REMARKS_SHOWN && h('li', {}, `And ${number(list.length - REMARKS_SHOWN)} more.`));
+    list.slice(0, REMARKS_SHOWN).map(({ line, message }) => h('li', {}, line > 0 && h('strong', {}, t('import.line', { line: number(line) }), ' '), said(message))),
+    list.length > REMARKS_SHOWN && h('li', {}, t('import.more', { count: list.length - REMARKS_SHOWN })));
 }
 
 /** @param {Record<string, number>} result @param {string} kind */
 function counts(result, kind) {
-  const words = { added: 'new', updated: 'changed', unchanged: 'there already', differing: 'different, but left alone',
-    renamed: 'renamed', displaced: 'replaced and kept under another address', removed: 'removed' };
-  return Object.entries(words).filter(([key]) => result[`${kind}_${key}`] > 0)
-    .map(([key, word]) => `${number(result[`${kind}_${key}`])} ${word}`).join(', ') || 'None';
+  return ['added', 'updated', 'unchanged', 'differing', 'renamed', 'displaced', 'removed'].filter((key) => result[`${kind}_${key}`] > 0)
+    .map((key) => t(`import.count.${key}`, { count: result[`${kind}_${key}`] })).join(', ') || t('common.none');
 }
 
 /** @param {object} request @param {any} result of its dry run @param {() => unknown} done */
 function preview(request, result, done) {
   if (result.problems.length > 0) {
-    dialog('The file needs corrections', (close) => [
-      notice('bad', `Nothing was imported, because of ${count(result.problems.length, 'problem')}.`),
+    dialog(t('import.needs_corrections'), (close) => [
+      notice('bad', t('import.problems', { count: result.problems.length })),
       remarks(result.problems),
-      row(button('Close', close, { reads: true })),
+      row(button(t('common.close'), close, { reads: true })),
     ]);
     return;
   }
-  formDialog({ title: 'The file is ready to import', submit: 'Import', save: () => api.post('/user-imports', request), message: 'The file is imported.', done },
-    facts([['Users', counts(result, 'users')], ['Aliases', counts(result, 'aliases')]]),
+  formDialog({ title: t('import.ready'), submit: t('common.import'), save: () => api.post('/user-imports', request), message: t('import.done'), done },
+    facts([[t('nav.users'), counts(result, 'users')], [t('nav.aliases'), counts(result, 'aliases')]]),
     result.notes.length > 0 && notice('warn', remarks(result.notes)));
 }
 
 /** @param {string | null} domain for names that have none @param {() => unknown} done */
 export function importDialog(domain, done) {
   formDialog({
-    title: 'Import users and aliases',
-    submit: 'Check the file',
+    title: t('import.title'),
+    submit: t('import.check'),
     async save(values) {
       const request = {
         file: await read(/** @type {File} */ (values.data.get('file'))),
@@ -73,11 +73,11 @@ export function importDialog(domain, done) {
     },
     done: ({ request, result }) => preview(request, result, done),
   },
-  muted('A CSV file names its columns in the first line. A row with a password is a user, and one with targets an alias.'),
+  muted(t('import.lead')),
   h('code', { class: 'sample' }, 'address,password,quota,targets\noffice@example.org,a long secret,5 GB,\ninfo@example.org,,,office@example.org'),
-  field('file', 'File', { type: 'file', required: true }),
-  checkbox('scheme', 'The passwords are plain text', true, 'Turn this off for hashes from another server.'),
-  checkbox('update', 'Also change users and aliases that exist', false),
-  checkbox('prune', 'Also remove imported aliases that the file lacks', false,
-    'This includes the changes above. Imported forwards are removed too, and no mail is deleted.'));
+  field('file', t('import.file'), { type: 'file', required: true }),
+  checkbox('scheme', t('import.plain'), true, t('import.plain_hint')),
+  checkbox('update', t('import.update'), false),
+  checkbox('prune', t('import.prune'), false,
+    t('import.prune_hint')));
 }

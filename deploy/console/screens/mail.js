@@ -2,11 +2,13 @@
 import { copyable } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
-import { bytes, date, number } from '../lib/format.js';
+import { bytes, date, folderName, number } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
+import { said } from '../lib/server_texts.js';
 import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/ui.js';
 import { scriptsCard } from './scripts.js';
 
@@ -31,15 +33,16 @@ import { scriptsCard } from './scripts.js';
 
 const FOLDERS_SHOWN = 6;
 /** @type {Record<string, string>} */
-const PROTOCOLS = { imap: 'Incoming (IMAP)', smtp: 'Outgoing (SMTP)', pop3: 'Incoming (POP3)', managesieve: 'Filters (ManageSieve)' };
+const PROTOCOLS = { imap: t('mailbox.imap'), smtp: t('mailbox.smtp'), pop3: t('mailbox.pop3'), managesieve: t('mailbox.managesieve') };
 
 /** @param {User} user */
 export function userStats(user) {
   const quota = user.quota_bytes;
   return stats([
-    { label: 'Space used', value: bytes(user.used_bytes), note: quota ? [`of ${bytes(quota)}`, meter(user.used_bytes, quota)] : 'without a limit' },
-    { label: 'Messages', value: number(user.used_messages), note: `${number(user.mailboxes.reduce((sum, m) => sum + m.unseen, 0))} unread` },
-    { label: 'Waiting to be sent', value: number(user.queued_recipients), note: user.queued_recipients === 1 ? 'recipient' : 'recipients' },
+    { label: t('mailbox.used'), value: bytes(user.used_bytes),
+      note: quota ? [t('common.of_limit', { limit: bytes(quota) }), meter(user.used_bytes, quota)] : t('common.without_limit') },
+    { label: t('common.messages'), value: number(user.used_messages), note: t('mailbox.unread', { count: user.mailboxes.reduce((sum, m) => sum + m.unseen, 0) }) },
+    { label: t('mailbox.waiting'), value: number(user.queued_recipients), note: t('mailbox.recipients', { count: user.queued_recipients }) },
   ]);
 }
 
@@ -49,27 +52,27 @@ export function userNotices(user) {
   const part = (used, quota) => (quota ? used / quota : 0);
   const fill = Math.max(part(user.used_bytes, user.quota_bytes), part(user.used_messages, user.quota_messages));
   return [
-    fill >= 1 && notice('bad', 'The mailbox is full, so new mail cannot arrive. Delete some mail, or get more space.'),
-    fill >= 0.9 && fill < 1 && notice('warn', 'The mailbox is nearly full.'),
-    user.held && notice('warn', 'Outgoing mail is held until the provider releases it. The reason: ', text(user.held)),
+    fill >= 1 && notice('bad', t('mailbox.full')),
+    fill >= 0.9 && fill < 1 && notice('warn', t('mailbox.nearly_full')),
+    user.held && notice('warn', rich('mailbox.held', { reason: said(user.held) })),
   ];
 }
 
 /** @param {User} user */
 export function foldersCard(user) {
   const largest = [...user.mailboxes].sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
-  return card({ title: user.mailboxes.length > FOLDERS_SHOWN ? 'Largest folders' : 'Folders' },
+  return card({ title: user.mailboxes.length > FOLDERS_SHOWN ? t('mailbox.largest_folders') : t('mailbox.folders') },
     h('ul', { class: 'folders' }, largest.map((m) => h('li', {},
-      text(m.mailbox === 'INBOX' ? 'Inbox' : m.mailbox), meter(m.bytes, user.used_bytes, 'info'), h('span', { class: 'muted' }, bytes(m.bytes))))));
+      text(folderName(m.mailbox)), meter(m.bytes, user.used_bytes, 'info'), h('span', { class: 'muted' }, bytes(m.bytes))))));
 }
 
 /** @param {User} user */
 export function addressesCard(user) {
-  return card({ title: 'Addresses' }, facts([
-    ['Mailbox', text(user.user)],
-    ['Also receives for', user.aliases.length ? texts(user.aliases.map((a) => a.alias)) : muted('No aliases')],
-    user.identities.length > 0 && ['May also send as', texts(user.identities)],
-    ['Forwards to', user.forward.length ? texts(user.forward) : muted(user.sieve_script ? 'No forward is set, but a filter script is active' : 'Nobody')],
+  return card({ title: t('mailbox.addresses') }, facts([
+    [t('common.mailbox'), text(user.user)],
+    [t('mailbox.receives_for'), user.aliases.length ? texts(user.aliases.map((a) => a.alias)) : muted(t('mailbox.no_aliases'))],
+    user.identities.length > 0 && [t('mailbox.sends_as'), texts(user.identities)],
+    [t('mailbox.forwards_to'), user.forward.length ? texts(user.forward) : muted(user.sieve_script ? t('mailbox.only_script') : t('mailbox.nobody'))],
   ]));
 }
 
@@ -78,35 +81,35 @@ async function serverSettings(address) {
   /** @type {{username: string, servers: {protocol: string, host: string, port: number, security: string}[]}} */
   const { username, servers } = await api.get(path`/users/${address}/client-settings`);
   const preferred = Object.keys(PROTOCOLS).flatMap((protocol) => servers.find((s) => s.protocol === protocol) ?? []);
-  if (preferred.length === 0) return notice('info', 'The provider has not published its servers yet.');
+  if (preferred.length === 0) return notice('info', t('mailbox.no_servers'));
   return [
     table([
-      { title: 'For', cell: (s) => PROTOCOLS[s.protocol] },
-      { title: 'Server', cell: (s) => copyable(s.host, `the server for ${s.protocol}`) },
-      { title: 'Port', cell: (s) => h('code', {}, s.port) },
-      { title: 'Encryption', cell: (s) => (s.security === 'tls' ? 'SSL/TLS' : 'STARTTLS') },
+      { title: t('mailbox.for'), cell: (s) => PROTOCOLS[s.protocol] },
+      { title: t('mailbox.server'), cell: (s) => copyable(s.host, t('mailbox.copy_server', { protocol: s.protocol })) },
+      { title: t('mailbox.port'), cell: (s) => h('code', {}, s.port) },
+      { title: t('mailbox.encryption'), cell: (s) => (s.security === 'tls' ? 'SSL/TLS' : 'STARTTLS') },
     ], preferred),
     h('div', { class: 'tools' },
-      h('p', {}, 'The user name is ', copyable(username, 'the user name')),
-      h('a', { class: 'button', href: path`/v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' }, icon('download'), 'Profile for iPhone and Mac')),
+      h('p', {}, rich('mailbox.user_name', { name: copyable(username, t('mailbox.copy_user_name')) })),
+      h('a', { class: 'button', href: path`/v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' }, icon('download'), t('mailbox.apple'))),
   ];
 }
 
 /** @param {string} address */
 export function settingsCard(address) {
   return card({
-    title: 'Set up a mail program',
-    lead: 'Thunderbird and many others need only the address and the password. If a program asks for more, enter this.',
+    title: t('mailbox.set_up'),
+    lead: t('mailbox.set_up_lead'),
   }, live(() => serverSettings(address)));
 }
 
 export default async function () {
   const address = myAddress();
   const [user, vacation] = await Promise.all([api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`)]);
-  return page({ title: 'My mail', lead: text(address) },
+  return page({ title: t('nav.mail'), lead: text(address) },
     userNotices(user),
     vacation.active && notice('info',
-      `Your away message is on${vacation.until ? ` until ${date(vacation.until - 1)}` : ''}. `, h('a', { href: '#/away' }, 'Change it')),
+      vacation.until ? t('mailbox.away_until', { date: date(vacation.until - 1) }) : t('mailbox.away'), ' ', h('a', { href: '#/away' }, t('mailbox.change_away'))),
     userStats(user),
     settingsCard(address),
     columns(foldersCard(user), addressesCard(user)),

@@ -4,8 +4,9 @@ import { api, path } from '../lib/api.js';
 import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { newPasswordField } from '../lib/form.js';
-import { count } from '../lib/format.js';
+import { folderName } from '../lib/format.js';
 import { may, me } from '../lib/session.js';
+import { rich, t } from '../lib/texts.js';
 import { facts, muted, notice, row } from '../lib/ui.js';
 import { scriptSummary, sendsMail } from './scripts.js';
 
@@ -32,25 +33,27 @@ const VACATION_SHOWN = 200;
 /** Without repeats. @param {(string | null)[]} values */
 function some(values) {
   const all = [...new Set(values.flatMap((value) => value || []))];
-  return h('span', {}, texts(all.slice(0, NAMES_SHOWN)), all.length > NAMES_SHOWN && ` and ${all.length - NAMES_SHOWN} more`);
+  const names = texts(all.slice(0, NAMES_SHOWN));
+  return all.length > NAMES_SHOWN ? h('span', {}, rich('common.and_more', { names, count: all.length - NAMES_SHOWN })) : names;
 }
 
 /** @param {Findings} found */
 function ending(found) {
-  const [browsers, links, tokens] = ['session', 'link', 'token'].map((kind) => found.tokens.filter((t) => t.kind === kind));
+  const [browsers, links, tokens] = ['session', 'link', 'token'].map((kind) => found.tokens.filter((token) => token.kind === kind));
   const sessions = found.sessions.length + browsers.length;
   const clients = [...found.sessions.map((s) => s.address), ...browsers.map((b) => b.client)];
   const scripts = found.scripts.filter(sendsMail);
   return facts([
-    ['Sessions', [sessions ? count(sessions, 'session') : 'None', clients.some(Boolean) && [', from ', some(clients)]]],
-    found.application_passwords.length > 0 && ['Application passwords', texts(found.application_passwords)],
-    tokens.length > 0 && ['Tokens', texts(tokens.map((t) => t.name ?? ''))],
-    links.length > 0 && ['Sign-in links', count(links.length, 'link')],
-    found.totp && ['Two-step sign-in', 'On'],
-    found.forward.length > 0 && ['Forward', texts(found.forward)],
-    found.vacation !== null && ['Away message', text(found.vacation.slice(0, VACATION_SHOWN))],
-    scripts.length > 0 && ['Scripts', scripts.map((s) => [h('strong', {}, text(s.name)), scriptSummary(s)])],
-    found.held_recipients > 0 && ['Waiting mail', `For ${count(found.held_recipients, 'recipient')}. It will be held.`],
+    [t('common.sessions'),
+      sessions ? rich(clients.some(Boolean) ? 'secure.sessions_from' : 'secure.sessions', { count: sessions, clients: some(clients) }) : t('common.none')],
+    found.application_passwords.length > 0 && [t('common.app_passwords'), texts(found.application_passwords)],
+    tokens.length > 0 && [t('common.tokens'), texts(tokens.map((token) => token.name ?? ''))],
+    links.length > 0 && [t('secure.links'), t('secure.link_count', { count: links.length })],
+    found.totp && [t('common.totp'), t('common.on')],
+    found.forward.length > 0 && [t('common.forward'), texts(found.forward)],
+    found.vacation !== null && [t('common.away_message'), text(found.vacation.slice(0, VACATION_SHOWN))],
+    scripts.length > 0 && [t('secure.scripts'), scripts.map((s) => [h('strong', {}, text(s.name)), scriptSummary(s)])],
+    found.held_recipients > 0 && [t('secure.waiting'), t('secure.will_hold', { count: found.held_recipients })],
   ]);
 }
 
@@ -58,23 +61,24 @@ function ending(found) {
 function staying({ scripts, shares, administrator }) {
   const harmless = scripts.filter((s) => !sendsMail(s));
   const lines = [
-    shares.length > 0 && h('p', {}, 'Folders stay shared with ', some(shares.map((s) => s.grantee)), ': ', some(shares.map((s) => s.folder || 'new folders'))),
-    harmless.length > 0 && h('p', {}, 'The script ', texts(harmless.map((s) => s.name)), ' sends no mail and stays active. It may still hide mail.'),
-    administrator && h('p', {}, 'The user stays an administrator. The audit log shows what was changed under that name.'),
+    shares.length > 0 && h('p', {},
+      rich('secure.shares_stay', { people: some(shares.map((s) => s.grantee)), folders: some(shares.map((s) => folderName(s.folder) || t('secure.new_folders'))) })),
+    harmless.length > 0 && h('p', {}, rich('secure.script_stays', { names: texts(harmless.map((s) => s.name)) })),
+    administrator && h('p', {}, t('secure.administrator_stays')),
   ].filter(Boolean);
   return lines.length > 0 && notice('warn', lines);
 }
 
 /** @param {Findings} found @param {string} password */
 function showResult(found, password) {
-  const queue = may('provider') ? h('a', { href: '#/queue?state=held' }, 'Release or drop it in the queue.') : 'Ask your provider to release or drop it.';
-  dialog([text(found.user), ' is secured'], (close) => [
-    found.new_password && h('p', {}, 'Give the user the new password. It is not shown again.'),
-    found.new_password && h('div', { class: 'secret' }, copyable(password, 'it')),
-    found.disables && notice('warn', 'The user is disabled. Secure the account at the server that signs the user in, and then enable the user here.'),
-    found.held_recipients > 0 && notice('info', `Mail for ${count(found.held_recipients, 'recipient')} is held. `, queue),
+  const queue = may('provider') ? h('a', { href: '#/queue?state=held' }, t('secure.to_queue')) : t('secure.ask_provider');
+  dialog(rich('secure.done', { address: text(found.user) }), (close) => [
+    found.new_password && h('p', {}, t('secure.give_password')),
+    found.new_password && h('div', { class: 'secret' }, copyable(password, t('common.copy_it'))),
+    found.disables && notice('warn', t('secure.disabled')),
+    found.held_recipients > 0 && notice('info', t('secure.held', { count: found.held_recipients }), ' ', queue),
     staying(found),
-    row(button('Done', close, { kind: 'primary', reads: true })),
+    row(button(t('common.done'), close, { kind: 'primary', reads: true })),
   ]);
 }
 
@@ -83,7 +87,7 @@ export function secureButton(address, changed) {
   const route = path`/users/${address}/secure`;
   /** @param {Findings} found */
   const confirm = (found) => formDialog({
-    title: ['Secure ', text(address), '?'], submit: 'Secure account', danger: true,
+    title: rich('secure.question', { address: text(address) }), submit: t('secure.submit'), danger: true,
     async save(values) {
       const password = values.raw('password');
       return { password, result: await api.post(route, found.new_password ? { password } : {}) };
@@ -93,11 +97,11 @@ export function secureButton(address, changed) {
       return changed();
     },
   },
-  muted('All of this ends, which takes some seconds. Scripts and the away message are kept, switched off.'),
+  muted(t('secure.lead')),
   ending(found),
   staying(found),
-  found.disables && notice('warn', 'Another server signs this user in, so the user is disabled until you have secured the account there.'),
-  address === me.mailbox && notice('warn', 'This is your own account, so you are signed out. Note the password first.'),
+  found.disables && notice('warn', t('secure.will_disable')),
+  address === me.mailbox && notice('warn', t('secure.own_account')),
   found.new_password && newPasswordField());
-  return button('Secure account', () => api.post(route, { dry_run: true }).then(onThisScreen(confirm)));
+  return button(t('secure.submit'), () => api.post(route, { dry_run: true }).then(onThisScreen(confirm)));
 }

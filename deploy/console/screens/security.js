@@ -9,6 +9,7 @@ import { live } from '../lib/live.js';
 import { qrCode } from '../lib/qr.js';
 import { loadMe, me, myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, when } from '../lib/ui.js';
 
 /** @typedef {{name: string, protocols: string[], created: number, expires: number | null, expired: boolean}} AppPassword */
@@ -18,23 +19,23 @@ const QR_MARGIN = 4;
 const PROTOCOLS = { imap: 'IMAP', pop3: 'POP3', managesieve: 'ManageSieve', submission: 'SMTP' };
 
 /** @param {string} name */
-const currentPassword = (name) => field(name, 'Current password', { type: 'password', required: true, autocomplete: 'current-password' });
+const currentPassword = (name) => field(name, t('security.current_password'), { type: 'password', required: true, autocomplete: 'current-password' });
 
 function changePassword() {
   const NEW = { type: 'password', required: true, autocomplete: 'new-password' };
   formDialog({
-    title: 'Change your password',
-    submit: 'Change password',
+    title: t('security.change_title'),
+    submit: t('security.change'),
     async save(values) {
-      if (values.raw('password') !== values.raw('again')) throw fieldError('again', 'This is not the same password.');
+      if (values.raw('password') !== values.raw('again')) throw fieldError('again', t('security.other_password'));
       await api.post(path`/users/${myAddress()}/password`, { old_password: values.raw('old_password'), password: values.raw('password') });
     },
-    done: () => events.dispatchEvent(new CustomEvent('signed-out', { detail: 'Your password is changed. Sign in with the new one.' })),
+    done: () => events.dispatchEvent(new CustomEvent('signed-out', { detail: t('security.changed') })),
   },
   currentPassword('old_password'),
-  field('password', 'New password', { ...NEW, minlength: 8, hint: 'At least 8 characters. Several unrelated words make a good one.' }),
-  field('again', 'New password again', NEW),
-  muted('You are signed out, and mail programs will ask for the new password. Application passwords go on working.'));
+  field('password', t('security.new_password'), { ...NEW, minlength: 8, hint: t('security.new_password_hint') }),
+  field('again', t('security.again'), NEW),
+  muted(t('security.change_effect')));
 }
 
 /** @param {string} content */
@@ -43,35 +44,36 @@ function qrImage(content) {
   if (!grid) return null;
   const size = grid.length + 2 * QR_MARGIN;
   const d = grid.flatMap((line, y) => line.map((dark, x) => (dark ? `M${x + QR_MARGIN} ${y + QR_MARGIN}h1v1h-1z` : ''))).join('');
-  return svg('svg', { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': 'QR code' }, svg('path', { d }));
+  return svg('svg', { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': t('security.qr') }, svg('path', { d }));
 }
 
 /** @param {() => unknown} done */
 function turnOnTotp(done) {
   /** @param {{secret: string, uri: string}} key */
   const confirm = ({ secret, uri }) => formDialog({
-    title: 'Scan this with your authenticator app',
-    submit: 'Turn on',
+    title: t('security.scan'),
+    submit: t('common.turn_on'),
     save: (values) => api.post('/me/totp/confirm', { code: values.text('code').replaceAll(' ', '') }),
-    message: 'Two-step sign-in is on.',
+    message: t('security.totp_is_on'),
     done,
   },
   qrImage(uri),
-  h('div', {}, muted('Or enter this key into the app:'), copyable(secret, 'the key')),
-  field('code', 'Code', { required: true, autofocus: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: 'The six digits that the app shows now.' }));
+  h('div', {}, muted(t('security.enter_key')), copyable(secret, t('security.copy_key'))),
+  field('code', t('common.code'), { required: true, autofocus: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: t('security.code_hint') }));
 
-  formDialog({ title: 'Turn on two-step sign-in', submit: 'Continue', save: (values) => api.post('/me/totp', { password: values.raw('password') }), done: confirm },
+  formDialog({ title: t('security.totp_on_title'), submit: t('common.continue'),
+    save: (values) => api.post('/me/totp', { password: values.raw('password') }), done: confirm },
     currentPassword('password'));
 }
 
 /** @param {() => unknown} done */
 function turnOffTotp(done) {
   formDialog({
-    title: 'Turn off two-step sign-in?',
-    submit: 'Turn off',
+    title: t('common.totp_off_question'),
+    submit: t('common.turn_off'),
     danger: true,
     save: (values) => api.post('/me/totp/remove', { password: values.raw('password') }),
-    message: 'Two-step sign-in is off.',
+    message: t('common.totp_is_off'),
     done,
   }, currentPassword('password'));
 }
@@ -79,23 +81,23 @@ function turnOffTotp(done) {
 /** @param {() => unknown} changed */
 function signInCard(changed) {
   return card({}, h('div', {},
-    setting('Password', 'It opens this console, and your mailbox in mail programs.', button('Change password', changePassword)),
-    setting(row('Two-step sign-in', me.totp ? badge('ok', 'On') : badge('plain', 'Off')),
-      'With it, this console also asks for a code from an authenticator app. Mail programs do not.',
-      me.totp ? button('Turn off', () => turnOffTotp(changed)) : button('Turn on', () => turnOnTotp(changed)))));
+    setting(t('common.password'), t('security.password_hint'), button(t('security.change'), changePassword)),
+    setting(row(t('common.totp'), me.totp ? badge('ok', t('common.on')) : badge('plain', t('common.off'))),
+      t('security.totp_hint'),
+      me.totp ? button(t('common.turn_off'), () => turnOffTotp(changed)) : button(t('common.turn_on'), () => turnOnTotp(changed)))));
 }
 
 /** @param {string} route @param {() => unknown} changed */
 function addAppPassword(route, changed) {
   formDialog({
-    title: 'New application password',
-    submit: 'Make password',
+    title: t('security.app_new'),
+    submit: t('security.app_make'),
     save: (values) => api.post(route, { name: values.label('name'), expires: values.text('expires') || undefined }),
     done({ password }) {
-      secretDialog('The application password', password, 'Enter it into the mail program in place of the mailbox’s password.');
+      secretDialog(t('security.app_secret'), password, t('security.app_secret_hint'));
       return changed();
     },
-  }, field('name', 'Name', { required: true, hint: 'The device or program that gets it, such as “phone”.' }), expiryField());
+  }, field('name', t('common.name'), { required: true, hint: t('security.app_name_hint') }), expiryField());
 }
 
 /** @param {string} address */
@@ -103,27 +105,27 @@ export function appPasswordsCard(address) {
   const route = path`/users/${address}/app-passwords`;
   /** @param {AppPassword} p */
   const revoke = (p) => formDialog({
-    title: ['Revoke “', text(p.name), '”?'],
-    submit: 'Revoke',
+    title: rich('common.revoke_question', { name: text(p.name) }),
+    submit: t('common.revoke'),
     danger: true,
     save: () => api.delete(route + path`/${p.name}`),
-    message: 'The password is revoked.',
+    message: t('security.app_revoked'),
     done: list.reload,
-  }, h('p', {}, 'The program that uses it is signed out, and cannot sign in again.'));
+  }, h('p', {}, t('security.app_revoke_effect')));
   const list = live(async () => {
     /** @type {AppPassword[]} */
     const passwords = await api.all(route);
-    return passwords.length === 0 ? empty('key', 'No application passwords') : table([
-      { title: 'Name', cell: (p) => text(p.name) },
-      { title: 'Made', cell: (p) => when(p.created) },
-      { title: 'Expires', cell: (p) => (p.expired && badge('warn', 'Expired')) || (p.expires ? date(p.expires) : 'Never') },
-      { title: 'Actions', kind: 'actions', cell: (p) => button('Revoke', () => revoke(p), { name: `Revoke ${p.name}` }) },
+    return passwords.length === 0 ? empty('key', t('security.app_none')) : table([
+      { title: t('common.name'), cell: (p) => text(p.name) },
+      { title: t('common.made'), cell: (p) => when(p.created) },
+      { title: t('common.expires'), cell: (p) => (p.expired && badge('warn', t('common.expired'))) || (p.expires ? date(p.expires) : t('common.never')) },
+      { title: t('common.actions'), kind: 'actions', cell: (p) => button(t('common.revoke'), () => revoke(p), { name: t('common.revoke_named', { name: p.name }) }) },
     ], passwords);
   });
   return card({
-    title: 'Application passwords',
-    lead: 'Give each device a password of its own. If a device is lost, revoke only that one.',
-    actions: button('New password', () => addAppPassword(route, list.reload), { icon: 'plus' }),
+    title: t('common.app_passwords'),
+    lead: t('security.app_lead'),
+    actions: button(t('security.new_password'), () => addAppPassword(route, list.reload), { icon: 'plus' }),
   }, list);
 }
 
@@ -131,34 +133,34 @@ export function appPasswordsCard(address) {
 export function sessionsCard(address) {
   /** @typedef {{kind: string, client: string, since: number, id?: string, current?: boolean}} Session */
   /** @param {Session} s */
-  const end = ({ id, current, client }) => (current ? badge('ok', 'This browser')
-    : id && button('Sign out', () => api.delete(path`/console-sessions/${id}`).then(list.reload), { name: `Sign out the browser at ${client}` }));
+  const end = ({ id, current, client }) => (current ? badge('ok', t('common.this_browser'))
+    : id && button(t('common.sign_out'), () => api.delete(path`/console-sessions/${id}`).then(list.reload), { name: t('security.sign_out_browser', { client }) }));
   const list = live(async () => {
     const [browsers, programs] = await Promise.all([api.all('/console-sessions', { address }), api.all(path`/users/${address}/sessions`)]);
     /** @type {Session[]} */
     const sessions = [
-      ...browsers.map((s) => ({ ...s, kind: 'Console', since: s.created })),
-      ...programs.map((s) => ({ kind: `Mail program (${PROTOCOLS[s.protocol] ?? s.protocol})`, client: s.address, since: s.since })),
+      ...browsers.map((s) => ({ ...s, kind: t('security.console'), since: s.created })),
+      ...programs.map((s) => ({ kind: t('security.program', { protocol: PROTOCOLS[s.protocol] ?? s.protocol }), client: s.address, since: s.since })),
     ];
-    return sessions.length === 0 ? empty('lock', 'Nobody is signed in') : table([
-      { title: 'Kind', cell: (s) => s.kind },
-      { title: 'From', cell: (s) => text(s.client ?? '') },
-      { title: 'Signed in', cell: (s) => when(s.since) },
-      { title: 'Actions', kind: 'actions', cell: end },
+    return sessions.length === 0 ? empty('lock', t('security.no_sessions')) : table([
+      { title: t('security.kind'), cell: (s) => s.kind },
+      { title: t('common.from'), cell: (s) => text(s.client ?? '') },
+      { title: t('common.signed_in'), cell: (s) => when(s.since) },
+      { title: t('common.actions'), kind: 'actions', cell: end },
     ], sessions);
   });
   const disconnect = () => formDialog({
-    title: 'Disconnect all mail programs?',
-    submit: 'Disconnect',
+    title: t('security.disconnect_question'),
+    submit: t('security.disconnect'),
     save: () => api.delete(path`/users/${address}/sessions`),
-    message: 'The mail programs are disconnected.',
+    message: t('security.disconnected'),
     done: list.reload,
-  }, h('p', {}, 'A program that knows a password connects again by itself. To shut a stranger out, change the password, and revoke application passwords.'));
-  return card({ title: 'Sessions', lead: 'Who is signed in to this mailbox now.', actions: button('Disconnect mail programs', disconnect) }, list);
+  }, h('p', {}, t('security.disconnect_effect')));
+  return card({ title: t('common.sessions'), lead: t('security.sessions_lead'), actions: button(t('security.disconnect_programs'), disconnect) }, list);
 }
 
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   await loadMe();
-  return page({ title: 'Security' }, signInCard(view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
+  return page({ title: t('nav.security') }, signInCard(view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
 }

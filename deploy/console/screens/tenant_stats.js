@@ -1,4 +1,5 @@
-import { bytes, count, number } from '../lib/format.js';
+import { bytes, number } from '../lib/format.js';
+import { t } from '../lib/texts.js';
 import { meter, stats } from '../lib/ui.js';
 
 /** @typedef {{domains: number, users: number, aliases: number, quota_bytes: number}} Amounts */
@@ -9,11 +10,13 @@ import { meter, stats } from '../lib/ui.js';
 export function tenantStats({ counts, limits }) {
   /** @param {string} label @param {keyof Amounts} key @param {(n: number) => string} format */
   const figure = (label, key, format) => ({
-    label, value: format(counts[key]), note: limits[key] ? [`of ${format(limits[key])}`, meter(counts[key], limits[key], 'info')] : 'without a limit',
+    label, value: format(counts[key]),
+    note: limits[key] ? [t('common.of_limit', { limit: format(limits[key]) }), meter(counts[key], limits[key], 'info')] : t('common.without_limit'),
   });
-  const space = figure('Space given', 'quota_bytes', bytes);
-  const uncounted = limits.quota_bytes > 0 && counts.unlimited_users > 0 && `${count(counts.unlimited_users, 'user has', 'users have')} no limit`;
+  const space = figure(t('common.space_given'), 'quota_bytes', bytes);
+  const uncounted = limits.quota_bytes > 0 && counts.unlimited_users > 0 && t('tenants.unlimited_users', { count: counts.unlimited_users });
   return stats([
-    figure('Domains', 'domains', number), figure('Users', 'users', number), figure('Aliases', 'aliases', number), { ...space, note: [space.note, uncounted] },
+    figure(t('nav.domains'), 'domains', number), figure(t('nav.users'), 'users', number), figure(t('nav.aliases'), 'aliases', number),
+    { ...space, note: [space.note, uncounted] },
   ]);
 }

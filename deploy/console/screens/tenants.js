@@ -4,9 +4,10 @@ import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { field, fieldRow, nameConfirmation, sizeField } from '../lib/form.js';
-import { bytes, count, date, number } from '../lib/format.js';
+import { bytes, date, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { pagedTable } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, notice, page, row, setting, usage } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { addDomain, domainList } from './domains.js';
@@ -17,12 +18,12 @@ import { tenantStats } from './tenant_stats.js';
 /** @param {Tenant} [tenant] */
 function tenantFields(tenant) {
   /** @param {'domains' | 'users' | 'aliases'} key @param {string} label */
-  const limit = (key, label) => field(`limits.${key}`, label, { type: 'number', min: 0, value: tenant?.limits[key] || '', placeholder: 'No limit' });
+  const limit = (key, label) => field(`limits.${key}`, label, { type: 'number', min: 0, value: tenant?.limits[key] || '', placeholder: t('common.no_limit') });
   return [
-    muted('An empty limit, or 0, means that there is none.'),
-    fieldRow(limit('domains', 'Domains'), limit('users', 'Users'), limit('aliases', 'Aliases'),
-      sizeField('limits.quota_bytes', 'Space', tenant?.limits.quota_bytes ?? null, { hint: 'For all its users together.' })),
-    field('external_id', 'Customer number', { value: tenant?.external_id, hint: 'Its ID in your billing system, if any.' }),
+    muted(t('tenants.limits_hint')),
+    fieldRow(limit('domains', t('nav.domains')), limit('users', t('nav.users')), limit('aliases', t('nav.aliases')),
+      sizeField('limits.quota_bytes', t('common.space'), tenant?.limits.quota_bytes ?? null, { hint: t('tenants.space_hint') })),
+    field('external_id', t('tenants.number'), { value: tenant?.external_id, hint: t('tenants.number_hint') }),
   ];
 }
 
@@ -34,10 +35,10 @@ function tenantOf(values) {
 
 function addTenant() {
   formDialog({
-    title: 'Add a tenant', submit: 'Add tenant', message: 'The tenant is added.',
+    title: t('tenants.add_title'), submit: t('tenants.add'), message: t('tenants.added'),
     save: (values) => api.create(path`/tenants/${values.text('tenant')}`, tenantOf(values), 'tenant'),
     done({ tenant }) { location.hash = path`#/tenants/${tenant}`; },
-  }, field('tenant', 'Name', { required: true, hint: 'Small letters, digits and hyphens. It cannot be changed later.' }), tenantFields());
+  }, field('tenant', t('common.name'), { required: true, hint: t('tenants.name_hint') }), tenantFields());
 }
 
 /** The dialogs that change a tenant. @param {Tenant} tenant @param {() => unknown} done */
@@ -50,25 +51,28 @@ function changes(tenant, done) {
   return {
     edit: withFresh((now) => {
       const store = saver(route, now);
-      formDialog({ title: ['Limits of ', text(name)], submit: 'Save', message: 'The limits are saved.', done, save: (values) => store(tenantOf(values)) },
+      formDialog({ title: rich('tenants.limits_title', { name: text(name) }), submit: t('common.save'), message: t('tenants.limits_saved'), done,
+        save: (values) => store(tenantOf(values)) },
         tenantFields(now));
     }),
 
     toggle: () => formDialog({
-      title: [suspended ? 'Resume ' : 'Suspend ', text(name), '?'], submit: suspended ? 'Resume' : 'Suspend', danger: !suspended, done,
-      message: suspended ? 'The tenant is resumed.' : 'The tenant is suspended.',
+      title: rich(suspended ? 'tenants.resume_question' : 'tenants.suspend_question', { name: text(name) }),
+      submit: suspended ? t('tenants.resume') : t('tenants.suspend'), danger: !suspended, done,
+      message: suspended ? t('tenants.resumed') : t('tenants.suspended'),
       save: () => api.patch(route, { suspended: !suspended }),
-    }, h('p', {}, suspended ? 'Its users can sign in again.'
-      : 'Its users are signed out, and cannot sign in or change anything. Their mail still arrives, and their forwards and away messages go on.')),
+    }, h('p', {}, suspended ? t('tenants.resume_effect')
+      : t('tenants.suspend_effect'))),
 
     remove: withFresh(({ counts }) => formDialog({
-      title: ['Remove ', text(name), '?'], submit: 'Remove tenant', message: 'The tenant is removed.', danger: true,
+      title: rich('common.remove_question', { name: text(name) }), submit: t('tenants.remove'), message: t('tenants.removed'), danger: true,
       async save(values) {
         confirmation.check(values);
         await api.delete(route, { recursive: true });
       },
       done: () => location.replace('#/tenants'),
-    }, h('p', {}, `This removes ${count(counts.domains, 'domain')} and ${count(counts.users, 'user')} with their mail.`), confirmation.field)),
+    }, h('p', {}, t('tenants.remove_effect', { domains: t('count.domains', { count: counts.domains }), users: t('count.users', { count: counts.users }) })),
+    confirmation.field)),
   };
 }
 
@@ -80,37 +84,37 @@ async function tenantScreen({ params: [name], reload }) {
   // This asks every mailbox, so the rest does not wait for it.
   const stored = live(async () => {
     const { used_bytes, used_messages } = await api.get(path`/tenants/${name}/usage`);
-    return `${bytes(used_bytes)} in ${count(used_messages, 'message')}`;
+    return t('tenants.stored_amount', { size: bytes(used_bytes), count: used_messages });
   });
   return page({
-    title: row(text(tenant.tenant), tenant.suspended && badge('warn', 'Suspended')),
-    lead: [`Customer since ${date(tenant.created)}`, tenant.external_id && [', number ', text(tenant.external_id)]].flat(),
-    back: { href: '#/tenants', label: 'Tenants' },
-    actions: [button('Sign in as', () => signInAs('tenant', tenant.tenant)), button('Change limits', change.edit, { kind: 'primary' })],
+    title: row(text(tenant.tenant), tenant.suspended && badge('warn', t('common.suspended'))),
+    lead: rich(tenant.external_id ? 'tenants.since_with_number' : 'tenants.since', { date: date(tenant.created), id: text(tenant.external_id ?? '') }),
+    back: { href: '#/tenants', label: t('nav.tenants') },
+    actions: [button(t('common.sign_in_as'), () => signInAs('tenant', tenant.tenant)), button(t('tenants.change_limits'), change.edit, { kind: 'primary' })],
   },
-  tenant.suspended && notice('warn', 'Its users cannot sign in or change anything. Their mail still arrives.'),
+  tenant.suspended && notice('warn', t('tenants.suspended_notice')),
   tenantStats(tenant),
-  card({ title: 'Domains', actions: button('Add domain', () => addDomain(tenant.tenant), { icon: 'plus' }) }, domainList(tenant.tenant)),
-  card({ title: 'Account' }, h('div', {},
-    setting('Stored mail', stored, null),
-    setting('Suspension', 'For an unpaid bill. Nothing is lost.', button(tenant.suspended ? 'Resume' : 'Suspend', change.toggle)),
-    setting('Removal', 'With all its domains, users and mail.', button('Remove', change.remove, { kind: 'danger' })))));
+  card({ title: t('nav.domains'), actions: button(t('common.add_domain'), () => addDomain(tenant.tenant), { icon: 'plus' }) }, domainList(tenant.tenant)),
+  card({ title: t('common.account') }, h('div', {},
+    setting(t('tenants.stored'), stored, null),
+    setting(t('tenants.suspension'), t('tenants.suspension_hint'), button(tenant.suspended ? t('tenants.resume') : t('tenants.suspend'), change.toggle)),
+    setting(t('common.removal'), t('tenants.removal_hint'), button(t('common.remove'), change.remove, { kind: 'danger' })))));
 }
 
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   if (view.params[0]) return tenantScreen(view);
-  return page({ title: 'Tenants', actions: button('Add tenant', addTenant, { icon: 'plus', kind: 'primary' }) }, card({}, pagedTable({
+  return page({ title: t('nav.tenants'), actions: button(t('tenants.add'), addTenant, { icon: 'plus', kind: 'primary' }) }, card({}, pagedTable({
     route: '/tenants',
-    search: 'Search tenants',
-    none: empty('tenant', 'No tenants yet', 'A tenant is a customer. It owns domains, has limits, and manages its own users.'),
+    search: t('tenants.search'),
+    none: empty('tenant', t('tenants.none'), t('tenants.none_hint')),
     /** @type {import('../lib/table.js').Column<Tenant>[]} */
     columns: [
-      { title: 'Tenant', cell: (t) => [h('a', { href: path`#/tenants/${t.tenant}` }, text(t.tenant)),
-        t.suspended && badge('warn', 'Suspended'), t.external_id && muted(text(t.external_id))] },
-      { title: 'Domains', cell: (t) => usage(t.counts.domains, t.limits.domains, number, 'info') },
-      { title: 'Users', cell: (t) => usage(t.counts.users, t.limits.users, number, 'info') },
-      { title: 'Space given', cell: (t) => usage(t.counts.quota_bytes, t.limits.quota_bytes, bytes, 'info') },
+      { title: t('common.tenant'), cell: (item) => [h('a', { href: path`#/tenants/${item.tenant}` }, text(item.tenant)),
+        item.suspended && badge('warn', t('common.suspended')), item.external_id && muted(text(item.external_id))] },
+      { title: t('nav.domains'), cell: (item) => usage(item.counts.domains, item.limits.domains, number, 'info') },
+      { title: t('nav.users'), cell: (item) => usage(item.counts.users, item.limits.users, number, 'info') },
+      { title: t('common.space_given'), cell: (item) => usage(item.counts.quota_bytes, item.limits.quota_bytes, bytes, 'info') },
     ],
   })));
 }

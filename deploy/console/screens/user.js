@@ -5,6 +5,7 @@ import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes, duration } from '../lib/format.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { awayCards } from './away.js';
@@ -22,61 +23,60 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
   const targets = forward.filter((target) => target !== address);
   return {
     space: () => formDialog({
-      title: 'Change the space', submit: 'Save', message: 'The space is changed.', done,
+      title: t('user.space_title'), submit: t('common.save'), message: t('user.space_changed'), done,
       save: (values) => api.patch(route, { quota_bytes: values.bytes('quota_bytes') }),
-    }, sizeField('quota_bytes', 'Space', quota_bytes)),
+    }, sizeField('quota_bytes', t('common.space'), quota_bytes)),
 
     password: () => formDialog({
-      title: ['Reset the password of ', text(address)], submit: 'Reset password', message: 'The password is reset.', done,
+      title: rich('user.reset_title', { address: text(address) }), submit: t('user.reset'), message: t('user.reset_done'), done,
       save: (values) => api.patch(route, { password: values.raw('password') }),
-    }, newPasswordField(), muted('The user is signed out.'),
-    application_passwords > 0 && notice('warn', 'Application passwords go on working. To shut a stranger out, use “Secure account”.')),
+    }, newPasswordField(), muted(t('user.reset_effect')),
+    application_passwords > 0 && notice('warn', t('user.reset_warning'))),
 
     totp: () => formDialog({
-      title: 'Turn off two-step sign-in?', submit: 'Turn off', message: 'Two-step sign-in is off.', danger: true, done,
+      title: t('common.totp_off_question'), submit: t('common.turn_off'), message: t('common.totp_is_off'), danger: true, done,
       save: () => api.delete(`${route}/totp`),
-    }, h('p', {}, 'The password alone then opens the console for ', text(address), '.')),
+    }, h('p', {}, rich('user.totp_off_effect', { address: text(address) }))),
 
     rename: () => formDialog({
-      title: ['Rename ', text(address)], submit: 'Rename', message: 'The user is renamed.',
+      title: rich('user.rename_title', { address: text(address) }), submit: t('user.rename'), message: t('user.renamed'),
       save: (values) => api.post(`${route}/rename`, { to: values.text('to'), no_alias: !values.flag('alias') }),
       done: ({ to }) => location.replace(path`#/users/${to}`),
-    }, addressField('to', 'New address', { value: address }), checkbox('alias', 'Keep the old address as an alias', true)),
+    }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true)),
 
     toggle: () => formDialog({
-      title: [disabled ? 'Enable ' : 'Disable ', text(address), '?'], submit: disabled ? 'Enable' : 'Disable', done,
-      message: disabled ? 'The user is enabled.' : 'The user is disabled.',
+      title: rich(disabled ? 'user.enable_question' : 'user.disable_question', { address: text(address) }), submit: disabled ? t('user.enable') : t('user.disable'), done,
+      message: disabled ? t('user.enabled') : t('user.disabled'),
       save: () => api.patch(route, { disabled: !disabled }),
-    }, h('p', {}, disabled ? 'The user can sign in again.' : 'The user is signed out, and cannot sign in. Mail still arrives, and a forward or an away message goes on.'),
-    !disabled && targets.length > 0 && notice('warn', ['Mail is still forwarded to ', texts(targets), '. You can end that under “Away and forward”.'])),
+    }, h('p', {}, disabled ? t('user.enable_effect') : t('user.disable_effect')),
+    !disabled && targets.length > 0 && notice('warn', rich('user.still_forwarded', { targets: texts(targets) }))),
 
     /** @param {{retention_ms: number}} kept */
     remove: ({ retention_ms }) => formDialog({
-      title: ['Remove ', text(address), '?'], submit: 'Remove user', message: 'The user is removed.', danger: true,
+      title: rich('common.remove_question', { name: text(address) }), submit: t('user.remove'), message: t('user.removed'), danger: true,
       save: (values) => api.delete(route, { from_aliases: values.flag('from_aliases') || undefined }),
       done: () => location.replace('#/users'),
-    }, h('p', {}, 'Mail to this address is refused from now on.'),
-    aliases.length > 0 && notice('warn', ['These aliases lead here. Unless the user is taken off, whoever gets the address next gets their mail: ',
-      texts(aliases.map((a) => a.alias))]),
-    checkbox('from_aliases', 'Take the user off aliases and forwards', aliases.length > 0,
-      'An alias without another target is removed. Restoring the user does not undo this.'),
-    retention_ms ? muted(`You can restore the user for ${duration(retention_ms / 1000)}.`) : notice('warn', 'All its mail is erased. This cannot be undone.')),
+    }, h('p', {}, t('user.remove_effect')),
+    aliases.length > 0 && notice('warn', rich('user.remove_aliases', { aliases: texts(aliases.map((a) => a.alias)) })),
+    checkbox('from_aliases', t('user.take_off'), aliases.length > 0,
+      t('user.take_off_hint')),
+    retention_ms ? muted(t('user.restorable', { duration: duration(retention_ms / 1000) })) : notice('warn', t('user.erased'))),
   };
 }
 
 /** @param {User} user @param {() => unknown} changed */
 function accountCard(user, changed) {
   const change = changes(user, changed);
-  return card({ title: 'Account' }, h('div', {},
-    setting('Space', user.quota_bytes ? bytes(user.quota_bytes) : 'No limit', button('Change space', change.space)),
-    setting('Password', 'Give the user a new one, if it is forgotten.', button('Reset password', change.password)),
-    setting('Stolen account', 'Shut a stranger out, and end what that stranger may have set up.', secureButton(user.user, changed)),
-    setting('Two-step sign-in', user.totp ? 'On. Turn it off if the device is lost.' : 'Off. Only the user can turn it on.',
-      user.totp && button('Turn off', change.totp)),
-    setting('Address', 'Mail, password and settings stay.', button('Rename', change.rename)),
-    setting('Signing in', user.disabled ? 'Refused. Mail still arrives.' : 'Allowed.', button(user.disabled ? 'Enable' : 'Disable', change.toggle)),
-    setting('Removal', 'The address stops receiving mail.',
-      button('Remove', () => api.get(path`/users/${user.user}/deleted`).then(onThisScreen(change.remove)), { kind: 'danger' }))));
+  return card({ title: t('common.account') }, h('div', {},
+    setting(t('common.space'), user.quota_bytes ? bytes(user.quota_bytes) : t('common.no_limit'), button(t('user.change_space'), change.space)),
+    setting(t('common.password'), t('user.password_hint'), button(t('user.reset'), change.password)),
+    setting(t('user.stolen'), t('user.stolen_hint'), secureButton(user.user, changed)),
+    setting(t('common.totp'), user.totp ? t('user.totp_on') : t('user.totp_off'),
+      user.totp && button(t('common.turn_off'), change.totp)),
+    setting(t('common.address'), t('user.rename_hint'), button(t('user.rename'), change.rename)),
+    setting(t('user.signing_in'), user.disabled ? t('user.refused') : t('user.allowed'), button(user.disabled ? t('user.enable') : t('user.disable'), change.toggle)),
+    setting(t('common.removal'), t('user.removal_hint'),
+      button(t('common.remove'), () => api.get(path`/users/${user.user}/deleted`).then(onThisScreen(change.remove)), { kind: 'danger' }))));
 }
 
 /** @param {import('../screens.js').View} view */
@@ -86,18 +86,18 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const address = user.user;
   /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
-    ['', 'Overview', () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user)),
+    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
-    ['programs', 'Mail programs', () => [settingsCard(address), appPasswordsCard(address), sessionsCard(address)]],
-    ['away', 'Away and forward', () => awayCards(address)],
-    ['deleted', 'Deleted mail', () => deletedMail(address)],
+    ['programs', t('common.mail_programs'), () => [settingsCard(address), appPasswordsCard(address), sessionsCard(address)]],
+    ['away', t('nav.away'), () => awayCards(address)],
+    ['deleted', t('nav.deleted'), () => deletedMail(address)],
   ];
   const [current, , content] = parts.find(([key]) => key === part) ?? parts[0];
   /** @param {string} key */
   const href = (key) => path`#/users/${address}/${key}`;
   return page({
-    title: row(text(address), user.disabled && badge('warn', 'Disabled')),
-    back: { href: '#/users', label: 'Users' },
-    actions: button('Sign in as', () => signInAs('user', address)),
+    title: row(text(address), user.disabled && badge('warn', t('common.disabled'))),
+    back: { href: '#/users', label: t('nav.users') },
+    actions: button(t('common.sign_in_as'), () => signInAs('user', address)),
   }, tabs(parts.map(([key, title]) => [href(key), title]), href(current)), await content());
 }

@@ -4,8 +4,9 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { addressField, newPasswordField, sizeField } from '../lib/form.js';
-import { bytes, count, number } from '../lib/format.js';
+import { bytes, number } from '../lib/format.js';
 import { pagedTable } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, page, tabs, usage, when } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
 import { importDialog } from './import.js';
@@ -18,16 +19,16 @@ import { userScreen } from './user.js';
 /** @param {Filter} filter @param {() => unknown} done */
 function addUser(filter, done) {
   formDialog({
-    title: 'Add a user',
-    submit: 'Add user',
+    title: t('users.add_title'),
+    submit: t('users.add'),
     save: (values) => filter.create('users', values.text('address'),
       { password: values.raw('password'), quota_bytes: values.text('quota_bytes') ? values.bytes('quota_bytes') : undefined }),
-    message: 'The user is added.',
+    message: t('users.added'),
     done,
   },
-  addressField('address', 'Address', { placeholder: filter.example('name') }),
+  addressField('address', t('common.address'), { placeholder: filter.example('name') }),
   newPasswordField(),
-  sizeField('quota_bytes', 'Space', null, { placeholder: 'The domain’s default' }));
+  sizeField('quota_bytes', t('common.space'), null, { placeholder: t('users.default_space') }));
 }
 
 /** @param {Filter} filter */
@@ -35,14 +36,14 @@ function userList(filter) {
   return pagedTable({
     route: '/users',
     query: filter.query,
-    search: 'Search users',
+    search: t('users.search'),
     tools: filter.control,
-    none: empty('users', 'No users yet', 'Add the first one, or import many from a file.'),
+    none: empty('users', t('users.none'), t('users.none_hint')),
     /** @type {import('../lib/table.js').Column<UserRow>[]} */
     columns: [
-      { title: 'Address', cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), u.disabled && badge('warn', 'Disabled')] },
-      { title: 'Messages', kind: 'number', cell: (u) => number(u.used_messages ?? 0) },
-      { title: 'Space', cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
+      { title: t('common.address'), cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), u.disabled && badge('warn', t('common.disabled'))] },
+      { title: t('common.messages'), kind: 'number', cell: (u) => number(u.used_messages ?? 0) },
+      { title: t('common.space'), cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
     ],
   });
 }
@@ -51,26 +52,27 @@ function userList(filter) {
 function removedList(filter) {
   /** @param {Removed} removed */
   const restore = ({ user, account, messages }) => formDialog({
-    title: ['Restore ', text(user), '?'],
-    submit: 'Restore',
+    title: rich('users.restore_question', { address: text(user) }),
+    submit: t('users.restore'),
     save: (values) => api.post(path`/users/${user}/restore`, { account, to: values.text('to') === user ? undefined : values.text('to') }),
-    message: 'The user is back.',
+    message: t('users.restored'),
     done: list.reload,
   },
-  h('p', {}, `The user comes back with the old password and ${count(messages, 'message')}.`),
-  addressField('to', 'Address', { value: user, hint: 'Choose another one if this has been given to somebody else.' }));
+  h('p', {}, t('users.restore_effect', { count: messages })),
+  addressField('to', t('common.address'), { value: user, hint: t('users.restore_hint') }));
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/removed-users',
     query: filter.query,
     tools: filter.control,
-    none: empty('restore', 'No removed users', 'A removed user can be restored from here, for as long as the provider keeps the mail.'),
+    none: empty('restore', t('users.none_removed'), t('users.none_removed_hint')),
     /** @type {import('../lib/table.js').Column<Removed>[]} */
     columns: [
-      { title: 'Address', cell: (r) => text(r.user) },
-      { title: 'Removed', cell: (r) => when(r.removed) },
-      { title: 'Mail', cell: (r) => `${count(r.messages, 'message')}, ${bytes(r.bytes)}` },
-      { title: 'Actions', kind: 'actions', cell: (r) => button('Restore', () => restore(r), { icon: 'restore', name: `Restore ${r.user}` }) },
+      { title: t('common.address'), cell: (r) => text(r.user) },
+      { title: t('users.removed'), cell: (r) => when(r.removed) },
+      { title: t('users.mail'), cell: (r) => `${t('count.messages', { count: r.messages })}, ${bytes(r.bytes)}` },
+      { title: t('common.actions'), kind: 'actions',
+        cell: (r) => button(t('users.restore'), () => restore(r), { icon: 'restore', name: t('users.restore_named', { address: r.user }) }) },
     ],
   });
   return list;
@@ -85,10 +87,10 @@ export default async function (view) {
   const list = removed ? removedList(filter) : userList(filter);
   const links = [filter.keep('#/users'), filter.keep('#/users/removed')];
   return page({
-    title: 'Users',
+    title: t('nav.users'),
     actions: [
-      button('Import', () => importDialog(filter.domain, list.reload), { icon: 'upload' }),
-      button('Add user', () => addUser(filter, list.reload), { icon: 'plus', kind: 'primary' }),
+      button(t('common.import'), () => importDialog(filter.domain, list.reload), { icon: 'upload' }),
+      button(t('users.add'), () => addUser(filter, list.reload), { icon: 'plus', kind: 'primary' }),
     ],
-  }, tabs([[links[0], 'All users'], [links[1], 'Removed']], links[Number(removed)]), card({}, list));
+  }, tabs([[links[0], t('users.all')], [links[1], t('users.removed')]], links[Number(removed)]), card({}, list));
 }
