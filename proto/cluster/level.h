@@ -106,6 +106,7 @@
 #define LEVEL_PRUNE 10            /* the directory knows which aliases an import has made, and users' ids in a panel */
 #define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
 #define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
+#define LEVEL_USAGE_RECORDS 10    /* shards count mail, and the directory has a record of each tenant's days */
 #define LEVEL_FAILOVER 10         /* a standby site follows backups, is promoted, and takes late mail */
 #define LEVEL_ARCHIVE 10          /* old attachments lie in a bucket */
 #define LEVEL_RESTRICTED 10       /* a staged body belongs to one kind of caller; relays sign for MX frontends */

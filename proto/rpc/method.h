@@ -103,6 +103,9 @@
     X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change))                                            \
     X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)                                                            \
     X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)                                                                  \
+    X(MAIL_COUNTS_CLOSE, mail_counts_close, 93, OpMailCountsClose, NONE)                                               \
+    X(MAIL_COUNTS_ADD, mail_counts_add, 94, OpMailCountsAdd, NONE)                                                     \
+    X(USAGE_MEASURE, usage_measure, 95, OpUsageMeasure, NONE)                                                          \
     X(DMARC_COUNT, dmarc_count, 118, OpDmarcCount, NONE)                                                               \
     X(REPORT_DONE, report_done, 119, OpReportDone, NONE)                                                               \
     X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)                                                      \
@@ -127,6 +130,7 @@
     X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult)                                 \
     X(LOCATE, locate, 140, ReadLocate, ReadLocateResult)                                                               \
     X(IMPORT_FOLDERS, import_folders, 141, ReadImportFolders, ReadImportFoldersResult)                                 \
+    X(USAGE_RECORDS, usage_records, 190, ReadUsageRecords, ReadUsageRecordsResult)                                     \
     X(TENANTS, tenants, 142, ReadTenants, ReadTenantsResult)                                                           \
     X(DOMAINS, domains, 143, ReadDomains, ReadDomainsResult)                                                           \
     X(SUSPENDED, suspended, 153, ReadSuspended, ReadSuspendedResult)                                                   \

@@ -35,6 +35,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_STAGED:
     case SHARD_STAGED_MAIL:
     case SHARD_HOLDS:
+    case SHARD_MAIL_COUNTS:
     case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
@@ -208,6 +209,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     TRY(check_traces(&r));
     TRY(check_accounts(&r));
     TRY(check_abuse(&r));
+    TRY(check_usage(&r));
     TRY(check_audit(&r));
     TRY(check_kept_shard(&r));
     TRY(check_queue_shard(&r));

@@ -122,6 +122,7 @@ MUST_CHECK enum err check_queue_shard(struct check_run *r);
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
 /* Client records. */
 MUST_CHECK enum err check_abuse(struct check_run *r);
+MUST_CHECK enum err check_usage(struct check_run *r);
 MUST_CHECK enum err check_audit(struct check_run *r);
 /* Traces, and the directory's counters of sent mail. */
 MUST_CHECK enum err check_traces(struct check_run *r);

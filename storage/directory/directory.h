@@ -37,6 +37,7 @@ enum directory_table {
     DIRECTORY_REPORT_ROOM = 'W',
     DIRECTORY_REPORT_ROWS = 'x',
     DIRECTORY_SEND_COUNTS = 'u',
+    DIRECTORY_USAGE = 'U',
     DIRECTORY_SETTINGS = 's',
     DIRECTORY_TLS_COUNTS = 't',
     DIRECTORY_TLS_ROWS = 'T',

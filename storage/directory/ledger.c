@@ -1,5 +1,7 @@
 #include "storage/directory/ledger.h"
 
+#include "storage/directory/usage_records.h"
+
 struct ledger_domain {
     struct ledger_domain *next;
     struct slice name;
@@ -162,6 +164,9 @@ enum err dir_ledger_store(const struct dir_ledger *l)
     }
     for (const struct ledger_tenant *t = l->tenants; t != NULL; t = t->next) {
         TRY(dir_tenant_update(l->store, &t->row));
+        if (l->record_ms != 0 && t->row.usage.of[DIR_USERS] != t->before.of[DIR_USERS]) {
+            TRY(dir_usage_note_users(l->store, &t->row, t->before.of[DIR_USERS], l->record_ms));
+        }
     }
     return OK;
 }

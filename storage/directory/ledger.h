@@ -13,7 +13,8 @@ struct dir_ledger {
     struct arena *arena;
     struct ledger_domain *domains;
     struct ledger_tenant *tenants;
-    unsigned waived; /* a bit for each dir_measure whose limit does not apply */
+    uint64_t record_ms; /* the time for the tenants' usage records; 0: the cluster keeps none yet */
+    unsigned waived;    /* a bit for each dir_measure whose limit does not apply */
 };
 
 /* One user with this quota, and one alias. */

@@ -99,6 +99,8 @@ bool dir_tables_may_change(unsigned method)
                                                       [METHOD_TOKEN_SET] = true,
                                                       [METHOD_SEND_COUNT] = true,
                                                       [METHOD_TLS_COUNT] = true,
+                                                      [METHOD_MAIL_COUNTS_ADD] = true,
+                                                      [METHOD_USAGE_MEASURE] = true,
                                                       [METHOD_DIR_ACCOUNT_RENAME] = true,
                                                       [METHOD_DIR_ACCOUNT_RESTORE] = true,
                                                       [METHOD_DMARC_COUNT] = true,

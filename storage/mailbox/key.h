@@ -49,6 +49,7 @@ enum shard_table {
     SHARD_STAGED_MAIL = 'S',     /* index(8) piece(2) */
     SHARD_TRACES = 't',          /* storage/queue/trace.h */
     SHARD_TRACE_DROPPED = 'T',   /* one row */
+    SHARD_MAIL_COUNTS = 'u',     /* storage/mailbox/mail_counts.c */
     SHARD_REVOCATIONS = 'v',     /* tenant(8) */
     SHARD_DOMAIN_REMOVALS = 'V', /* slot(2) */
     SHARD_CROSS_COPIES = 'x',    /* account(8): the account has rows in ACCOUNT_CROSS_COPIES */

@@ -16,6 +16,7 @@
 #include "storage/node/jobs/archive_job.h"
 #include "storage/node/jobs/balancer/balancer.h"
 #include "storage/node/jobs/housekeeper/housekeeper.h"
+#include "storage/node/jobs/usage_job.h"
 #include "storage/node/jobs/maintenance/maintenance.h"
 #include "storage/node/jobs/own_location.h"
 #include "storage/node/jobs/scheduler/scheduler_thread.h"
@@ -54,6 +55,7 @@ struct node {
     struct maintenance *maintenance;
     struct balancer *balancer;
     struct housekeeper *housekeeper;
+    struct usage_job *usage;
     struct account_moves *moves;
     struct cross_copies *cross_copies;
     struct archive_job *archive;
@@ -472,6 +474,17 @@ static void housekeeper_end(struct node *n)
     housekeeper_close(n->housekeeper);
 }
 
+static enum err usage_begin(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return usage_job_open(&w, n->cfg->usage_interval_ms, &n->usage);
+}
+
+static void usage_end(struct node *n)
+{
+    usage_job_close(n->usage);
+}
+
 static enum err cross_copies_make(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -606,6 +619,7 @@ static const struct component {
     {maintenance_run, maintenance_end},
     {balancer_begin, balancer_end},
     {housekeeper_begin, housekeeper_end},
+    {usage_begin, usage_end},
     {moves_run, moves_end},
     {cross_copies_begin, cross_copies_end},
     {archive_begin, archive_end},

@@ -96,7 +96,7 @@ EDGES = {
     "storage/node/scrub/": NODE + ["storage/node/scrub/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/jobs/": JOBS + ["storage/node/jobs/account_moves.h", "storage/node/jobs/cross_copies.h",
-                                  "storage/node/jobs/idn_duplicates.h", "storage/node/jobs/archive_job.h"],
+                                  "storage/node/jobs/idn_duplicates.h", "storage/node/jobs/archive_job.h", "storage/node/jobs/usage_job.h"],
     "storage/node/jobs/handoff/": JOBS + ["storage/node/jobs/handoff/"],
     "storage/node/jobs/maintenance/": JOBS + ["storage/node/jobs/handoff/", "storage/node/jobs/maintenance/"],
     "storage/node/jobs/housekeeper/": JOBS + ["storage/audit/", "storage/node/jobs/handoff/", "storage/node/jobs/housekeeper/"],

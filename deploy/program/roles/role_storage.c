@@ -175,6 +175,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
                      .holds = c->limits_tell_user},
         .history_ms = c->relay_history_ms,
         .history_bytes = c->relay_history_bytes,
+        .usage_interval_ms = c->usage_interval_ms,
         .audit_ms = c->audit_retention_ms,
         .audit_bytes = c->audit_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,

@@ -7,7 +7,9 @@
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/delivery/short_notice.h"
 #include "storage/apply/delivery/source_mail.h"
+#include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/remote.h"
+#include "storage/mailbox/secret.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
@@ -428,9 +430,30 @@ enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, ui
     return OK;
 }
 
+/* For the tenants' usage records. A submitted message counts in its first entry, and each copy where it is stored. */
+static enum err count_mail(struct op_context *ox, const struct delivery *d)
+{
+    const Pb__OpDeliver *req = d->req;
+    const char *submitter = req->origin != NULL ? req->origin->login : d->submitter;
+    for (size_t i = 0; i < req->n_recipients; i++) {
+        struct secret secret;
+        if (d->statuses[i]->err == OK && d->statuses[i]->mailbox != 0 && !is_sent_copy(req->recipients[i])) {
+            TRY(store_required(secret_get(&ox->store, (struct account_id){req->recipients[i]->account}, &secret)));
+            TRY(mail_counts_add(&ox->store, secret.name, MAIL_IN, ox->head.entry_ms));
+        }
+    }
+    if (submitter == NULL || req->handoff) {
+        return OK;
+    }
+    return mail_counts_add(&ox->store, slice_str(submitter), MAIL_OUT, ox->head.entry_ms);
+}
+
 enum err delivery_end(struct op_context *ox, const struct delivery *d)
 {
     const struct op_body *body = &d->mail.body;
+    if (ox->changed && ox->head.level >= LEVEL_USAGE_RECORDS) {
+        TRY(count_mail(ox, d));
+    }
     if (d->outcomes == NULL || !ox->changed || body->uses > 0 || body->staged_index == 0) {
         return OK;
     }

@@ -22,7 +22,8 @@ struct delivery {
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
     const Pb__QueueMessage *told; /* set by the caller: how senders are told of this message; NULL: by `origin` */
-    size_t activated;             /* pending deliveries, from delivery_activate_pending on */
+    const char *submitter; /* set by the caller, for a request without `origin`: the user who sends it, or NULL */
+    size_t activated;      /* pending deliveries, from delivery_activate_pending on */
 };
 
 /* Programs of lower levels do not know the fields, so entries of those levels ignore them. */
@@ -50,5 +51,6 @@ MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *
 /* Activates the pending deliveries of all recipients that were not refused or queued. release_ms: they are delivered
  * then; 0: at once. */
 MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
-/* Frees a staged body that was taken, but only to be discarded. Its sender will not give the reservation back. */
+/* Counts the message, and frees a staged body that was taken, but only to be discarded. Its sender will not give the
+ * reservation back. */
 MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);

@@ -20,7 +20,8 @@ enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *o
 
 struct dir_ledger dir_op_ledger(struct op_context *ox)
 {
-    return (struct dir_ledger){.store = &ox->store, .arena = ox->arena};
+    const uint64_t record_ms = ox->head.level >= LEVEL_USAGE_RECORDS ? ox->head.entry_ms : 0;
+    return (struct dir_ledger){.store = &ox->store, .arena = ox->arena, .record_ms = record_ms};
 }
 
 enum err dir_op_assigner_init(struct op_context *ox, uint32_t shard, uint32_t shards, struct dir_op_assigner *out)

@@ -10,6 +10,7 @@
 #include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tokens.h"
+#include "storage/directory/usage_records.h"
 
 #define OTHER_SPELLINGS_MAX 2
 #define OWNER_FIELD 3
@@ -157,6 +158,14 @@ static enum err domain_set_prepare(struct op_context *ox, const void *request, v
     return addition_plan(ox, name, owner, p);
 }
 
+static enum err former_owner_note(struct op_context *ox, struct slice domain)
+{
+    if (ox->head.level < LEVEL_USAGE_RECORDS) {
+        return OK;
+    }
+    return dir_usage_note_owner(&ox->store, domain, ox->head.entry_ms);
+}
+
 static enum err removal_commit(struct op_context *ox, struct plan *p)
 {
     const struct spelling *d = &p->removed;
@@ -168,6 +177,7 @@ static enum err removal_commit(struct op_context *ox, struct plan *p)
     }
     TRY(dir_domain_rename_end(&ox->store, ox->arena, d->name));
     TRY(dir_settings_del_domain(&ox->store, d->name));
+    TRY(former_owner_note(ox, d->name));
     TRY(dir_send_total_del(&ox->store, d->name));
     TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_DOMAIN, d->name}));
     return dir_domain_del(&ox->store, d->name);
@@ -177,6 +187,7 @@ static enum err removal_commit(struct op_context *ox, struct plan *p)
 static enum err serials_commit(struct op_context *ox, struct plan *p)
 {
     for (size_t i = 0; i < p->n; i++) {
+        TRY(former_owner_note(ox, p->written[i].name));
         TRY(departures_domain_given(&ox->store, p->written[i].name, p->written[i].row.generation));
     }
     p->serials.suspensions += p->suspends;

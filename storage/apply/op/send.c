@@ -177,6 +177,17 @@ static enum err send_refuse(struct op_context *ox, const Pb__OpSend *req, enum e
     return e;
 }
 
+/* NULL for forwards, for the server's own mail, and for a message that comes from the queue. */
+static const char *submitter_of(const Pb__OpSend *req)
+{
+    for (size_t i = 0; i < req->n_mails && req->n_settles == 0; i++) {
+        if (req->mails[i]->account != 0 && (req->mails[i]->message->flags & QUEUE_FLAG_FORWARDED) == 0) {
+            return req->mails[i]->message->originator;
+        }
+    }
+    return NULL;
+}
+
 static enum err send_plan(struct op_context *ox, struct sending *s)
 {
     if (ox->head.shard.v == 0) {
@@ -189,6 +200,7 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     if (s->req->n_mails > 0) {
         s->delivery.told = s->req->mails[0]->message;
     }
+    s->delivery.submitter = submitter_of(s->req);
     postpone_locals(ox, s);
     TRY(find_locations(ox, s));
     return check_queued_bytes(ox, s);

@@ -7,6 +7,7 @@
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
 #include "storage/directory/tokens.h"
+#include "storage/directory/usage_records.h"
 
 struct plan {
     struct dir_tenant old; /* id 0: there is none */
@@ -68,7 +69,8 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
     if (t.id != 0) {
         TRY(dir_tenant_del(&ox->store, &t));
     } else {
-        t.id = ++p->serials.last;
+        const bool from_time = req->id_from_time && ox->head.level >= LEVEL_USAGE_RECORDS;
+        t.id = p->serials.last = u64_max(p->serials.last + 1, from_time ? ox->head.entry_ms : 0);
         t.created_s = op_wall_s(ox);
     }
     if (req->remove) {
@@ -82,6 +84,9 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
         t.resumed_ms = u64_max(ox->head.entry_ms, t.resumed_ms + 1); /* sessions end by its change */
     }
     TRY(dir_serials_put(&ox->store, &p->serials));
+    if (ox->head.level >= LEVEL_USAGE_RECORDS) {
+        TRY(dir_usage_note_users(&ox->store, &t, t.usage.of[DIR_USERS], ox->head.entry_ms));
+    }
     return dir_tenant_put(&ox->store, &t);
 }
 

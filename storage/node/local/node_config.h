@@ -38,6 +38,7 @@ struct node_config {
     uint64_t undelete_retention_ms; /* of expunged messages; 0 = they are not kept */
     uint64_t history_ms;            /* how long traces of mail that leaves are kept, */
     uint64_t history_bytes;         /* and how much of them in each shard */
+    uint64_t usage_interval_ms;     /* of the tenants' usage records; 0: this node does not update them */
     uint64_t audit_ms;              /* how long audit lines are kept; 0: for ever */
     uint64_t audit_bytes;           /* and how much of them for each tenant; 0: all */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */

@@ -17,19 +17,20 @@ const struct verb_cell verb_tenant_cells[] = {
     {"limits.quota_bytes", CELL_BYTES, "of the sum of its users' quotas; 0: no limit", .zero = "-",
      .title = "max_quota"},
     {"created", CELL_TIME, "when it was made", .only = FORM_JSON},
+    {"tenant_id", CELL_NUMBER, "is never given to another tenant", .only = FORM_DATA},
     {NULL},
 };
 
 void verb_tenant_give(struct verb *v, const Pb__Tenant *t, void (*give)(struct verb *, struct verb_value *, size_t))
 {
-    give(v,
-         VERB_VALUES({"tenant", .text = t->name}, {"suspended", .flag = t->suspended},
-                     {"external_id", .text = t->external_id, .none = t->external_id[0] == '\0'},
-                     {"counts.domains", .number = t->counts->domains}, {"counts.users", .number = t->counts->users},
-                     {"counts.aliases", .number = t->counts->aliases},
-                     {"counts.quota_bytes", .number = t->counts->quota_bytes},
-                     {"counts.unlimited_users", .number = t->counts->unlimited_users},
-                     {"limits.domains", .number = t->limits->domains}, {"limits.users", .number = t->limits->users},
-                     {"limits.aliases", .number = t->limits->aliases},
-                     {"limits.quota_bytes", .number = t->limits->quota_bytes}, {"created", .seconds = t->created_s}));
+    give(v, VERB_VALUES({"tenant", .text = t->name}, {"suspended", .flag = t->suspended},
+                        {"external_id", .text = t->external_id, .none = t->external_id[0] == '\0'},
+                        {"counts.domains", .number = t->counts->domains}, {"counts.users", .number = t->counts->users},
+                        {"counts.aliases", .number = t->counts->aliases},
+                        {"counts.quota_bytes", .number = t->counts->quota_bytes},
+                        {"counts.unlimited_users", .number = t->counts->unlimited_users},
+                        {"limits.domains", .number = t->limits->domains}, {"limits.users", .number = t->limits->users},
+                        {"limits.aliases", .number = t->limits->aliases},
+                        {"limits.quota_bytes", .number = t->limits->quota_bytes}, {"created", .seconds = t->created_s},
+                        {"tenant_id", .number = t->id}));
 }

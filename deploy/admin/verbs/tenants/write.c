@@ -49,6 +49,7 @@ static enum err tenant_change_once(struct verb *v, const char *name, verb_tenant
         return OK;
     }
     op.tenant = &t;
+    op.id_from_time = true;
     return tenant_write(v, &op, before, after);
 }
 

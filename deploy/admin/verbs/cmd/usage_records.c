@@ -1,0 +1,134 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/verb.h"
+#include "proto/base/calendar.h"
+#include "proto/base/minmax.h"
+#include "proto/schema/usage.pb-c.h"
+
+static bool day_parse(struct slice text, uint64_t *out)
+{
+    int64_t s;
+    if (!calendar_parse(text, CALENDAR_DATE, &s) || s < 0) {
+        return false;
+    }
+    *out = (uint64_t)s / DAY_S;
+    return true;
+}
+
+static enum err day_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    return day_parse(slice_str(text), out) ? OK : verb_refuse(v, p->name, "a day is written like 2030-01-31");
+}
+
+static const struct verb_param params[] = {
+    {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT, "only the tenant that has this name now"},
+    {"tenant_id", PARAM_NUMBER, PARAM_OPTION, "only the tenant with this id, also if it was removed", .label = "ID",
+     .min = 1, .excludes = "tenant", .role = ROLE_PROVIDER},
+    {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the first day, in UTC, such as 2030-01-01", .label = "DAY",
+     .check = day_check},
+    {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the last day", .label = "DAY", .check = day_check},
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"day", CELL_TEXT, "in UTC"},
+    {"tenant_id", CELL_NUMBER, "is never given to another tenant"},
+    {"tenant", CELL_TEXT, "its name, which a later tenant may have too"},
+    {"external_id", CELL_TEXT, "what a billing system calls it"},
+    {"mailboxes", CELL_NUMBER, "the most users that it had at one time"},
+    {"bytes", CELL_BYTES, "the greatest size of their mail that was measured; none without a measurement",
+     .title = "size"},
+    {"mail_in", CELL_NUMBER, "messages that were delivered to its users"},
+    {"mail_out", CELL_NUMBER, "messages that its users have submitted"},
+    {NULL},
+};
+
+static enum err tenant_choose(struct verb *v, uint64_t *out)
+{
+    const Pb__Tenant *t;
+    if (verb_is_scoped(v)) {
+        *out = verb_principal(v)->tenant_id;
+    } else if (verb_given(v, "tenant_id")) {
+        *out = verb_number(v, "tenant_id");
+    } else if (verb_given(v, "tenant")) {
+        TRY(verb_tenant_get(v, verb_text(v, "tenant"), &t));
+        *out = t->id;
+    }
+    return OK;
+}
+
+/* A cursor is a day and a tenant's id: "2030-01-31.17". */
+static enum err days_choose(struct verb *v, Pb__ReadUsageRecords *req)
+{
+    const struct slice after = slice_str(verb_text_or(v, "after", ""));
+    const size_t dot = slice_find(after, '.');
+    uint64_t day = verb_given(v, "from") ? verb_number(v, "from") : 0;
+    req->last_day = verb_given(v, "to") ? (uint32_t)verb_number(v, "to") : UINT32_MAX;
+    if (day > req->last_day) {
+        return verb_refuse(v, "to", "the last day is before the first");
+    }
+    if (after.n > 0 && (dot == after.n || !day_parse(slice_sub(after, 0, dot), &day) ||
+                        slice_u64(slice_sub(after, dot + 1, after.n), &req->after_tenant) != OK)) {
+        return verb_refuse(v, "after", "this is not where a page has ended");
+    }
+    req->first_day = (uint32_t)day;
+    return OK;
+}
+
+static const char *day_format(uint32_t day, char out[CALENDAR_TEXT_BYTES])
+{
+    return calendar_format((int64_t)day * DAY_S, CALENDAR_DATE, out, CALENDAR_TEXT_BYTES);
+}
+
+static void record_give(struct verb *v, const Pb__UsageRecord *r)
+{
+    char day[CALENDAR_TEXT_BYTES];
+    VERB_ROW(v, {"day", .text = day_format(r->day, day)}, {"tenant_id", .number = r->tenant},
+             {"tenant", .text = r->name}, {"external_id", .text = r->external_id, .none = r->external_id[0] == '\0'},
+             {"mailboxes", .number = r->mailboxes}, {"bytes", .number = r->bytes, .none = !r->measured},
+             {"mail_in", .number = r->mail_in}, {"mail_out", .number = r->mail_out});
+}
+
+static enum err usage_records_run(struct verb *v)
+{
+    char day[CALENDAR_TEXT_BYTES];
+    char next[VERB_CURSOR_BYTES];
+    Pb__ReadUsageRecords req = PB__READ_USAGE_RECORDS__INIT;
+    TRY(days_choose(v, &req));
+    TRY(verb_require(v, FEATURE_USAGE_RECORDS));
+    TRY(tenant_choose(v, &req.tenant));
+    for (size_t left = verb_page_limit(v); left > 0;) {
+        ProtobufCMessage *reply = NULL;
+        req.limit = (uint32_t)size_min(left, VERB_PAGE_ROWS_MAX);
+        arena_reset(&v->arena);
+        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_USAGE_RECORDS, &req.base, &reply));
+        const Pb__ReadUsageRecordsResult *r = (const Pb__ReadUsageRecordsResult *)(const void *)reply;
+        for (size_t i = 0; i < r->n_records; i++) {
+            record_give(v, r->records[i]);
+        }
+        if (!r->more) {
+            return OK;
+        }
+        left -= size_min(left, r->n_records);
+        req.first_day = r->first_day;
+        req.after_tenant = r->after_tenant;
+    }
+    snprintf(next, sizeof(next), "%s.%" PRIu64, day_format(req.first_day, day), req.after_tenant);
+    return verb_next(v, next);
+}
+
+VERB(usage_records) = {
+    .name = "usage records",
+    .group = GROUP_CUSTOMERS,
+    .help = "list each tenant's mailboxes, size and mail for each day of the last 13 months",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_TENANT,
+    .run = usage_records_run,
+    .route = "GET /v1/usage-records",
+    .role = ROLE_TENANT,
+};
