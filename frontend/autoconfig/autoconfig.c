@@ -1,5 +1,6 @@
 #include "frontend/autoconfig/autoconfig.h"
 
+#include "frontend/backend/settings.h"
 #include "frontend/http/http_xml.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -112,10 +113,17 @@ static enum err query_address_find(struct visit *v, const char **out_address, co
 
 /* --- the documents --- */
 
+static void provider_find(struct visit *v, const char *domain)
+{
+    const Pb__Brand *brand = settings_brand(v->owner->backend, domain, v->arena);
+    v->settings.provider = brand != NULL ? brand->name : NULL;
+}
+
 static enum err mozilla_serve(struct visit *v)
 {
     const char *address, *domain;
     TRY(query_address_find(v, &address, &domain));
+    provider_find(v, domain);
     TRY(autoconfig_mozilla(&v->settings, domain, v->document));
     return http_respond(v->x, 200, XML_TYPE, buf_slice(v->document));
 }
@@ -124,6 +132,7 @@ static enum err apple_serve(struct visit *v)
 {
     const char *address, *domain;
     TRY(query_address_find(v, &address, &domain));
+    provider_find(v, domain);
     TRY(autoconfig_apple(&v->settings, address, v->document));
     TRY(http_answer_field(v->x, "Content-Disposition", "attachment; filename=\"mail.mobileconfig\""));
     return http_respond(v->x, 200, AUTOCONFIG_APPLE_TYPE, buf_slice(v->document));

@@ -62,6 +62,11 @@ bool autoconfig_is_complete(const struct autoconfig_settings *s)
     return service_for_reading(s) != NULL && service_preferred(s, AUTOCONFIG_SMTP) != NULL;
 }
 
+static bool has_provider(const struct autoconfig_settings *s)
+{
+    return s->provider != NULL && s->provider[0] != '\0';
+}
+
 /* Markup, a text, and more markup. */
 static enum err text_between(struct buf *out, const char *before, const char *text, const char *after)
 {
@@ -91,10 +96,11 @@ static enum err mozilla_server(const char *host, const struct autoconfig_service
 
 enum err autoconfig_mozilla(const struct autoconfig_settings *s, const char *domain, struct buf *out)
 {
+    const char *name = has_provider(s) ? s->provider : domain;
     TRY(text_between(out, XML_DECLARATION "<clientConfig version=\"1.1\">\n  <emailProvider id=\"", domain, "\">\n"));
     TRY(text_between(out, "    <domain>", domain, "</domain>\n"));
-    TRY(text_between(out, "    <displayName>", domain, "</displayName>\n"));
-    TRY(text_between(out, "    <displayShortName>", domain, "</displayShortName>\n"));
+    TRY(text_between(out, "    <displayName>", name, "</displayName>\n"));
+    TRY(text_between(out, "    <displayShortName>", name, "</displayShortName>\n"));
     for (size_t i = 0; i < s->n_services; i++) {
         TRY(mozilla_server(s->host, &s->services[i], out));
     }
@@ -210,6 +216,9 @@ enum err autoconfig_apple(const struct autoconfig_settings *s, const char *addre
                                             "\"http://www.apple.com/DTDs/PropertyList-1.0.dtd\">\n"
                                             "<plist version=\"1.0\"><dict>\n"));
     TRY(apple_payload("Configuration", address, name, out));
+    if (has_provider(s)) {
+        TRY(plist_text(out, "Payload", "Organization", s->provider));
+    }
     TRY(buf_append_str(out, "<key>PayloadContent</key><array><dict>\n"));
     TRY(apple_account(s, address, name, out));
     return buf_append_str(out, "</dict></array>\n</dict></plist>\n");

@@ -23,6 +23,7 @@ struct autoconfig_settings {
     const char *const *mx; /* the MX hosts, if the operator has named them */
     size_t n_mx;
     const char *sts_policy; /* NULL: there is none */
+    const char *provider;   /* the name of the domain's brand; NULL or empty: there is none */
 };
 
 /* "imap" */

@@ -5,8 +5,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define KEY_BYTES_MAX 512
+#define BRAND_CALL_MS 500
 #define WRITE_ARENA_BYTES (1024 * 1024)
 
 /* The kind and the name in lower case. Empty: no setting has such a name. */
@@ -104,6 +106,43 @@ enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind, const cha
                               const Pb__Setting **out)
 {
     return settings_find(b, kind, name, 0, b->nodes != NULL, arena, out);
+}
+
+/* A failure is cached like an answer, so that the next notices do not wait too. */
+static struct slice brand_query(struct backend *b, char *name, struct slice key, struct arena *arena)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base, .timeout_ms = BRAND_CALL_MS};
+    struct slice packed = slice_str("");
+    SCOPED_REPLY(reply);
+    req.kind = PB__SETTING_KIND__SETTING_BRAND;
+    req.name = name;
+    const bool answered = !directory_is_down(b) && backend_call_as(b, &call, NULL, arena, &reply) == OK;
+    if (answered) {
+        reply_cache_put(b->settings, key, reply.raw.meta, SETTINGS_KEEP_MS);
+    }
+    (void)reply_cache_get_last(b->settings, key, arena, &packed);
+    if (!answered) {
+        reply_cache_put(b->settings, key, packed, SETTINGS_KEEP_MS);
+    }
+    return packed;
+}
+
+const Pb__Brand *settings_brand(struct backend *b, const char *name, struct arena *arena)
+{
+    uint8_t scratch[KEY_BYTES_MAX];
+    struct slice packed;
+    char *of_domain = arena_printf(arena, "@%s", mail_address_domain(name));
+    if (of_domain == NULL || strlen(of_domain) >= KEY_BYTES_MAX || !backend_has(b, FEATURE_BRANDS)) {
+        return NULL;
+    }
+    const struct slice key = cache_key(PB__SETTING_KIND__SETTING_BRAND, of_domain, scratch);
+    if (!reply_cache_get(b->settings, key, arena, &packed)) {
+        packed = brand_query(b, of_domain, key, arena);
+    }
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    const Pb__ReadSettingsResult *r = pb__read_settings_result__unpack(&alloc, packed.n, packed.p);
+    return r != NULL && r->n_settings > 0 ? r->settings[0]->brand : NULL;
 }
 
 enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)

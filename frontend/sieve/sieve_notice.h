@@ -8,8 +8,16 @@
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
                                          struct sieve_generated *out);
+
+/* The provider's name for From, and the lines that end the text. Both may be empty. */
+struct sieve_notice_brand {
+    struct slice name;
+    struct slice signature;
+};
+
 /* Tells the owner that a script has failed on a message, which was kept. It goes to nobody: its fcc is a keep. Its
  * duplicate record is the same for the same problem of the same program. */
 MUST_CHECK enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_script *script, const struct sieve_problem *problem,
-                                         struct arena *arena, struct sieve_generated *out);
+                                         struct sieve_notice_brand brand, struct arena *arena,
+                                         struct sieve_generated *out);

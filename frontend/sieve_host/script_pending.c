@@ -1,5 +1,7 @@
 #include "frontend/sieve_host/script_pending.h"
 
+#include "frontend/backend/settings.h"
+#include "frontend/mail/brand.h"
 #include "frontend/mail/downgrade.h"
 #include "frontend/mail/submit.h"
 #include "frontend/mail/upload_whole.h"
@@ -310,6 +312,15 @@ enum err script_pending_commit_generated(const struct script_pending *pending_id
     return commit_generated(pending_ids, &sent, given ? "NEVER" : "", dup_record); /* RFC 3834, 3.3 */
 }
 
+/* brand may be NULL. */
+static enum err problem_notice_write(struct script_plan *p, const Pb__Brand *brand, struct sieve_generated *out)
+{
+    SCOPED_BUF(signature, REQUEST_BYTES_MAX);
+    TRY(brand_put_signature(&signature, brand));
+    const struct sieve_notice_brand by = {slice_str(brand != NULL ? brand->name : ""), buf_slice(&signature)};
+    return sieve_notice_problem(p->job->facts, p->job->message, p->failed, &p->problem, by, p->host->arena, out);
+}
+
 /* The operator reads of a global script's problem in the log; the owner could do nothing about it. */
 static enum err notify_owner(const struct script_pending *pending_ids)
 {
@@ -319,10 +330,15 @@ static enum err notify_owner(const struct script_pending *pending_ids)
     if (p->failed == NULL || p->failed->location != SIEVE_PERSONAL || pending_are_used_up(pending_ids)) {
         return OK;
     }
-    TRY(sieve_notice_problem(p->job->facts, p->job->message, p->failed, &p->problem, p->host->arena, &notice));
+    TRY(problem_notice_write(p, NULL, &notice));
     TRY(script_dup_records_read(p->host->backend, p->host->account, notice.once.key, &told));
     if (told > 0) {
         return OK;
+    }
+    /* Only now, so that deliveries without a notice do not ask for it. */
+    const Pb__Brand *brand = settings_brand(p->host->backend, p->job->facts->owner, p->host->arena);
+    if (brand != NULL) {
+        TRY(problem_notice_write(p, brand, &notice));
     }
     return script_pending_commit_generated(pending_ids, &notice);
 }

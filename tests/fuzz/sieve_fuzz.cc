@@ -157,7 +157,7 @@ std::string run(Input input, size_t piece_bytes)
     /* A problem loses no message. */
     ASSERT(result.n_actions > 0 && result.actions[result.n_actions - 1].kind == SIEVE_ACTION_STORE);
     sieve_generated notice;
-    if (sieve_notice_problem(&facts, &message, result.failed, &result.problem, &arena, &notice) == OK) {
+    if (sieve_notice_problem(&facts, &message, result.failed, &result.problem, {}, &arena, &notice) == OK) {
         check_generated(notice);
     }
     return "";

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "deploy/admin/api/api_brand.h"
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_openapi.h"
 #include "deploy/admin/api/api_queue.h"
@@ -28,6 +29,7 @@ static enum err routes_gather(struct api_routes *routes, struct buf *why)
                                             .media_type = API_JSON_TYPE};
     static const struct verb_def *const own[] = {&api_job_verb, &openapi, NULL};
     TRY(api_routes_add(routes, verbs_table, why));
+    TRY(api_routes_add(routes, api_brand_verbs, why));
     TRY(api_routes_add(routes, api_auth_verbs, why));
     return api_routes_add(routes, own, why);
 }
@@ -36,7 +38,7 @@ enum err api_describe(struct buf *out, struct buf *why)
 {
     struct api_routes routes = {.n = 0};
     TRY(routes_gather(&routes, why));
-    return api_openapi_write(&routes, out);
+    return api_openapi_write(&routes, "", out);
 }
 
 static enum err api_init(struct api *a, struct buf *why)
@@ -49,9 +51,11 @@ static enum err api_init(struct api *a, struct buf *why)
     }
     (void)gethostname(a->host, sizeof(a->host) - 1); /* stays empty */
     TRY(routes_gather(&a->routes, why));
-    TRY(api_openapi_write(&a->routes, &a->openapi));
+    console_path(c->api_url, a->path);
+    TRY(api_openapi_write(&a->routes, a->path, &a->openapi));
     TRY(api_auth_open(c, a->cfg.backend, &a->auth, why));
     TRY(api_clients_new(c->api_tenant_rate, c->api_stranger_rate, &a->clients));
+    TRY(reply_cache_open(API_BRAND_CACHE_BYTES, &a->brands));
     TRY(api_queue_open("pb-api", (uint32_t)c->api_threads, &a->queue));
     return api_jobs_open(u32_max((uint32_t)c->api_threads / 2, 2), a->cfg.backend, &a->jobs);
 }
@@ -79,6 +83,7 @@ void api_close(struct api *a)
     api_queue_close(a->queue);
     api_jobs_close(a->jobs);
     api_clients_free(a->clients);
+    reply_cache_close(a->brands);
     api_auth_close(a->auth);
     buf_fini(&a->openapi);
     mem_free(a);

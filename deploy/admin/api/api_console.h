@@ -15,4 +15,5 @@ struct console_file {
 extern const struct console_file console_files[];
 
 /* Answers a request for a path outside /v1. Fails as http_respond does. */
-MUST_CHECK enum err api_console_serve(struct http_exchange *x);
+/* base: the path below which browsers know the console, or "". The request's path is without it. */
+MUST_CHECK enum err api_console_serve(struct http_exchange *x, const char *base);

@@ -325,7 +325,7 @@ static int dump_append(const char *bytes, size_t n, void *out)
     return -(buf_append(out, bytes, n) != OK);
 }
 
-enum err api_openapi_write(const struct api_routes *routes, struct buf *out)
+enum err api_openapi_write(const struct api_routes *routes, const char *path, struct buf *out)
 {
     SCOPED_JSON(document) = frame_parse();
     json_t *schemas = json_object_get(json_object_get(document, "components"), "schemas");
@@ -333,6 +333,9 @@ enum err api_openapi_write(const struct api_routes *routes, struct buf *out)
                    json_pack("{s:s, s:s}", "type", "string", "description", codes_text));
     for (size_t i = 0; i < routes->n; i++) {
         TRY(operation_add(json_object_get(document, "paths"), schemas, &routes->list[i]));
+    }
+    if (path[0] != '\0' && json_object_set_new(document, "servers", json_pack("[{s:s}]", "url", path)) != 0) {
+        return ERR_NOMEM;
     }
     if (json_dump_callback(document, dump_append, out, JSON_COMPACT) != 0) {
         return ERR_NOMEM;

@@ -3,4 +3,5 @@
 
 #include "deploy/admin/api/api_routes.h"
 
-MUST_CHECK enum err api_openapi_write(const struct api_routes *routes, struct buf *out);
+/* path: below which the server lies, or "". */
+MUST_CHECK enum err api_openapi_write(const struct api_routes *routes, const char *path, struct buf *out);

@@ -1,6 +1,7 @@
 /* A request's way on its fiber: the route, the rate, who sends it, the verb, and the answer. */
 #include <stdio.h>
 
+#include "deploy/admin/api/api_brand.h"
 #include "deploy/admin/api/api_console.h"
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_queue.h"
@@ -292,12 +293,12 @@ static enum err no_route_fail(struct visit *t)
 static enum err visit_job(struct visit *t)
 {
     char id[API_JOB_ID_BYTES];
-    char location[sizeof(API_JOBS_PATH) + API_JOB_ID_BYTES];
+    char location[CONSOLE_PATH_BYTES + sizeof(API_JOBS_PATH) + API_JOB_ID_BYTES];
     TRY(api_jobs_run(t->api->jobs, &t->call, &t->answer, id));
     if (t->answer.status != 202) {
         return OK;
     }
-    snprintf(location, sizeof(location), API_JOBS_PATH "%s", id);
+    snprintf(location, sizeof(location), "%s" API_JOBS_PATH "%s", t->api->path, id);
     return http_answer_field(t->x, "Location", location);
 }
 
@@ -320,9 +321,36 @@ static enum err visit_run(struct visit *t)
     return OK;
 }
 
+static enum err visit_run_cached(struct visit *t)
+{
+    enum err e = OK;
+    if (!api_brand_recall(t->api->brands, &t->x->request, &t->answer)) {
+        e = visit_run(t);
+        if (e != OK && t->answer.status < 400) {
+            api_answer_problem(&t->answer, api_problem_of_error(e));
+        }
+        api_brand_keep(t->api->brands, &t->x->request, &t->answer);
+    }
+    if (t->answer.status != 200) {
+        return e;
+    }
+    return api_brand_finish(t->x, &t->answer);
+}
+
 static bool is_below_v1(struct slice path)
 {
     return slice_eq_str(path, "/v1") || slice_eq_str(slice_sub(path, 0, 4), "/v1/");
+}
+
+/* A proxy may take the path of api.url off a request, or leave it on. */
+static void own_path_drop(struct http_exchange *x)
+{
+    const struct api *a = conn_user(x->conn);
+    const struct slice path = x->request.path;
+    const size_t n = strlen(a->path);
+    if (!is_below_v1(path) && slice_eq_str(slice_sub(path, 0, n), a->path) && (path.n == n || path.p[n] == '/')) {
+        x->request.path = slice_sub(path, n, path.n);
+    }
 }
 
 static enum err outside_serve(struct http_exchange *x)
@@ -332,7 +360,7 @@ static enum err outside_serve(struct http_exchange *x)
         return http_respond_text(x, 200, "ok\n");
     }
     if (!slice_eq_str(x->request.path, "/readyz")) {
-        return api_console_serve(x);
+        return api_console_serve(x, a->path);
     }
     bool (*ready)(void *user) = admin_excludes_majority(x) ? a->cfg.ready_without_majority : a->cfg.ready;
     if (conn_draining(x->conn) || !ready(a->cfg.user)) {
@@ -344,10 +372,14 @@ static enum err outside_serve(struct http_exchange *x)
 static enum err api_serve(struct http_exchange *x)
 {
     SCOPED(visit_fini) struct visit t = {0};
+    own_path_drop(x);
     if (!is_below_v1(x->request.path)) {
         return outside_serve(x);
     }
     visit_init(&t, x);
+    if (api_brand_is_public(t.route)) {
+        return visit_answer(&t, visit_run_cached(&t));
+    }
     return visit_answer(&t, visit_run(&t));
 }
 
@@ -375,6 +407,7 @@ static enum err api_admit(struct http_exchange *x)
     if (slice_u64(http_request_field(&x->request, "Content-Length"), &bytes) == OK && bytes <= HTTP_HEAD_BYTES_MAX) {
         return OK;
     }
+    own_path_drop(x);
     visit_init(&t, x);
     enum err e = upload_admit(&t);
     if (e != OK) {

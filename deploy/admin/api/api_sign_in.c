@@ -4,6 +4,8 @@
 #include "deploy/admin/api/api_auth.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
+#include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/tokens/console_url.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
 #include "proto/base/clock.h"
@@ -16,12 +18,14 @@
 /* Safari keeps no Secure cookie from http://127.0.0.1, where nobody can listen in. */
 static void cookie_set(struct api_identity *id, const char *value, int64_t age_s)
 {
+    char path[CONSOLE_PATH_BYTES];
     const char *secure = "; Secure";
     if (id->plain_origin) {
         secure = "";
     }
     snprintf(id->set_cookie, sizeof(id->set_cookie),
-             API_AUTH_COOKIE "=%s; Path=/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", value, (long long)age_s, secure);
+             API_AUTH_COOKIE "=%s; Path=%s/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", value,
+             console_path(id->bearer.console_url, path), (long long)age_s, secure);
 }
 
 /* --- GET /v1/me --- */
@@ -293,7 +297,7 @@ static const char *uri_text(struct arena *a, const char *text)
 {
     char *encoded = arena_calloc(a, strlen(text) + 1, 3);
     for (char *at = encoded; encoded != NULL && *text != '\0'; text++) {
-        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789.-_@", *text) != NULL) {
+        if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_@", *text) != NULL) {
             *at++ = *text;
         } else {
             *at++ = '%';
@@ -302,6 +306,21 @@ static const char *uri_text(struct arena *a, const char *text)
         }
     }
     return encoded;
+}
+
+/* The brand's name, or else the domain. A colon would end the issuer within the label. */
+static enum err totp_issuer_find(struct verb *v, const char *mailbox, const char **out)
+{
+    const Pb__Brand *brand;
+    TRY(verb_brand_of_domain(v, mailbox, &brand));
+    char *name = arena_strdup(&v->arena, brand->name[0] != '\0' ? brand->name : mail_address_domain(mailbox));
+    TRY_ALLOC(name);
+    for (char *colon = strchr(name, ':'); colon != NULL; colon = strchr(colon, ':')) {
+        *colon = ' ';
+    }
+    *out = uri_text(&v->arena, name);
+    TRY_ALLOC(*out);
+    return OK;
 }
 
 static enum err totp_add_run(struct verb *v)
@@ -313,7 +332,8 @@ static enum err totp_add_run(struct verb *v)
     TRY(verb_totp_begin(v, mailbox, secret));
     const char *label = uri_text(&v->arena, mailbox);
     TRY_ALLOC(label);
-    const char *issuer = mail_address_domain(label);
+    const char *issuer;
+    TRY(totp_issuer_find(v, mailbox, &issuer));
     VERB_FIELDS(v, {"secret", .text = secret},
                 {"uri", .text = arena_printf(&v->arena, "otpauth://totp/%s:%s?secret=%s&issuer=%s", issuer, label,
                                              secret, issuer)});

@@ -1,5 +1,6 @@
 #include "frontend/relay/notices/relay_dsn.h"
 
+#include "frontend/mail/brand.h"
 #include "proto/base/hex.h"
 #include "proto/mail/queue.h"
 #include "proto/message/field.h"
@@ -158,7 +159,9 @@ static enum err put_header(const struct dsn_writer *w)
     msg_fields_read(&original, dsn->original);
     struct slice message_id = slice_trim(original.value[MSG_FIELD_MESSAGE_ID]);
     const char *domain = dsn->from_domain != NULL ? dsn->from_domain : dsn->hostname;
-    TRY(buf_printf(w->out, "Return-Path: <>\r\nFrom: Mail Delivery System <MAILER-DAEMON@%s>\r\n", domain));
+    TRY(buf_append_str(w->out, "Return-Path: <>\r\n"));
+    TRY(brand_put_from(w->out, dsn->brand, "Mail Delivery System"));
+    TRY(buf_printf(w->out, " <MAILER-DAEMON@%s>\r\n", domain));
     TRY(put_field(w, "To: ", slice_str(dsn->to)));
     TRY(put_date(w, "Date: ", dsn->now_ms));
     TRY(buf_printf(w->out, "Subject: %s\r\nMessage-ID: <%s@%s>\r\n",
@@ -224,7 +227,8 @@ static enum err put_explanation(const struct dsn_writer *w)
     if (w->dsn->brief) {
         TRY(buf_append_str(w->out, "Your mailbox is full, so the message is not attached.\r\n"));
     }
-    return put_field(w, "Your postmaster can trace the message by its id: ", slice_str(w->message->id));
+    TRY(put_field(w, "Your postmaster can trace the message by its id: ", slice_str(w->message->id)));
+    return brand_put_signature(w->out, w->dsn->brief ? NULL : w->dsn->brand);
 }
 
 /* --- the part for programs (RFC 3464, 2) --- */
@@ -243,8 +247,9 @@ static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork
         return OK;
     }
     TRY(put_field(w, "Remote-MTA: dns; ", slice_str(reply->host)));
-    TRY(put_field(w, reply->remote ? "Diagnostic-Code: smtp; " : "Diagnostic-Code: X-Pillarbox; ",
-                  slice_str(reply->text)));
+    /* Mail programs show this part too, so under a brand it does not name the product. */
+    const char *own = brand_has_name(w->dsn->brand) ? "Diagnostic-Code: X-Local; " : "Diagnostic-Code: X-Pillarbox; ";
+    TRY(put_field(w, reply->remote ? "Diagnostic-Code: smtp; " : own, slice_str(reply->text)));
     if (will_retry(notice)) {
         return put_date(w, "Will-Retry-Until: ", notice->expires_ms);
     }
@@ -260,7 +265,7 @@ static enum err put_report(const struct dsn_writer *w)
     if (w->message->deliver_by_ms != 0) {
         TRY(put_date(w, "Deliver-By-Date: ", w->message->deliver_by_ms)); /* RFC 2852, 5 */
     }
-    TRY(put_field(w, "X-Pillarbox-Id: ", slice_str(w->message->id)));
+    TRY(put_field(w, brand_has_name(w->dsn->brand) ? "X-Trace-Id: " : "X-Pillarbox-Id: ", slice_str(w->message->id)));
     for (size_t i = 0; i < w->dsn->n_notices; i++) {
         const Pb__QueueWork *notice = w->dsn->notices[i];
         for (size_t k = 0; k < notice->parcel->n_rcpts && !is_outdated(w, notice); k++) {

@@ -6,6 +6,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 #include "proto/schema/queue.pb-c.h"
+#include "proto/schema/setting.pb-c.h"
 
 /* The most that a DSN returns of the message. Of a larger message it returns the header. */
 #define RELAY_DSN_RETURN_BYTES_MAX (96 * 1024)
@@ -18,11 +19,12 @@ struct relay_dsn {
     uint64_t now_ms;
     const Pb__QueueWork *const *notices; /* of one message; at least one */
     size_t n_notices;
-    struct slice original; /* the beginning of the message; empty: nothing of it is returned */
-    bool whole;            /* it is all of it */
-    bool for_owner;        /* it goes to the account that the message was for, and not to its sender */
-    bool brief;            /* for a full mailbox: it has only a few fields of the message's header */
-    bool open;             /* it ends where the message begins: the caller appends that, and relay_dsn_close */
+    struct slice original;  /* the beginning of the message; empty: nothing of it is returned */
+    bool whole;             /* it is all of it */
+    bool for_owner;         /* it goes to the account that the message was for, and not to its sender */
+    bool brief;             /* for a full mailbox: it has only a few fields of the message's header */
+    bool open;              /* it ends where the message begins: the caller appends that, and relay_dsn_close */
+    const Pb__Brand *brand; /* may be NULL */
 };
 
 /* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/backend/settings.h"
 #include "frontend/mail/submit_text.h"
 #include "frontend/relay/notices/relay_dsn.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -208,6 +209,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
     if (dsn.for_owner) {
         d.address = dsn.to = d.account.name;
     }
+    dsn.brand = settings_brand(scripts->backend, d.account.name, arena);
     d.notice = tells_failure(&dsn);
     d.expendable = !d.notice;
     dsn.brief = full && d.notice && backend_has(scripts->backend, FEATURE_NOTICES);
@@ -295,6 +297,7 @@ enum err relay_notice_deliver(const struct relay_config *config, const Pb__Queue
     }
     dsn.whole = notices[0]->message->skip + dsn.original.n >= notices[0]->size;
     if (!dsn.for_owner && (notices[0]->message->flags & QUEUE_FLAG_DSN_LEAVES) != 0) {
+        dsn.brand = settings_brand(config->backend, notices[0]->message->originator, &arena);
         return queue_dsn(config, &dsn, &arena);
     }
     return store_dsn(config->scripts, dsn, &arena);

@@ -2,7 +2,9 @@
 
 #include <inttypes.h>
 
+#include "frontend/backend/settings.h"
 #include "frontend/backend/upload.h"
+#include "frontend/mail/brand.h"
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
@@ -38,6 +40,7 @@ struct warning {
     const struct relay_config *config;
     const Pb__QueueWork *notice;
     const Pb__ReadAccountResult *account;
+    const Pb__Brand *brand; /* may be NULL */
 };
 
 static struct slice template_of(const struct warning *w)
@@ -125,7 +128,9 @@ static enum err put_header(const struct warning *w, struct slice subject, struct
     struct mail_address to = mail_address_split_str(w->account->name);
     SCOPED_BUF(line, MESSAGE_BYTES_MAX);
     msg_date_format(clock_wall_s(clock_system()), date);
-    TRY(buf_printf(out, "Return-Path: <>\r\nFrom: Mail System <MAILER-DAEMON@%s>\r\nTo: <", w->config->hostname));
+    TRY(buf_append_str(out, "Return-Path: <>\r\n"));
+    TRY(brand_put_from(out, w->brand, "Mail System"));
+    TRY(buf_printf(out, " <MAILER-DAEMON@%s>\r\nTo: <", w->config->hostname));
     TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
     TRY(buf_append_str(out, ">\r\nSubject:"));
     TRY(msg_compose_line(&line, subject, SUBJECT_CHARACTERS_MAX));
@@ -144,6 +149,7 @@ static enum err write_message(const struct warning *w, struct buf *out)
     for (struct slice rest = template_of(w); rest.n > 0;) {
         TRY(expand_next(w, &rest, &text));
     }
+    TRY(brand_put_signature(&text, w->brand));
     struct slice body = buf_slice(&text);
     TRY(put_header(w, piece_take(&body, '\n'), out));
     return msg_compose_quoted_printable(out, body);
@@ -175,8 +181,8 @@ enum err relay_warning_deliver(const struct relay_config *config, const Pb__Queu
     SCOPED_REPLY(reply);
     read.account = user.id.v;
     TRY(backend_account_call(config->backend, &user, METHOD_ACCOUNT, &read.base, slice_str(""), &arena, &reply));
-    const struct warning w = {
-        .config = config, .notice = notice, .account = (const Pb__ReadAccountResult *)reply.message};
+    struct warning w = {.config = config, .notice = notice, .account = (const Pb__ReadAccountResult *)reply.message};
+    w.brand = settings_brand(config->backend, w.account->name, &arena);
     TRY(write_message(&w, &message));
     return store_message(&w, buf_slice(&message), &arena);
 }

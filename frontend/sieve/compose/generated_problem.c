@@ -37,14 +37,15 @@ static enum err put_problem_text(struct buf *out, const struct sieve_message *me
 
 /* The notice is not sent, so it can do without To if the owner's name is no address. */
 static enum err put_problem_header(struct buf *out, const struct sieve_facts *facts, const char *author,
-                                   struct arena *arena)
+                                   struct slice name, struct arena *arena)
 {
     struct sieve_given_address owner;
-    const struct generated_head head = {.facts = facts,
-                                        .kind = "problem",
-                                        .from = {.address = author, .name = slice_str("Mail Filter")},
-                                        .subject = slice_str("Your mail filter has a problem"),
-                                        .submitted = "auto-generated"};
+    const struct generated_head head = {
+        .facts = facts,
+        .kind = "problem",
+        .from = {.address = author, .name = name.n > 0 ? name : slice_str("Mail Filter")},
+        .subject = slice_str("Your mail filter has a problem"),
+        .submitted = "auto-generated"};
     TRY(generated_put_head(out, &head));
     enum err e = sieve_given_address_parse(slice_str(facts->owner), arena, &owner);
     if (e == ERR_INVAL) {
@@ -66,7 +67,7 @@ static const char *problem_domain(const struct sieve_facts *facts)
  * otherwise cause a notice with each mail. */
 enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                               const struct sieve_script *script, const struct sieve_problem *problem,
-                              struct arena *arena, struct sieve_generated *out)
+                              struct sieve_notice_brand brand, struct arena *arena, struct sieve_generated *out)
 {
     SCOPED_BUF(body, GENERATED_BYTES_MAX);
     SCOPED_BUF(text, GENERATED_BYTES_MAX);
@@ -82,7 +83,8 @@ enum err sieve_notice_problem(const struct sieve_facts *facts, const struct siev
         return ERR_NOMEM;
     }
     TRY(put_problem_text(&body, message, script, problem));
-    TRY(put_problem_header(&text, facts, generated.author, arena));
+    TRY(buf_append_slice(&body, brand.signature));
+    TRY(put_problem_header(&text, facts, generated.author, brand.name, arena));
     TRY(generated_put_body(&text, "plain", buf_slice(&body)));
     TRY(generated_keep(&text, arena, &generated));
     *out = generated;

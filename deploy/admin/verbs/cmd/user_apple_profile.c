@@ -1,3 +1,4 @@
+#include "deploy/admin/verbs/directory/brand.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/public.h"
 #include "proto/base/scope.h"
@@ -10,6 +11,7 @@ static const struct verb_param params[] = {
 static enum err user_apple_profile_run(struct verb *v)
 {
     const Pb__ResolvedTarget *user;
+    const Pb__Brand *brand;
     struct autoconfig_settings settings;
     SCOPED_BUF(profile, AUTOCONFIG_DOCUMENT_BYTES_MAX);
     TRY(verb_user_find(v, verb_text(v, "address"), &user));
@@ -18,6 +20,8 @@ static enum err user_apple_profile_run(struct verb *v)
         verb_code(v, "no_mail_ports");
         return verb_fail(v, ERR_NOTFOUND, NULL, "the server has no public ports for both reading and sending mail");
     }
+    TRY(verb_brand_of_domain(v, user->name, &brand));
+    settings.provider = brand->name;
     TRY(autoconfig_apple(&settings, user->name, &profile));
     return verb_write(v, buf_slice(&profile));
 }

@@ -1,5 +1,7 @@
 #include "deploy/admin/verbs/tokens/console_url.h"
 
+#include <stdio.h>
+
 #include "frontend/limits/networks.h"
 #include "proto/base/piece.h"
 
@@ -10,6 +12,18 @@ int console_url_bytes(const char *url)
         n--;
     }
     return (int)n;
+}
+
+const char *console_path(const char *url, char out[CONSOLE_PATH_BYTES])
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-._~%";
+    const char *authority = url != NULL ? strstr(url, "://") : NULL;
+    const char *path = authority != NULL ? strchr(authority + strlen("://"), '/') : NULL;
+    out[0] = '\0';
+    if (path != NULL && path[1] != '/' && path[strspn(path, plain)] == '\0' && strlen(path) < CONSOLE_PATH_BYTES) {
+        snprintf(out, CONSOLE_PATH_BYTES, "%.*s", console_url_bytes(path), path);
+    }
+    return out;
 }
 
 bool console_host_is_loopback(struct slice address)

@@ -425,7 +425,7 @@ class Notices : public Generated
     enum err tell_problem()
     {
         sieve_message seen = {bytes_of(header), 0, true, nullptr, nullptr};
-        return sieve_notice_problem(&facts, &seen, result.failed, &result.problem, &memory, &notice);
+        return sieve_notice_problem(&facts, &seen, result.failed, &result.problem, {}, &memory, &notice);
     }
 };
 

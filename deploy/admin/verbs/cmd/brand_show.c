@@ -1,0 +1,19 @@
+#include "deploy/admin/verbs/tenants/brand_change.h"
+
+static const struct verb_param params[] = {
+    VERB_BRAND_OWNER_PARAM,
+    {NULL},
+};
+
+VERB(brand_show) = {
+    .name = "brand show",
+    .group = GROUP_CUSTOMERS,
+    .help = "show the brand of the cluster, or what a tenant has set in its place",
+    .params = params,
+    .fields = verb_brand_cells,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_TENANT,
+    .run = verb_brand_give,
+    .route = "GET /v1/tenants/{tenant}/brand, GET /v1/brand",
+    .role = ROLE_TENANT,
+};
