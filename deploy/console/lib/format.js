@@ -15,9 +15,9 @@ export function number(n, digits = 0) {
   return n.toLocaleString(locale, { maximumFractionDigits: digits });
 }
 
-/** "1 user", "2 users". @param {number} n @param {string} one @param {string} [many] */
-export function count(n, one, many = `${one}s`) {
-  return `${number(n)} ${n === 1 ? one : many}`;
+/** @param {number} part of 1 */
+export function percentage(part) {
+  return part.toLocaleString(locale, { style: 'percent' });
 }
 
 /** @param {number} n */
@@ -27,10 +27,22 @@ export function bytes(n) {
   return `${number(value, value < 10 ? 1 : 0)}\u00a0${UNITS[power]}`;
 }
 
-/** "3 days", "36 hours". It is never rounded up, since it may say how long something is kept. @param {number} seconds */
-export function duration(seconds) {
+/** It is never rounded up, since it may say how long something is kept. @param {number} seconds */
+function wholeUnits(seconds) {
   const [unit, size] = SPANS.find(([, s]) => seconds === s || seconds >= 2 * s) ?? ['second', 1];
-  return Math.floor(seconds / size).toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
+  return { unit, n: Math.floor(seconds / size) };
+}
+
+/** "3 days", "36 hours". @param {number} seconds */
+export function duration(seconds) {
+  const { unit, n } = wholeUnits(seconds);
+  return n.toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
+}
+
+/** "36 hours ago", in the units of `duration`. @param {number} time */
+export function ago(time) {
+  const { unit, n } = wholeUnits(Math.max(Date.now() / 1000 - time, 0));
+  return new Intl.RelativeTimeFormat(locale).format(-n, unit);
 }
 
 /** @param {number} time in Unix seconds, like all times here */

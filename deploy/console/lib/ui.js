@@ -71,6 +71,12 @@ export function stats(figures) {
     h('div', {}, h('dt', {}, label), h('dd', { class: 'figure' }, value), note && h('dd', { class: 'muted' }, note))));
 }
 
+/** For `stats`: the first number stands out from the words around it. @param {string} words */
+export function figureIn(words) {
+  const [, before, figure, after] = /^(\D*)(\S*)(.*)$/s.exec(words) ?? [];
+  return [before && h('span', { class: 'muted' }, before), figure, h('span', { class: 'muted' }, after)];
+}
+
 /**
  * A bar. Put its numbers beside it as text, since screen readers skip it.
  * @param {number} used @param {number} total @param {Tone} [fixed] a tone for bars that may be full without a warning

@@ -5,8 +5,10 @@ import { formDialog, secretDialog } from '../lib/dialog.js';
 import { fill, h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, expiryField, field, fieldRow, select } from '../lib/form.js';
 import { bytes, clock, date, dateTime } from '../lib/format.js';
+import { inEnglish } from '../lib/server_texts.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
+import { english, rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
 
 /** @typedef {import('../lib/session.js').Role} Role */
@@ -15,27 +17,27 @@ import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
 
 /** @type {Record<Role, {label: string, scope?: string}>} */
 const ROLES = {
-  user: { label: 'One mailbox', scope: 'Mailbox' },
-  domain: { label: 'One domain', scope: 'Domain' },
-  tenant: { label: 'All domains of a tenant', scope: 'Tenant' },
-  provider: { label: 'All tenants (provider)' },
-  operator: { label: 'Everything (operator)' },
+  user: { label: t('access.role_user'), scope: t('common.mailbox') },
+  domain: { label: t('access.role_domain'), scope: t('common.domain') },
+  tenant: { label: t('access.role_tenant'), scope: t('common.tenant') },
+  provider: { label: t('access.role_provider') },
+  operator: { label: t('access.role_operator') },
 };
 
 /** Opens the console with the rights of a tenant or a user. @param {Role} role @param {string} scope */
 export function signInAs(role, scope) {
   formDialog({
-    title: ['Sign in as ', text(scope)],
-    submit: 'Continue',
+    title: rich('access.sign_in_as', { name: text(scope) }),
+    submit: t('common.continue'),
     async save(values) {
       const made = await api.post('/login-links', { role, scope, read_only: values.flag('read_only') });
       return { link: `#link=${made.link}`, here: values.text('where') === 'here' };
     },
     done: ({ link, here }) => (here ? location.replace(link)
-      : secretDialog('The link', location.origin + location.pathname + link, 'It works once, within a minute. Open it in a private window to stay signed in here.')),
+      : secretDialog(t('access.link'), location.origin + location.pathname + link, t('access.link_hint'))),
   },
-  select('where', 'Where', [['here', 'In this browser, which signs me out'], ['link', 'Give me a link for another window']]),
-  checkbox('read_only', 'Only look, and change nothing', false));
+  select('where', t('access.where'), [['here', t('access.here')], ['link', t('access.elsewhere')]]),
+  checkbox('read_only', t('access.only_look'), false));
 }
 
 /** The roles that can give a domain to another tenant. @param {string} role */
@@ -53,16 +55,17 @@ function grantFields(roles, moving) {
   function choose(role) {
     const label = ROLES[role].scope;
     fill(scope, label && role !== me.role && field('scope', label, { required: true }));
-    fill(moves, movesDomains(role) && me.domain_moves && checkbox('domain_moves', 'May move domains between tenants', moving.includes(role),
-      'Leave this off for a billing system, so that an order cannot take another customer’s domain.'));
+    fill(moves, movesDomains(role) && me.domain_moves && checkbox('domain_moves', t('access.moves'), moving.includes(role),
+      t('access.moves_hint')));
   }
   const allowed = roles.filter(may);
   const first = may('provider') ? 'tenant' : me.role;
   choose(first);
   return [
-    fieldRow(select('role', 'May manage', allowed.map((role) => [role, ROLES[role].label]), { value: first, onchange: (event) => choose(event.target.value) }), scope),
+    fieldRow(select('role', t('access.may_manage'), allowed.map((role) => [role, ROLES[role].label]),
+      { value: first, onchange: (event) => choose(event.target.value) }), scope),
     moves,
-    checkbox('read_only', 'Read-only', false, 'Sees everything there, and changes nothing.'),
+    checkbox('read_only', t('access.read_only'), false, t('access.read_only_hint')),
   ];
 }
 
@@ -78,42 +81,43 @@ function grantOf(values) {
 /** @param {Grant} grant */
 function rights({ role, scope, read_only, domain_moves, networks }) {
   return [
-    row(h('span', {}, scope ? [`${ROLES[role].scope} `, text(scope)] : ROLES[role].label), read_only && badge('plain', 'Read-only')),
-    movesDomains(role) && !domain_moves && muted('Cannot move domains'),
-    networks?.length > 0 && muted('Only from ', texts(networks)),
+    row(h('span', {}, scope ? [`${ROLES[role].scope} `, text(scope)] : ROLES[role].label), read_only && badge('plain', t('access.read_only'))),
+    movesDomains(role) && !domain_moves && muted(t('access.no_moves')),
+    networks?.length > 0 && muted(rich('access.only_from', { networks: texts(networks) })),
   ];
 }
 
 function administratorsCard() {
   const add = () => formDialog({
-    title: 'Add an administrator', submit: 'Add administrator', message: 'The administrator is added.', done: list.reload,
+    title: t('access.add_title'), submit: t('access.add'), message: t('access.added'), done: list.reload,
     save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
-      'address', 'This mailbox has a role already. To give it another, remove that first.'),
-  }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }),
+      'address', t('access.has_role')),
+  }, addressField('address', t('common.mailbox'), { hint: t('access.mailbox_hint') }),
   grantFields(['domain', 'tenant', 'provider', 'operator'], ['provider', 'operator']));
   /** @param {string} address */
   const remove = (address) => formDialog({
-    title: ['Take the rights of ', text(address), ' away?'], submit: 'Take away', message: 'The rights are taken away.', done: list.reload, danger: true,
+    title: rich('access.remove_question', { address: text(address) }), submit: t('access.remove'), message: t('access.removed'), done: list.reload, danger: true,
     save: () => api.delete(path`/administrators/${address}`),
-  }, h('p', {}, address === me.mailbox ? 'These are your own rights. You cannot give them back to yourself.' : 'The mailbox stays as it is.'));
+  }, h('p', {}, address === me.mailbox ? t('access.own_rights') : t('access.remove_effect')));
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/administrators',
-    none: empty('users', 'No administrators', 'Give a mailbox these rights, and its user can sign in here without a link.'),
+    none: empty('users', t('access.none'), t('access.none_hint')),
     /** @type {import('../lib/table.js').Column<Grant & {address: string}>[]} */
     columns: [
-      { title: 'Mailbox', cell: (a) => h('strong', {}, text(a.address)) },
-      { title: 'Manages', cell: rights },
-      { title: 'Added', cell: (a) => when(a.created) },
-      { title: 'Actions', kind: 'actions', cell: (a) => button('Remove', () => remove(a.address), { name: `Remove ${a.address}` }) },
+      { title: t('common.mailbox'), cell: (a) => h('strong', {}, text(a.address)) },
+      { title: t('access.manages'), cell: rights },
+      { title: t('access.since'), cell: (a) => when(a.created) },
+      { title: t('common.actions'), kind: 'actions', cell: (a) => button(t('common.remove'), () => remove(a.address),
+        { name: t('common.remove_named', { name: a.address }) }) },
     ],
   });
-  return card({ title: 'Administrators', lead: 'People who manage mail in this console.', actions: button('Add administrator', add, { icon: 'plus' }) }, list);
+  return card({ title: t('access.administrators'), lead: t('access.lead'), actions: button(t('access.add'), add, { icon: 'plus' }) }, list);
 }
 
 function tokensCard() {
   const add = () => formDialog({
-    title: 'New token', submit: 'Make token',
+    title: t('tokens.new'), submit: t('tokens.make'),
     save: (values) => api.post('/tokens', {
       name: values.label('name'),
       ...grantOf(values),
@@ -121,41 +125,42 @@ function tokensCard() {
       networks: values.text('networks') ? values.list('networks') : undefined,
     }),
     done({ token }) {
-      secretDialog('The token', token, ['A program sends it in the header ', h('code', {}, 'Authorization: Bearer'), '.']);
+      secretDialog(t('tokens.secret'), token, rich('tokens.secret_hint', { header: h('code', {}, 'Authorization: Bearer') }));
       return list.reload();
     },
   },
-  field('name', 'Name', { required: true, hint: 'The audit log shows it, such as “billing”.' }),
+  field('name', t('common.name'), { required: true, hint: t('tokens.name_hint') }),
   grantFields(['user', 'domain', 'tenant', 'provider', 'operator'], ['operator']),
-  fieldRow(expiryField(), field('networks', 'Only from these networks', { placeholder: '192.0.2.0/24', hint: 'If empty, from anywhere.' })));
+  fieldRow(expiryField(), field('networks', t('tokens.networks'), { placeholder: '192.0.2.0/24', hint: t('tokens.networks_hint') })));
   /** @param {{id: string, name: string}} token */
   const revoke = ({ id, name }) => formDialog({
-    title: ['Revoke “', text(name), '”?'], submit: 'Revoke', message: 'The token is revoked.', done: list.reload, danger: true,
+    title: rich('common.revoke_question', { name: text(name) }), submit: t('common.revoke'), message: t('tokens.revoked'), done: list.reload, danger: true,
     save: () => api.delete(path`/tokens/${id}`),
-  }, h('p', {}, 'Programs that use it stop working at once.'));
+  }, h('p', {}, t('tokens.revoke_effect')));
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/tokens',
-    none: empty('key', 'No tokens'),
+    none: empty('key', t('tokens.none')),
     /** @type {import('../lib/table.js').Column<Grant & {id: string, name: string}>[]} */
     columns: [
-      { title: 'Name', cell: (t) => h('strong', {}, text(t.name)) },
-      { title: 'Manages', cell: rights },
-      { title: 'Expires', cell: (t) => (t.expires ? date(t.expires) : 'Never') },
-      { title: 'Actions', kind: 'actions', cell: (t) => button('Revoke', () => revoke(t), { name: `Revoke ${t.name}` }) },
+      { title: t('common.name'), cell: (token) => h('strong', {}, text(token.name)) },
+      { title: t('access.manages'), cell: rights },
+      { title: t('common.expires'), cell: (token) => (token.expires ? date(token.expires) : t('common.never')) },
+      { title: t('common.actions'), kind: 'actions', cell: (token) => button(t('common.revoke'), () => revoke(token),
+        { name: t('common.revoke_named', { name: token.name }) }) },
     ],
   });
   return card({
-    title: 'Tokens',
-    lead: ['For programs that use ', h('a', { href: '/v1/openapi.json' }, 'the API'), ', such as a billing system.'],
-    actions: button('New token', add, { icon: 'plus' }),
+    title: t('common.tokens'),
+    lead: rich('tokens.lead', { api: h('a', { href: '/v1/openapi.json' }, t('tokens.api')) }),
+    actions: button(t('tokens.new'), add, { icon: 'plus' }),
   }, list);
 }
 
-/** "User removed" for the verb `user remove`. @param {AuditLine} line */
+/** "User removed" for the verb `user remove`. A phrase without a key stays English. @param {AuditLine} line */
 function action({ verb, before }) {
   const applied = verb.startsWith('apply ');
-  if (verb === 'deleted messages') return 'Deleted mail looked at';
+  if (verb === 'deleted messages') return t('audit.deleted_mail');
   const makes = ['user set', 'tenant set', 'admin set'].includes(verb);
   /** @type {Record<string, string>} */
   const words = {
@@ -163,7 +168,9 @@ function action({ verb, before }) {
     remove: 'removed', rename: 'renamed', restore: 'restored', me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
     admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
-  return verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());
+  const phrase = verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word);
+  const key = `audit.action.${phrase.toLowerCase().replace(/\W/g, '_')}`;
+  return key in english ? t(key) : inEnglish(phrase.replace(/^./, (letter) => letter.toUpperCase()));
 }
 
 /** A time or a size as people read it. @param {string} pair "name=value" */
@@ -178,19 +185,19 @@ function difference({ before, after }) {
   const [old, now] = [before, after].map((state) => (state ? state.split(/ (?=[a-z_.]+=)/) : []));
   const [gone, come] = [old.filter((x) => !now.includes(x)), now.filter((x) => !old.includes(x))]
     .map((list) => list.length > 0 && texts(list.flatMap((x) => x.split(' ')).map(readable), ''));
-  return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, 'before: '), gone), come);
+  return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, t('audit.before'), ' '), gone), come);
 }
 
 function auditCard() {
-  return card({ title: 'Audit log', lead: 'Who changed what, the newest first.' }, pagedTable({
+  return card({ title: t('audit.title'), lead: t('audit.lead') }, pagedTable({
     route: '/audit',
-    none: empty('clock', 'No changes yet'),
+    none: empty('clock', t('audit.none')),
     /** @type {import('../lib/table.js').Column<AuditLine>[]} */
     columns: [
-      { title: 'Action', cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
-      { title: 'Change', cell: difference },
-      { title: 'By', cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
-      { title: 'When', cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },
+      { title: t('audit.what'), cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
+      { title: t('audit.change'), cell: difference },
+      { title: t('audit.by'), cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
+      { title: t('audit.when'), cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },
     ],
   }));
 }
@@ -198,7 +205,7 @@ function auditCard() {
 /** @param {import('../screens.js').View} view */
 export default async function ({ params: [part] }) {
   const audit = part === 'audit';
-  return page({ title: 'Access' },
-    tabs([['#/access', 'Administrators and tokens'], ['#/access/audit', 'Audit log']], audit ? '#/access/audit' : '#/access'),
+  return page({ title: t('nav.access') },
+    tabs([['#/access', t('access.tab')], ['#/access/audit', t('audit.title')]], audit ? '#/access/audit' : '#/access'),
     audit ? auditCard() : [administratorsCard(), tokensCard()]);
 }

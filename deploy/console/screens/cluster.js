@@ -1,13 +1,15 @@
 // The cluster: its health, its nodes and other processes, the last hour, what moves, its archive and its certificates.
-import { messageOf } from '../lib/actions.js';
+import { errorText, messageOf } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { fill, h, text } from '../lib/dom.js';
-import { bytes, count, dateTime, duration, number, sentence } from '../lib/format.js';
+import { ago, bytes, dateTime, number } from '../lib/format.js';
 import { failure, live } from '../lib/live.js';
 import { plot } from '../lib/plot.js';
+import { inEnglish, said } from '../lib/server_texts.js';
 import { me } from '../lib/session.js';
 import { table } from '../lib/table.js';
-import { badge, card, columns, facts, muted, notice, page, stats, when } from '../lib/ui.js';
+import { locale, t } from '../lib/texts.js';
+import { badge, card, columns, facts, figureIn, muted, notice, page, stats, when } from '../lib/ui.js';
 import { drawFindings, drawProcesses, verdictOf } from './cluster_health.js';
 import { isUp, readCluster, WAIT_MS } from './cluster_model.js';
 import { drawKey, drawNodes, shardName } from './cluster_nodes.js';
@@ -29,37 +31,35 @@ const sum = (values) => values.reduce((a, b) => a + b, 0);
 const latency = (ms) => (ms >= 1000 ? `${number(ms / 1000, 1)}\u00a0s` : `${number(ms, ms < 1 ? 2 : Number(ms < 10))}\u00a0ms`);
 
 /** @param {number} all @param {number} shown */
-const more = (all, shown) => all > shown && muted(`And ${number(all - shown)} more.`);
+const more = (all, shown) => all > shown && muted(t('common.more', { count: all - shown }));
 
 /** @param {Cluster} cluster */
 function summary({ map, nodes }) {
   const versions = [...new Set(nodes.map(({ version }) => version).filter(Boolean))];
   const zones = new Set(nodes.map(({ zone }) => zone).filter(Boolean)).size;
   const copies = Math.min(map.replicas, nodes.length);
-  const size = nodes.length === 1 ? 'One server' : `${count(nodes.length, 'node')}${zones > 1 ? ` in ${zones} zones` : ''}`;
-  const upgrade = versions.some((version) => version !== me.version) && `Storage runs ${versions.join(' and ')}`;
-  return [size, copies > 1 && `${copies} copies of each message`, upgrade].filter(Boolean).join(' · ');
-}
-
-/** @param {number} time */
-function ago(time) {
-  const [n, unit] = duration(Math.max(Date.now() / 1000 - time, 0)).split(' ');
-  return [n, h('span', { class: 'muted' }, ` ${unit} ago`)];
+  const size = nodes.length === 1 ? t('cluster.one_server') : t(zones > 1 ? 'cluster.nodes_in_zones' : 'count.nodes', { count: nodes.length, zones });
+  const upgrade = versions.some((version) => version !== me.version) && t('cluster.versions', { versions: new Intl.ListFormat(locale).format(versions) });
+  return [size, copies > 1 && t('cluster.copies_each', { count: copies }), upgrade].filter(Boolean).join(' · ');
 }
 
 /** @param {Cluster} cluster @param {Health} health */
 function figures({ map, nodes, unsettled }, { last_backup: backup }) {
   const up = nodes.filter(isUp).length;
-  const whole = nodes.length > 1 ? 'All replicas up' : 'One copy of each';
+  const whole = nodes.length > 1 ? t('cluster.all_replicas') : t('cluster.one_copy');
   const reported = nodes.filter(({ used }) => used !== null);
   const capacity = sum(reported.map((node) => node.capacity));
   /** @param {number} n @param {number} all */
-  const of = (n, all) => [number(n), h('span', { class: 'muted' }, ` of ${number(all)}`)];
+  const of = (n, all) => figureIn(t('cluster.part', { part: number(n), all: number(all) }));
   return stats([
-    { label: 'Nodes up', value: of(up, nodes.length), note: up === nodes.length ? 'All answer' : `${number(nodes.length - up)} missing` },
-    { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : whole },
-    { label: 'Storage used', value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–', note: capacity > 0 && `of ${bytes(capacity)}` },
-    { label: 'Last backup', value: backup ? ago(backup) : '–', note: backup ? dateTime(backup) : 'None is known' },
+    { label: t('cluster.nodes_up'), value: of(up, nodes.length),
+      note: up === nodes.length ? t('cluster.all_answer') : t('cluster.nodes_missing', { count: nodes.length - up }) },
+    { label: t('cluster.shards_serving'), value: of(map.led, map.shards),
+      note: unsettled.length ? t('cluster.unsettled_count', { count: unsettled.length }) : whole },
+    { label: t('cluster.used'), value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–',
+      note: capacity > 0 && t('common.of_limit', { limit: bytes(capacity) }) },
+    { label: t('cluster.backup'), value: backup ? figureIn(ago(backup)) : '–',
+      note: backup ? dateTime(backup) : t('cluster.no_backup') },
   ]);
 }
 
@@ -75,12 +75,14 @@ function plots(samples) {
     return { name, colour, values, total: known.length ? latency(known[known.length >> 1]) : '–' };
   }
   return columns(
-    card({ title: 'Mail', lead: 'Messages a minute, in the last hour' }, plot({
-      name: 'Mail by minute', kind: 'bars', times, format: number, series: [mail('Delivered', 'delivered', 'first'), mail('Sent out', 'sent', 'second')],
+    card({ title: t('cluster.mail'), lead: t('cluster.mail_lead') }, plot({
+      name: t('cluster.mail_plot'), kind: 'bars', times, format: number,
+      series: [mail(t('cluster.delivered'), 'delivered', 'first'), mail(t('cluster.sent'), 'sent', 'second')],
     })),
-    card({ title: 'Latency', lead: 'How long storage takes to answer' }, plot({
-      name: 'Latency by minute', kind: 'lines', times, format: latency,
-      series: [delay('Writes, p99', 'write', 'p99', 'first'), delay('Writes, median', 'write', 'p50', 'faint'), delay('Reads, p99', 'read', 'p99', 'second')],
+    card({ title: t('cluster.latency'), lead: t('cluster.latency_lead') }, plot({
+      name: t('cluster.latency_plot'), kind: 'lines', times, format: latency,
+      series: [delay(t('cluster.writes_p99'), 'write', 'p99', 'first'), delay(t('cluster.writes_median'), 'write', 'p50', 'faint'),
+        delay(t('cluster.reads_p99'), 'read', 'p99', 'second')],
     })));
 }
 
@@ -88,13 +90,13 @@ function plots(samples) {
 function unsettledCard({ unsettled }) {
   /** @type {import('../lib/table.js').Column<Cluster['unsettled'][0]>[]} */
   const replicas = [
-    { title: 'Replicas up', cell: (s) => s.planned.length > 0 && `${s.planned.length - s.absent.length} of ${s.planned.length}` },
-    { title: 'Missing', cell: (s) => s.absent.map((node) => `Node ${node}`).join(', ') },
+    { title: t('cluster.replicas_up'), cell: (s) => s.planned.length > 0 && t('cluster.part', { part: s.planned.length - s.absent.length, all: s.planned.length }) },
+    { title: t('cluster.missing'), cell: (s) => s.absent.map((node) => t('common.node', { node })).join(', ') },
   ];
-  return unsettled.length > 0 && card({ title: 'Unsettled shards', lead: 'They lack a leader, or some of their replicas.' },
+  return unsettled.length > 0 && card({ title: t('cluster.unsettled'), lead: t('cluster.unsettled_lead') },
     table([
-      { title: 'Shard', cell: (s) => shardName(s.shard) },
-      { title: 'State', cell: (s) => (s.leader === 0 ? badge('bad', 'No leader') : badge('warn', 'Degraded')) },
+      { title: t('cluster.shard'), cell: (s) => shardName(s.shard) },
+      { title: t('common.state'), cell: (s) => (s.leader === 0 ? badge('bad', t('cluster.no_leader')) : badge('warn', t('cluster.degraded'))) },
       ...(unsettled.some(({ planned }) => planned.length > 0) ? replicas : []),
     ], unsettled.slice(0, ROWS_MAX)),
     more(unsettled.length, ROWS_MAX));
@@ -107,43 +109,43 @@ function movesCard({ balance, moves }) {
   if (moves.length + obstacles.length === 0) return null;
   /** @param {import('./cluster_model.js').Move} move */
   function way({ from, to }) {
-    if (from === null || to === null) return from === null ? `To node ${to}` : `Off node ${from}`;
-    return `Node ${from} → ${to}`;
+    if (from === null || to === null) return from === null ? t('cluster.move_to', { to }) : t('cluster.move_from', { from });
+    return t('cluster.move_between', { from, to });
   }
-  return card({ title: 'Moves', lead: 'The cluster evens itself out, while mail goes on.' },
+  return card({ title: t('common.moves'), lead: t('cluster.moves_lead') },
     moves.length > 0 && table([
-      { title: 'Shard', cell: (m) => shardName(m.shard) },
-      { title: 'What', cell: (m) => (m.what === 'leader' ? 'Its leader' : `A replica, ${bytes(m.bytes)}`) },
-      { title: 'Where', cell: way },
-      { title: 'Why', cell: (m) => sentence(m.why) },
-      { title: 'State', cell: (m) => (m.state === 'begun' ? badge('info', 'Under way') : badge('plain', 'Planned')) },
+      { title: t('cluster.shard'), cell: (m) => shardName(m.shard) },
+      { title: t('cluster.what'), cell: (m) => (m.what === 'leader' ? t('cluster.its_leader') : t('cluster.a_replica', { size: bytes(m.bytes) })) },
+      { title: t('cluster.where'), cell: way },
+      { title: t('cluster.why'), cell: (m) => said(m.why) },
+      { title: t('common.state'), cell: (m) => (m.state === 'begun' ? badge('info', t('cluster.under_way')) : badge('plain', t('cluster.planned'))) },
     ], moves.slice(0, ROWS_MAX)),
     more(balance.pending, Math.min(moves.length, ROWS_MAX)),
     obstacles.length > 0 && notice('info', obstacles.slice(0, 3).map(({ node, shard, why }) =>
-      h('p', {}, node !== null && `Node ${node}: `, node === null && shard !== null && `${shardName(shard)}: `, sentence(why)))));
+      h('p', {}, node !== null && [t('common.node', { node }), ': '], node === null && shard !== null && `${shardName(shard)}: `, said(why)))));
 }
 
 async function certificates() {
   /** @type {{name: string, certificate: string, expires: number | null, error: string | null}[]} */
   const all = await api.all('/certificates', { limit: 1000 });
-  if (all.length === 0) return muted('No certificates come from ACME. Those from files are not listed here.');
+  if (all.length === 0) return muted(t('cluster.no_acme'));
   const soon = Date.now() / 1000 + SOON_S;
   const sorted = all.sort((a, b) => (a.expires ?? 0) - (b.expires ?? 0));
   const valid = sorted.filter((c) => c.certificate === 'valid');
   const troubled = sorted.filter((c) => c.certificate !== 'valid' || c.error || (c.expires ?? 0) < soon);
   /** @param {typeof all[0]} c */
   function state(c) {
-    if (c.certificate === 'valid') return badge('warn', 'Renewal due');
-    return c.certificate === 'expired' ? badge('bad', 'Expired') : badge(c.error ? 'bad' : 'info', 'Not issued');
+    if (c.certificate === 'valid') return badge('warn', t('cluster.renewal_due'));
+    return c.certificate === 'expired' ? badge('bad', t('common.expired')) : badge(c.error ? 'bad' : 'info', t('cluster.not_issued'));
   }
   return [
-    facts([['Valid', `${number(valid.length)} of ${count(all.length, 'name')}`],
-      valid.length > 0 && ['Next to expire', [text(valid[0].name), ', ', when(valid[0].expires ?? 0)]]]),
+    facts([[t('cluster.valid'), t('cluster.valid_names', { valid: number(valid.length), count: all.length })],
+      valid.length > 0 && [t('cluster.next_expiry'), [text(valid[0].name), ', ', when(valid[0].expires ?? 0)]]]),
     troubled.length > 0 && table([
-      { title: 'Name', cell: (c) => text(c.name) },
-      { title: 'State', cell: state },
-      { title: 'Expires', cell: (c) => c.expires !== null && when(c.expires) },
-      { title: 'Last error', cell: (c) => c.error && text(c.error) },
+      { title: t('common.name'), cell: (c) => text(c.name) },
+      { title: t('common.state'), cell: state },
+      { title: t('common.expires'), cell: (c) => c.expires !== null && when(c.expires) },
+      { title: t('cluster.last_error'), cell: (c) => c.error && inEnglish(c.error) },
     ], troubled.slice(0, ROWS_MAX)),
     more(troubled.length, ROWS_MAX),
   ];
@@ -151,18 +153,18 @@ async function certificates() {
 
 async function archive() {
   const status = await api.get('/archive', { quick: true }, WAIT_MS);
-  if (!status.configured && status.packs === 0) return muted('The archive is off, so all attachments lie on the nodes.');
+  if (!status.configured && status.packs === 0) return muted(t('cluster.archive_off'));
   function copies() {
-    if (status.lost > 0) return badge('bad', `${count(status.lost, 'pack')} lost`);
-    return status.single > 0 ? badge('warn', `${count(status.single, 'pack')} with one copy`) : 'Two of each pack';
+    if (status.lost > 0) return badge('bad', t('cluster.packs_lost', { count: status.lost }));
+    return status.single > 0 ? badge('warn', t('cluster.packs_single', { count: status.single })) : t('cluster.two_copies');
   }
   return [
-    status.recalled && notice('info', 'All mail is recalled to the nodes, and nothing is archived.'),
+    status.recalled && notice('info', t('cluster.recalled')),
     facts([
-      ['Archived', `Attachments of ${count(status.messages, 'message')}`],
-      ['In the bucket', `${bytes(status.bytes)} in ${count(status.packs, 'pack')}`],
-      status.messages > 0 && ['Copies', copies()],
-      status.dead > 0 && ['To be deleted', `${bytes(status.dead_bytes)} in ${count(status.dead, 'pack')}`],
+      [t('cluster.archived'), t('cluster.attachments', { count: status.messages })],
+      [t('cluster.in_bucket'), t('cluster.packs', { size: bytes(status.bytes), count: status.packs })],
+      status.messages > 0 && [t('cluster.copies'), copies()],
+      status.dead > 0 && [t('cluster.to_delete'), t('cluster.packs', { size: bytes(status.dead_bytes), count: status.dead })],
     ]),
   ];
 }
@@ -170,11 +172,10 @@ async function archive() {
 /** @param {Cluster} cluster @param {Health} health */
 function details(cluster, health) {
   return [
-    !cluster.directoryLed && notice('info', 'Without a majority this page shows only what the nodes that answer know, and your session counts as they last knew it. ',
-      'The other screens and signing in do not work until the majority is back.'),
-    cluster.missing.length > 0 && notice('info', 'Some figures are missing. ', text(messageOf(cluster.missing[0]))),
+    !cluster.directoryLed && notice('info', t('cluster.no_majority')),
+    cluster.missing.length > 0 && notice('info', t('cluster.figures_missing'), ' ', errorText(cluster.missing[0])),
     figures(cluster, health),
-    card({ title: 'Nodes', actions: cluster.nodes.length > 1 && cluster.directoryLed && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
+    card({ title: t('cluster.nodes'), actions: cluster.nodes.length > 1 && cluster.directoryLed && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
     drawProcesses(health),
     cluster.samples.length > 0 && plots(cluster.samples),
     unsettledCard(cluster),
@@ -201,10 +202,10 @@ export default async function () {
     const rest = await readCluster(health).then((cluster) => {
       fill(lead, summary(cluster));
       if (!cluster.directoryLed) fill(acme);
-      else if (!acme.hasChildNodes()) fill(acme, card({ title: 'Certificates' }, live(certificates)));
+      else if (!acme.hasChildNodes()) fill(acme, card({ title: t('cluster.certificates') }, live(certificates)));
       // The archive's totals need all shards.
       if (cluster.map.led < cluster.map.shards || cluster.map.restoring) fill(packs);
-      else if (!packs.hasChildNodes()) fill(packs, card({ title: 'Archive' }, live(archive, { every: ARCHIVE_REFRESH_S })));
+      else if (!packs.hasChildNodes()) fill(packs, card({ title: t('cluster.archive') }, live(archive, { every: ARCHIVE_REFRESH_S })));
       return details(cluster, health);
     }, (error) => [failure(error, body.reload), drawProcesses(health)]);
     return [drawFindings(health), ...rest];
@@ -213,10 +214,10 @@ export default async function () {
   /** @param {unknown} error */
   function unanswered(error) {
     answered = 0;
-    say('bad', 'No answer');
+    say('bad', t('cluster.no_answer'));
     fill(packs);
     fill(acme);
-    return failure(`Nothing is known of the cluster's health. ${messageOf(error)}`, body.reload);
+    return failure(t('cluster.health_unknown', { error: messageOf(error) }), body.reload);
   }
 
   /** @type {import('../lib/live.js').Live} */
@@ -224,7 +225,7 @@ export default async function () {
   // The page is not refreshed while it is hidden or in use, and an old verdict must not pass for the present one.
   const watch = setInterval(() => {
     if (!body.isConnected) clearInterval(watch);
-    else if (answered > 0 && Date.now() - answered > STALE_MS) say('plain', 'Not up to date');
+    else if (answered > 0 && Date.now() - answered > STALE_MS) say('plain', t('cluster.stale'));
   }, 500);
-  return page({ title: 'Cluster', lead, actions: state }, body, acme, packs);
+  return page({ title: t('nav.cluster'), lead, actions: state }, body, acme, packs);
 }

@@ -1,8 +1,9 @@
 // Shows what /health says: the verdict, the findings, and the processes beside the storage nodes. It evaluates nothing itself.
 import { copyable } from '../lib/actions.js';
 import { h, text } from '../lib/dom.js';
-import { number, sentence } from '../lib/format.js';
+import { sentence } from '../lib/format.js';
 import { table } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, muted } from '../lib/ui.js';
 
 /** @typedef {import('../lib/ui.js').Tone} Tone */
@@ -15,17 +16,17 @@ import { badge, card, muted } from '../lib/ui.js';
 
 const PROCESSES_MAX = 50;
 /** @type {Record<string, [Tone, string]>} */
-const VERDICTS = { ok: ['ok', 'Healthy'], warning: ['warn', 'Needs attention'], critical: ['bad', 'Critical'] };
+const VERDICTS = { ok: ['ok', t('health.healthy')], warning: ['warn', t('health.attention')], critical: ['bad', t('health.critical')] };
 /** @type {Record<string, [Tone, string]>} */
-const SEVERITIES = { critical: ['bad', 'Critical'], warning: ['warn', 'Warning'], note: ['info', 'Note'] };
+const SEVERITIES = { critical: ['bad', t('health.critical')], warning: ['warn', t('health.warning')], note: ['info', t('health.note')] };
 /** @type {Record<string, string>} */
-const ROLES = { frontend: 'Frontend', relay: 'Relay', api: 'API' };
+const ROLES = { frontend: t('health.frontend'), relay: t('health.relay'), api: 'API' };
 
 /** @param {Health} health @returns {[Tone, string]} */
-export const verdictOf = ({ status }) => VERDICTS[status] ?? ['plain', 'Unknown'];
+export const verdictOf = ({ status }) => VERDICTS[status] ?? ['plain', t('health.unknown')];
 
 /** Commands stand in backticks. @param {string} words */
-const prose = (words) => h('span', {}, sentence(words).split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', {}, text(part)) : text(part))));
+const prose = (words) => h('span', { lang: 'en' }, sentence(words).split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', {}, text(part)) : text(part))));
 
 /** @param {Finding} finding */
 function drawFinding({ severity, summary, affected, action, command }) {
@@ -35,14 +36,14 @@ function drawFinding({ severity, summary, affected, action, command }) {
   return h('li', { class: `finding ${tone}` },
     h('h3', {}, badge(tone, label), prose(summary)),
     h('dl', {},
-      affected && line('Affected', prose(affected)),
-      action && line('What to do', prose(action)),
-      command && line('Command', copyable(command, command))));
+      affected && line(t('health.affected'), prose(affected)),
+      action && line(t('health.action'), prose(action)),
+      command && line(t('health.command'), copyable(command, t('health.copy', { command })))));
 }
 
 /** @param {Health} health */
 export function drawFindings({ findings }) {
-  return findings.length > 0 && card({ title: 'Findings', lead: ['The worst first, as ', h('code', {}, 'pillarbox ctl health'), ' shows them'] },
+  return findings.length > 0 && card({ title: t('health.findings'), lead: rich('health.findings_lead', { command: h('code', {}, 'pillarbox ctl health') }) },
     h('ul', { class: 'findings' }, findings.map(drawFinding)));
 }
 
@@ -51,13 +52,13 @@ export function drawProcesses({ processes }) {
   const order = Object.keys(ROLES);
   const shown = processes.filter(({ role }) => role !== 'storage')
     .sort((a, b) => Number(a.up) - Number(b.up) || order.indexOf(a.role) - order.indexOf(b.role) || (a.name ?? '').localeCompare(b.name ?? ''));
-  return card({ title: 'Frontends, relays and API' },
-    shown.length === 0 ? muted('None has reported.') : table([
-      { title: 'Name', cell: (p) => p.name && text(p.name) },
-      { title: 'Role', cell: (p) => ROLES[p.role] ?? text(p.role) },
-      { title: 'State', cell: (p) => (p.up ? badge('ok', 'Up') : badge('bad', 'Down')) },
-      { title: 'Version', cell: (p) => p.version && text(p.version) },
-      { title: 'Address', cell: (p) => p.address && text(p.address) },
+  return card({ title: t('health.processes') },
+    shown.length === 0 ? muted(t('health.no_processes')) : table([
+      { title: t('common.name'), cell: (p) => p.name && text(p.name) },
+      { title: t('health.role'), cell: (p) => ROLES[p.role] ?? text(p.role) },
+      { title: t('common.state'), cell: (p) => (p.up ? badge('ok', t('common.up')) : badge('bad', t('common.down'))) },
+      { title: t('common.version'), cell: (p) => p.version && text(p.version) },
+      { title: t('common.address'), cell: (p) => p.address && text(p.address) },
     ], shown.slice(0, PROCESSES_MAX)),
-    shown.length > PROCESSES_MAX && muted(`And ${number(shown.length - PROCESSES_MAX)} more.`));
+    shown.length > PROCESSES_MAX && muted(t('common.more', { count: shown.length - PROCESSES_MAX })));
 }

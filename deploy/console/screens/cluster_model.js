@@ -1,5 +1,6 @@
 // Reads what the API knows of the cluster, and puts it together for each node and each shard.
 import { api } from '../lib/api.js';
+import { t } from '../lib/texts.js';
 
 /** @typedef {import('../lib/ui.js').Tone} Tone */
 /** @typedef {{shard: number, what: 'leader' | 'replica', from: number | null, to: number | null, bytes: number, state: string, why: string}} Move */
@@ -29,8 +30,8 @@ const OPTIONAL_WAIT_MS = 8000;
 const ABSENT = ['down', 'away', 'removed'];
 /** @type {Record<string, [Tone, string]>} */
 const FLAGS = {
-  down: ['bad', 'Down'], away: ['bad', 'Away'], draining: ['info', 'Draining'], waiting: ['info', 'Not joined'],
-  damaged: ['bad', 'Damaged'], disputed: ['bad', 'Disputed'], rebuilding: ['warn', 'Rebuilding'], repairing: ['warn', 'Repairing'],
+  down: ['bad', t('common.down')], away: ['bad', t('node.away')], draining: ['info', t('node.draining')], waiting: ['info', t('node.not_joined')],
+  damaged: ['bad', t('node.damaged')], disputed: ['bad', t('node.disputed')], rebuilding: ['warn', t('node.rebuilding')], repairing: ['warn', t('node.repairing')],
 };
 
 /** @param {any} row of /cluster @returns {[Tone, string][]} */
@@ -38,8 +39,8 @@ function flagsOf(row) {
   /** @type {([Tone, string] | false | undefined)[]} */
   const flags = [
     FLAGS[row.state], FLAGS[row.damage],
-    Boolean(row.disk) && ['bad', 'Full'],
-    Boolean(row.clock) && ['warn', `Clock ${row.clock}`],
+    Boolean(row.disk) && ['bad', t('node.full')],
+    Boolean(row.clock) && ['warn', t('node.clock', { offset: row.clock })],
   ];
   const order = ['bad', 'warn', 'info'];
   return flags.flatMap((flag) => (flag ? [flag] : [])).sort(([a], [b]) => order.indexOf(a) - order.indexOf(b));

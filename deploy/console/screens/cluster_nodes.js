@@ -2,7 +2,8 @@
 import { button } from '../lib/actions.js';
 import { dialog } from '../lib/dialog.js';
 import { h, svg, text } from '../lib/dom.js';
-import { bytes, count, number } from '../lib/format.js';
+import { bytes, number, percentage } from '../lib/format.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, facts, row } from '../lib/ui.js';
 import { isUp } from './cluster_model.js';
 
@@ -10,7 +11,7 @@ import { isUp } from './cluster_model.js';
 
 const LARGE_NODES_MAX = 9;
 const SQUARES_MAX = 160;
-const FULL = 'It refuses mail: only its reserve is left.';
+const FULL = t('node.refuses');
 const BODY = 'M5 15h30v41h-30z';
 const FRAME = 'M4.5 9C7 3.5 13 1 20 1s13 2.5 15.5 8H36a2.25 2.25 0 0 1 0 4.5H4A2.25 2.25 0 0 1 4 9zM4 57.5h32a2 2 0 0 1 2 2V62H2v-2.5a2 2 0 0 1 2-2z';
 
@@ -21,7 +22,7 @@ const partOf = ({ used, capacity }) => (used !== null && capacity > 0 ? Math.min
 function percent(node) {
   const part = partOf(node);
   if (part === null) return '–';
-  return part > 0 && part < 0.005 ? '<1%' : `${number(part * 100)}%`;
+  return part > 0 && part < 0.005 ? `<${percentage(0.01)}` : percentage(part);
 }
 
 /** @param {ClusterNode} node */
@@ -44,11 +45,11 @@ function squares({ id, shards, moves }) {
   for (const { shard, to } of moves) kinds.set(shard, to === id ? 'arriving' : 'leaving');
   if (kinds.size === 0 || kinds.size > SQUARES_MAX) return null;
   return h('div', { class: 'squares', 'aria-hidden': 'true' },
-    [...kinds].sort(([a], [b]) => a - b).map(([shard, kind]) => h('i', { class: kind, title: `${shardName(shard)}: ${kind}` })));
+    [...kinds].sort(([a], [b]) => a - b).map(([shard, kind]) => h('i', { class: kind, title: `${shardName(shard)}: ${t(`node.mark.${kind}`)}` })));
 }
 
 /** @param {number} shard */
-export const shardName = (shard) => (shard === 0 ? 'Directory' : `Shard ${shard}`);
+export const shardName = (shard) => (shard === 0 ? t('node.directory') : t('node.shard', { shard }));
 
 /** @param {ClusterNode} node */
 function movesOf({ id, moves }) {
@@ -59,11 +60,11 @@ function movesOf({ id, moves }) {
 /** @param {ClusterNode} node */
 function movesInWords(node) {
   const { arriving, leaving } = movesOf(node);
-  return [arriving > 0 && `${arriving} arriving`, leaving > 0 && `${leaving} leaving`].filter(Boolean).join(', ');
+  return [arriving > 0 && t('node.arriving', { count: arriving }), leaving > 0 && t('node.leaving', { count: leaving })].filter(Boolean).join(', ');
 }
 
 /** @param {ClusterNode} node */
-const useInWords = ({ used, capacity }) => (used === null ? 'Size not known' : `${bytes(used)} of ${bytes(capacity)}`);
+const useInWords = ({ used, capacity }) => (used === null ? t('node.size_unknown') : t('cluster.part', { part: bytes(used), all: bytes(capacity) }));
 
 /** @param {ClusterNode} node */
 const badges = ({ flags }) => flags.map(([tone, label]) => badge(tone, label));
@@ -73,32 +74,32 @@ function largeNode(node) {
   return h('li', { class: 'node' },
     pillar(node),
     h('div', { class: 'node-words' },
-      h('p', { class: 'node-name' }, h('strong', {}, `Node ${node.id}`), badges(node)),
+      h('p', { class: 'node-name' }, h('strong', {}, t('common.node', { node: node.id })), badges(node)),
       node.name && h('p', { class: 'node-host' }, text(node.name)),
-      node.host && h('p', { class: 'muted node-host' }, 'on ', text(node.host)),
+      node.host && h('p', { class: 'muted node-host' }, rich('node.on_host', { host: text(node.host) })),
       h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted node-use' }, useInWords(node))),
       node.full && h('p', { class: 'node-full bad' }, FULL)),
     node.replicas > 0 && h('div', { class: 'node-shards' },
       squares(node),
-      h('p', { class: 'muted' }, [`Leads ${number(node.leads)} of ${count(node.replicas, 'shard')}`, movesInWords(node)].filter(Boolean).join(' · '))));
+      h('p', { class: 'muted' }, [t('node.leads_shards', { leads: number(node.leads), count: node.replicas }), movesInWords(node)].filter(Boolean).join(' · '))));
 }
 
 /** @param {ClusterNode} node */
 function showNode(node) {
-  dialog(`Node ${node.id}`, (close) => [
+  dialog(t('common.node', { node: node.id }), (close) => [
     facts([
-      ['State', node.flags.length ? row(badges(node)) : badge('ok', 'Up')],
-      node.name !== '' && ['Name', text(node.name)],
-      node.host !== '' && ['Machine', text(node.host)],
-      node.zone !== '' && ['Zone', text(node.zone)],
-      node.version !== '' && ['Version', text(node.version)],
-      ['Storage', [useInWords(node), node.full && `. ${FULL}`]],
-      ['Leads', `${number(node.leads)} of ${count(node.replicas, 'shard')}`],
-      node.requests !== null && ['Requests', `${number(node.requests)} a minute`],
-      node.moves.length > 0 && ['Moves', movesInWords(node)],
+      [t('common.state'), node.flags.length ? row(badges(node)) : badge('ok', t('common.up'))],
+      node.name !== '' && [t('common.name'), text(node.name)],
+      node.host !== '' && [t('node.machine'), text(node.host)],
+      node.zone !== '' && [t('node.zone'), text(node.zone)],
+      node.version !== '' && [t('common.version'), text(node.version)],
+      [t('node.storage'), [useInWords(node), node.full && `. ${FULL}`]],
+      [t('node.leads'), t('node.shards', { leads: number(node.leads), count: node.replicas })],
+      node.requests !== null && [t('node.requests'), t('node.per_minute', { number: number(node.requests) })],
+      node.moves.length > 0 && [t('common.moves'), movesInWords(node)],
     ]),
     squares(node),
-    row(button('Close', close, { reads: true })),
+    row(button(t('common.close'), close, { reads: true })),
   ]);
 }
 
@@ -108,10 +109,10 @@ function smallNode(node) {
   const [flag] = node.flags;
   return h('li', {}, h('button', { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, name: `node-${node.id}`, title: node.name, onclick: () => showNode(node) },
     pillar(node),
-    h('strong', {}, h('span', { class: 'hidden' }, 'Node '), node.id),
+    h('strong', {}, h('span', { class: 'hidden' }, t('node.before_number'), ' '), node.id),
     h('span', { class: 'node-notes' },
       h('span', {}, flag ? flag[1].replace(/ [+-].*/, '') : percent(node)),
-      h('span', {}, h('i', { class: 'leader' }), h('span', { class: 'hidden' }, 'leads '), number(node.leads)),
+      h('span', {}, h('i', { class: 'leader' }), h('span', { class: 'hidden' }, t('node.before_leads'), ' '), number(node.leads)),
       node.moves.length > 0 && h('span', { class: 'node-moves', title: movesInWords(node) },
         h('span', { 'aria-hidden': 'true' }, arriving >= leaving ? '↓' : '↑'), h('span', { class: 'hidden' }, movesInWords(node))))));
 }
@@ -123,7 +124,8 @@ export function drawNodes(nodes) {
   return h('div', { class: 'zones' }, zones.map((zone) => {
     const own = nodes.filter((node) => node.zone === zone);
     return h('div', { class: 'zone' },
-      (zone || zones.length > 1) && h('h3', {}, zone ? text(zone) : 'No zone', own.length > 1 && h('span', { class: 'muted' }, count(own.length, 'node'))),
+      (zone || zones.length > 1) && h('h3', {}, zone ? text(zone) : t('node.no_zone'),
+        own.length > 1 && h('span', { class: 'muted' }, t('count.nodes', { count: own.length }))),
       h('ul', { class: large ? 'nodes' : 'nodes small' }, own.map(large ? largeNode : smallNode)));
   }));
 }
@@ -132,7 +134,7 @@ export function drawNodes(nodes) {
 export function drawKey(nodes) {
   const moving = nodes.some(({ moves }) => moves.length > 0);
   const entries = nodes.length <= LARGE_NODES_MAX
-    ? ['leader', 'replica', ...(moving ? ['arriving', 'leaving'] : [])].map((kind) => [h('i', { class: kind }), kind])
-    : [[h('i', { class: 'leader' }), 'shards led'], ...(moving ? [['↓ arriving'], ['↑ leaving']] : [])];
+    ? ['leader', 'replica', ...(moving ? ['arriving', 'leaving'] : [])].map((kind) => [h('i', { class: kind }), t(`node.mark.${kind}`)])
+    : [[h('i', { class: 'leader' }), t('node.shards_led')], ...(moving ? [['↓ ', t('node.mark.arriving')], ['↑ ', t('node.mark.leaving')]] : [])];
   return h('p', { class: 'key', 'aria-hidden': 'true' }, entries.map((entry) => h('span', {}, entry)));
 }

@@ -4,10 +4,12 @@ import { api, withQuery } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, field } from '../lib/form.js';
-import { count, duration, number } from '../lib/format.js';
+import { duration, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
+import { inEnglish } from '../lib/server_texts.js';
 import { pagedTable, table } from '../lib/table.js';
-import { badge, card, empty, notice, page, row, stats, when } from '../lib/ui.js';
+import { language, rich, t } from '../lib/texts.js';
+import { badge, card, empty, figureIn, notice, page, row, stats, when } from '../lib/ui.js';
 
 /** @typedef {{domain: string, state: string, reason: string | null, recipients: number, oldest: number}} Destination */
 /** @typedef {Destination & {reasons: Destination[]}} Group */
@@ -17,47 +19,51 @@ const REFRESH_S = 10;
 const REASONS_MAX = 3;
 /** @type {Record<string, [import('../lib/ui.js').Tone, string]>} */
 const STATES = {
-  ready: ['info', 'Ready'], sending: ['info', 'Sending'], waiting: ['warn', 'Waiting'], held: ['bad', 'Held'], notice: ['plain', 'Bouncing'],
-  handoff: ['warn', 'Not stored yet'], scheduled: ['info', 'Scheduled'], quota: ['warn', 'Mailbox full'],
+  ready: ['info', t('queue.ready')], sending: ['info', t('queue.sending')], waiting: ['warn', t('queue.waiting')],
+  held: ['bad', t('common.held')], notice: ['plain', t('queue.bouncing')],
+  handoff: ['warn', t('queue.handoff')], scheduled: ['info', t('queue.scheduled')], quota: ['warn', t('queue.quota')],
 };
 /** @type {Record<string, string>} the states of mail for our own mailboxes */
 const LOCAL_STATES = {
-  handoff: 'Mail that the recipient’s storage has not taken yet',
-  scheduled: 'Mail that its sender has scheduled for later',
-  quota: 'Mail that waits for room in a full mailbox',
+  handoff: t('queue.local_handoff'),
+  scheduled: t('queue.local_scheduled'),
+  quota: t('queue.local_quota'),
 };
 
 /** @param {string} state */
 const stateBadge = (state) => badge(...STATES[state] ?? ['plain', state]);
 
-/** @param {string} change @param {string} done @param {Selection} selection @param {string} [reason] */
-async function apply(change, done, { filter, reload }, reason) {
+/** Inside a sentence. English has the API's word. @param {string} state */
+const stateName = (state) => (language !== 'en' && STATES[state]?.[1]) || state;
+
+/** @param {string} change @param {Selection} selection @param {string} [reason] */
+async function apply(change, { filter, reload }, reason) {
   try {
     const result = await api.post(`/queue/${change}`, { ...filter, ...(reason && { reason }) });
-    if (result.recipients > 0) toast(`Mail for ${count(result.recipients, 'recipient')} ${done}.`);
-    if (result.pending > 0) toast('Some of it is being sent right now. That is changed only if the attempt fails.', 'info');
-    if (result.recipients + result.pending === 0 && !result.warnings?.length) toast('No such mail is in the queue any more.', 'info');
+    if (result.recipients > 0) toast(t(`queue.done.${change}`, { count: result.recipients }));
+    if (result.pending > 0) toast(t('queue.being_sent'), 'info');
+    if (result.recipients + result.pending === 0 && !result.warnings?.length) toast(t('queue.gone'), 'info');
   } finally {
     await reload();
   }
 }
 
-const reasonField = () => field('reason', 'Reason', { maxlength: 200, hint: 'Senders can read it.' });
+const reasonField = () => field('reason', t('queue.reason'), { maxlength: 200, hint: t('queue.reason_hint') });
 
 /** @param {Selection} s */
 const dropButton = (s) => button('', () => formDialog(
-  { title: 'Drop this mail?', submit: 'Drop', danger: true, save: () => apply('drop', 'is dropped', s) },
-  h('p', {}, 'This deletes ', text(s.what), '. Nobody is told, and it cannot be undone.')), { icon: 'trash', kind: 'quiet', name: `Drop ${s.what}` });
+  { title: t('queue.drop_question'), submit: t('queue.drop'), danger: true, save: () => apply('drop', s) },
+  h('p', {}, rich('queue.drop_effect', { what: text(s.what) }))), { icon: 'trash', kind: 'quiet', name: t('queue.drop_named', { what: s.what }) });
 
 /** @param {string} state @param {Selection} s */
 function actions(state, s) {
   const hold = () => formDialog(
-    { title: 'Hold this mail?', submit: 'Hold', save: (values) => apply('hold', 'is held', s, values.text('reason')) },
-    h('p', {}, 'This keeps ', text(s.what),
-      state === 'scheduled' ? ' from arriving until you release it.' : ' from leaving until you release it. It still expires.'), reasonField());
+    { title: t('queue.hold_question'), submit: t('queue.hold'), save: (values) => apply('hold', s, values.text('reason')) },
+    h('p', {}, rich(state === 'scheduled' ? 'queue.hold_scheduled_effect' : 'queue.hold_effect', { what: text(s.what) })), reasonField());
   return state !== 'notice' && row(
-    state === 'waiting' && button('Retry', () => apply('retry', 'is tried again', s), { name: `Retry ${s.what}` }),
-    state === 'held' ? button('Release', () => apply('release', 'is released', s), { name: `Release ${s.what}` }) : button('Hold', hold, { name: `Hold ${s.what}` }),
+    state === 'waiting' && button(t('queue.retry'), () => apply('retry', s), { name: t('queue.retry_named', { what: s.what }) }),
+    state === 'held' ? button(t('queue.release'), () => apply('release', s), { name: t('queue.release_named', { what: s.what }) })
+      : button(t('queue.hold'), hold, { name: t('queue.hold_named', { what: s.what }) }),
     dropButton(s));
 }
 
@@ -76,24 +82,25 @@ function groupsOf(destinations) {
 /** @param {Group} group */
 function reasons({ reasons: all }) {
   return h('ul', { class: 'reasons' },
-    all.slice(0, REASONS_MAX).map((d) => h('li', {}, all.length > 1 && h('strong', {}, `${number(d.recipients)} × `), d.reason ? text(d.reason) : 'Not tried yet')),
-    all.length > REASONS_MAX && h('li', {}, `And ${count(all.length - REASONS_MAX, 'other reason')}`));
+    all.slice(0, REASONS_MAX).map((d) => h('li', {}, all.length > 1 && h('strong', {}, `${number(d.recipients)} × `),
+      d.reason ? inEnglish(d.reason) : t('queue.not_tried'))),
+    all.length > REASONS_MAX && h('li', {}, t('queue.other_reasons', { count: all.length - REASONS_MAX })));
 }
 
 /** @param {Destination[]} destinations @param {() => unknown} reload */
 function destinationsCard(destinations, reload) {
   const groups = groupsOf(destinations);
-  if (groups.length === 0) return card({}, empty('check', 'No mail waits for other servers', 'All outgoing mail has left.'));
+  if (groups.length === 0) return card({}, empty('check', t('queue.none'), t('queue.none_hint')));
   /** Mail for our own users has no destination, and no filter selects it. @param {Group} g */
-  const name = (g) => (g.domain ? h('a', { href: withQuery('#/queue', { domain: g.domain }) }, text(g.domain)) : 'Our own users');
-  return card({ title: 'By destination', lead: destinations.length >= 100 && 'The largest ones.' }, table([
-    { title: 'Destination', cell: name },
-    { title: 'Recipients', kind: 'number', cell: (g) => number(g.recipients) },
-    { title: 'State', cell: (g) => stateBadge(g.state) },
-    { title: 'Reason', cell: reasons },
-    { title: 'Oldest', cell: (g) => when(g.oldest) },
-    { title: 'Actions', kind: 'actions', cell: ({ domain, state }) => domain &&
-      actions(state, { filter: { domain, state }, what: `all ${state} mail for ${domain}`, reload }) },
+  const name = (g) => (g.domain ? h('a', { href: withQuery('#/queue', { domain: g.domain }) }, text(g.domain)) : t('queue.own_users'));
+  return card({ title: t('queue.by_destination'), lead: destinations.length >= 100 && t('queue.largest') }, table([
+    { title: t('queue.destination'), cell: name },
+    { title: t('queue.recipients'), kind: 'number', cell: (g) => number(g.recipients) },
+    { title: t('common.state'), cell: (g) => stateBadge(g.state) },
+    { title: t('queue.reason'), cell: reasons },
+    { title: t('queue.oldest'), cell: (g) => when(g.oldest) },
+    { title: t('common.actions'), kind: 'actions', cell: ({ domain, state }) => domain &&
+      actions(state, { filter: { domain, state }, what: t('queue.all_for', { state: stateName(state), domain }), reload }) },
   ], groups));
 }
 
@@ -102,56 +109,53 @@ function heldCard(accounts, reload) {
   /** @param {string} user */
   async function release(user) {
     await api.post('/queue/release', { from: user });
-    toast([text(user), ' can send again.']);
+    toast(rich('queue.can_send', { user: text(user) }));
     await reload();
   }
-  const lead = 'Nothing that they send leaves. If a password was stolen, change it and drop the mail before you release.';
-  return accounts.length > 0 && card({ title: 'Held accounts', lead }, table([
-    { title: 'Account', cell: (a) => h('a', { href: withQuery('#/queue', { from: a.user }) }, text(a.user)) },
-    { title: 'Recipients', kind: 'number', cell: (a) => number(a.recipients) },
-    { title: 'Reason', cell: (a) => h('span', { class: 'reasons' }, text(a.reason)) },
-    { title: 'Since', cell: (a) => when(a.since) },
-    { title: 'Actions', kind: 'actions', cell: ({ user, recipients }) => row(
-      button('Release', () => release(user), { name: `Release ${user}` }),
-      recipients > 0 && dropButton({ filter: { from: user }, what: `all queued mail from ${user}`, reload })) },
+  const lead = t('queue.held_lead');
+  return accounts.length > 0 && card({ title: t('queue.held_accounts'), lead }, table([
+    { title: t('common.account'), cell: (a) => h('a', { href: withQuery('#/queue', { from: a.user }) }, text(a.user)) },
+    { title: t('queue.recipients'), kind: 'number', cell: (a) => number(a.recipients) },
+    { title: t('queue.reason'), cell: (a) => h('span', { class: 'reasons' }, text(a.reason)) },
+    { title: t('queue.since'), cell: (a) => when(a.since) },
+    { title: t('common.actions'), kind: 'actions', cell: ({ user, recipients }) => row(
+      button(t('queue.release'), () => release(user), { name: t('queue.release_named', { what: user }) }),
+      recipients > 0 && dropButton({ filter: { from: user }, what: t('queue.all_from', { user }), reload })) },
   ], accounts));
 }
 
 /** @param {any} q the queue's status */
 function localCard(q) {
   const states = Object.keys(LOCAL_STATES).filter((state) => q[state] > 0);
-  return states.length > 0 && card({ title: 'For our own mailboxes', lead: 'It is accepted, and is delivered by itself.' }, table([
-    { title: 'Mail', cell: (state) => h('a', { href: withQuery('#/queue', { state }) }, LOCAL_STATES[state]) },
-    { title: 'Recipients', kind: 'number', cell: (state) => number(q[state]) },
-    { title: 'State', cell: stateBadge },
-    { title: 'Due since', cell: (state) => (state === 'handoff' ? when(q.oldest_handoff) : '–') },
+  return states.length > 0 && card({ title: t('queue.local'), lead: t('queue.local_lead') }, table([
+    { title: t('queue.mail'), cell: (state) => h('a', { href: withQuery('#/queue', { state }) }, LOCAL_STATES[state]) },
+    { title: t('queue.recipients'), kind: 'number', cell: (state) => number(q[state]) },
+    { title: t('common.state'), cell: stateBadge },
+    { title: t('queue.due_since'), cell: (state) => (state === 'handoff' ? when(q.oldest_handoff) : '–') },
   ], states));
 }
 
 /** @param {{shard: number}[]} missing empty for a customer */
 function incompleteNotice(missing) {
-  const which = missing.length > 0 ? `Shards without a leader: ${missing.map((m) => m.shard).join(', ')}.` : 'A part of the storage does not answer.';
-  return notice('warn', `${which} Mail that waits there is not shown.`);
+  const which = missing.length > 0 ? t('queue.leaderless', { shards: missing.map((m) => m.shard).join(', ') }) : t('queue.incomplete');
+  return notice('warn', which, ' ', t('queue.not_shown'));
 }
 
 /** @param {number} time */
-function age(time) {
-  const [figure, unit] = duration(Math.max(Date.now() / 1000 - time, 1)).split(' ');
-  return [figure, h('span', { class: 'muted' }, ` ${unit}`)];
-}
+const age = (time) => figureIn(duration(Math.max(Date.now() / 1000 - time, 1)));
 
 function overview() {
   const body = live(async () => {
     const q = await api.get('/queue/status');
     return [
       q.incomplete && incompleteNotice(q.missing_shards),
-      q.stopped_shards.length > 0 && notice('warn', `The queue is stopped in ${count(q.stopped_shards.length, 'shard')}: `, text(q.stopped_shards[0].reason),
-        '. No mail leaves them until an operator starts it.'),
+      q.stopped_shards.length > 0 && notice('warn', rich('queue.stopped', { count: q.stopped_shards.length, reason: text(q.stopped_shards[0].reason) })),
       stats([
-        { label: 'On its way', value: number(q.ready + q.sending), note: 'Due, or being sent' },
-        { label: 'Waiting', value: number(q.waiting), note: 'To be tried again' },
-        { label: 'Held', value: number(q.held), note: q.held_accounts.length ? count(q.held_accounts.length, 'held account') : 'No account is held' },
-        { label: 'Oldest', value: q.oldest ? age(q.oldest) : '–', note: 'Time in the queue' },
+        { label: t('queue.on_its_way'), value: number(q.ready + q.sending), note: t('queue.on_its_way_note') },
+        { label: t('queue.waiting'), value: number(q.waiting), note: t('queue.waiting_note') },
+        { label: t('common.held'), value: number(q.held),
+          note: q.held_accounts.length ? t('queue.held_count', { count: q.held_accounts.length }) : t('queue.none_held') },
+        { label: t('queue.oldest'), value: q.oldest ? age(q.oldest) : '–', note: t('queue.oldest_note') },
       ]),
       heldCard(q.held_accounts, body.reload),
       localCard(q),
@@ -159,11 +163,11 @@ function overview() {
     ];
   }, { every: REFRESH_S });
   const holdAccount = () => formDialog({
-    title: 'Hold an account', submit: 'Hold', message: 'The account is held.', done: body.reload,
+    title: t('queue.hold_account'), submit: t('queue.hold'), message: t('queue.account_held'), done: body.reload,
     save: (values) => api.post('/queue/hold', { account: values.text('account'), reason: values.text('reason') || undefined }),
-  }, h('p', {}, 'Its queued mail, and all that it sends later, stays here until you release it.'), addressField('account', 'Address'), reasonField());
-  const hold = button('Hold an account', holdAccount, { icon: 'lock' });
-  return page({ title: 'Queue', lead: 'Mail that has not left yet, counted by its recipients.', actions: hold }, body);
+  }, h('p', {}, t('queue.hold_account_effect')), addressField('account', t('common.address')), reasonField());
+  const hold = button(t('queue.hold_account'), holdAccount, { icon: 'lock' });
+  return page({ title: t('nav.queue'), lead: t('queue.lead'), actions: hold }, body);
 }
 
 /** @param {'domain' | 'from' | 'state'} by @param {string} name */
@@ -171,28 +175,30 @@ function messages(by, name) {
   /** @param {any} m */
   function why(m) {
     const reason = m.held || m.reply;
-    return h('div', { class: 'reasons' }, reason ? text(reason) : 'Not tried yet', m.state === 'waiting' && m.due && h('p', {}, 'Next attempt ', when(m.due)),
-      m.state === 'scheduled' && h('p', {}, 'Due ', when(m.due)));
+    return h('div', { class: 'reasons' }, reason ? inEnglish(reason) : t('queue.not_tried'),
+      m.state === 'waiting' && m.due && h('p', {}, rich('queue.next_attempt', { when: when(m.due) })),
+      m.state === 'scheduled' && h('p', {}, rich('queue.due', { when: when(m.due) })));
   }
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/queue',
     query: { [by]: name },
     every: REFRESH_S,
-    none: empty('check', 'No such mail is in the queue'),
+    none: empty('check', t('queue.no_such')),
     columns: [
-      { title: 'From', cell: (/** @type {any} */ m) => text(m.from || '<>') },
-      { title: 'To', cell: (m) => [texts(m.to.slice(0, 2)), m.to.length > 2 && ` and ${m.to.length - 2} more`] },
-      { title: 'State', cell: (m) => stateBadge(m.state) },
-      { title: 'Reason', cell: why },
-      { title: 'Accepted', cell: (m) => when(m.accepted) },
-      { title: 'Actions', kind: 'actions', cell: ({ id, domain, state }) => (domain
-        ? actions(state, { filter: { id, domain }, what: `message ${id} for ${domain}`, reload: list.reload })
-        : ['scheduled', 'held'].includes(state) && actions(state, { filter: { id, state }, what: `message ${id} where it is ${state}`, reload: list.reload })) },
+      { title: t('common.from'), cell: (/** @type {any} */ m) => text(m.from || '<>') },
+      { title: t('common.to'), cell: (m) => (m.to.length > 2 ? rich('common.and_more', { names: texts(m.to.slice(0, 2)), count: m.to.length - 2 }) : texts(m.to)) },
+      { title: t('common.state'), cell: (m) => stateBadge(m.state) },
+      { title: t('queue.reason'), cell: why },
+      { title: t('queue.accepted'), cell: (m) => when(m.accepted) },
+      { title: t('common.actions'), kind: 'actions', cell: ({ id, domain, state }) => (domain
+        ? actions(state, { filter: { id, domain }, what: t('queue.one_for', { id, domain }), reload: list.reload })
+        : ['scheduled', 'held'].includes(state) &&
+          actions(state, { filter: { id, state }, what: t('queue.one_in_state', { id, state: stateName(state) }), reload: list.reload })) },
     ],
   });
-  const title = by === 'state' ? LOCAL_STATES[name] ?? 'Queued mail' : [by === 'domain' ? 'Mail for ' : 'Mail from ', text(name)];
-  return page({ title, back: { href: '#/queue', label: 'Queue' } }, card({}, list));
+  const title = by === 'state' ? LOCAL_STATES[name] ?? t('queue.queued') : rich(by === 'domain' ? 'queue.mail_for' : 'queue.mail_from', { name: text(name) });
+  return page({ title, back: { href: '#/queue', label: t('nav.queue') } }, card({}, list));
 }
 
 /** @param {import('../screens.js').View} view */

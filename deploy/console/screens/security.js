@@ -63,7 +63,7 @@ function turnOnTotp(done) {
 
   formDialog({ title: t('security.totp_on_title'), submit: t('common.continue'),
     save: (values) => api.post('/me/totp', { password: values.raw('password') }), done: confirm },
-    currentPassword('password'));
+  currentPassword('password'));
 }
 
 /** @param {() => unknown} done */

@@ -53,7 +53,7 @@ function changes(tenant, done) {
       const store = saver(route, now);
       formDialog({ title: rich('tenants.limits_title', { name: text(name) }), submit: t('common.save'), message: t('tenants.limits_saved'), done,
         save: (values) => store(tenantOf(values)) },
-        tenantFields(now));
+      tenantFields(now));
     }),
 
     toggle: () => formDialog({
