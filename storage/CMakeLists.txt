@@ -1,7 +1,7 @@
 pb_library(pb_storage
   DIRS storage/mailbox storage/directory storage/queue storage/abuse storage/audit storage/search storage/text storage/text/indexing
     storage/apply storage/apply/context storage/apply/account storage/apply/copy storage/apply/directory storage/apply/queue storage/apply/delivery
-    storage/apply/failover storage/archive storage/driver storage/method storage/scheduler
+    storage/apply/failover storage/archive storage/outbox storage/webhooks storage/driver storage/method storage/scheduler
   LINK pb_base pb_schema pb_message pb_pack pb_encryption pb_rpc pb_replication pb_kv PkgConfig::UTF8PROC)
 pb_table(pb_storage storage/apply/op storage_op storage_op)
 pb_table(pb_storage storage/method/read storage_method storage_method)

@@ -126,7 +126,7 @@ static uint64_t fetch_mono_ms(void)
 static uint64_t left_ms(struct fetch *f)
 {
     const uint64_t mono_ms = fetch_mono_ms();
-    if (f->keeping && mono_ms >= f->traffic_due_ms) {
+    if (f->keeping && !f->request->fixed_timeout && mono_ms >= f->traffic_due_ms) {
         const uint64_t bytes = dial_traffic_bytes(f->dial);
         if (bytes != f->traffic_bytes) {
             f->deadline_ms = mono_ms + f->request->timeout_ms;

@@ -31,6 +31,7 @@ struct http_client_request {
 
     uint64_t timeout_ms; /* for all of it */
     const bool *stopped; /* atomic; ends it early */
+    bool fixed_timeout;  /* for http_fetch_keeping: traffic does not extend it */
 
     struct ip addresses[2 * HTTP_ADDRESSES_A_FAMILY]; /* tried in this order, until one takes the connection */
     size_t n_addresses;

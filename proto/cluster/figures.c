@@ -80,6 +80,7 @@ static const struct source {
     [FIGURE_HOSTS_REDUNDANT] = {"pillarbox_cluster_redundant", OF_NODES, "over=\"hosts\""},
     [FIGURE_STOP_DELAYED] = {"pillarbox_node_stop_delayed", OF_NODES, NULL},
     [FIGURE_CONFIG_FALLBACK] = {"pillarbox_config_fallback", OF_NODES, NULL},
+    [FIGURE_WEBHOOKS_FAILING] = {"pillarbox_webhooks_failing", OF_NODES, NULL},
 };
 
 /* --- events --- */

@@ -105,6 +105,8 @@
 #define LEVEL_REMOVED_TARGETS 10  /* an alias passes over a target whose user was removed */
 #define LEVEL_PRUNE 10            /* the directory knows which aliases an import has made, and users' ids in a panel */
 #define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
+#define LEVEL_OUTBOX_KINDS 10     /* the outbox carries other rows than audit lines */
+#define LEVEL_WEBHOOKS 10         /* the directory keeps webhooks, and changes write events for them */
 #define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
 #define LEVEL_USAGE_RECORDS 10    /* shards count mail, and the directory has a record of each tenant's days */
 #define LEVEL_FAILOVER 10         /* a standby site follows backups, is promoted, and takes late mail */

@@ -35,6 +35,7 @@
 #include "proto/schema/tls_report.pb-c.h"
 #include "proto/schema/token.pb-c.h"
 #include "proto/schema/usage.pb-c.h"
+#include "proto/schema/webhook.pb-c.h"
 
 /* The last column of METHOD_WRITE_LIST. */
 #define NONE NULL

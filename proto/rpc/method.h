@@ -97,6 +97,10 @@
     X(SHARD_FOUND, shard_found, 105, OpShardFound, NONE)                                                               \
     X(SPLIT_START, split_start, 106, OpSplitStart, RESULT(split_start))                                                \
     X(SPLIT_SET, split_set, 107, OpSplitSet, NONE)                                                                     \
+    X(WEBHOOK_SET, webhook_set, 108, OpWebhookSet, NONE)                                                               \
+    X(WEBHOOK_ADD, webhook_add, 109, OpWebhookAdd, NONE)                                                               \
+    X(WEBHOOK_REPORT, webhook_report, 110, OpWebhookReport, NONE)                                                      \
+    X(WEBHOOK_SEND, webhook_send, 111, OpWebhookSend, RESULT(webhook_send))                                            \
     X(SEND, send, 112, OpSend, RESULT(send))                                                                           \
     X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin))                                                \
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
@@ -164,6 +168,8 @@
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
     X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \
     X(SUBSCRIBED, subscribed, 179, ReadSubscribed, ReadSubscribedResult)                                               \
+    X(WEBHOOKS, webhooks, 180, ReadWebhooks, ReadWebhooksResult)                                                       \
+    X(WEBHOOK_DELIVERIES, webhook_deliveries, 181, ReadWebhookDeliveries, ReadWebhookDeliveriesResult)                 \
     X(TOKENS, tokens, 182, ReadTokens, ReadTokensResult)                                                               \
     X(REPLICA, replica, 183, ReadReplica, ReadReplicaResult)                                                           \
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult)                                                       \

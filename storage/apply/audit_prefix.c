@@ -1,8 +1,9 @@
 #include "storage/apply/audit_prefix.h"
 
 #include "storage/apply/restoring.h"
-#include "storage/audit/audit_outbox.h"
+#include "storage/audit/audit_rows.h"
 #include "storage/directory/tenants.h"
+#include "storage/outbox/outbox.h"
 
 #define PREFIX_FIELD 2045  /* AuditPrefixed.prefix */
 #define RESOLVED_BYTES 128 /* that looking up its scope may add to a line */
@@ -124,7 +125,7 @@ enum err audit_prefix_store(struct op_context *ox, Pb__AuditPrefix *prefix)
         if (ox->head.shard.v == 0) {
             TRY(audit_rows_add(&ox->store, &l.line, prefix->keep_bytes));
         } else {
-            TRY(audit_outbox_add(&ox->store, &l.line, ox->head.entry_ms));
+            TRY(outbox_add(&ox->store, OUTBOX_AUDIT, &l.line.base, ox->head.entry_ms));
         }
     }
     return OK;

@@ -9,9 +9,8 @@
 
 #define AUDIT_ID_BYTES 26 /* ms(8) request(16) number(2): lines are in this order everywhere */
 #define AUDIT_CHANGES_MAX 1000
-#define AUDIT_ADD_LINES_MAX 200
 
-/* Behind SHARD_AUDIT. An owner is tenant(8), and with tenant 0 a domain and a zero byte. */
+/* Behind SHARD_AUDIT, beside the outboxes. An owner is tenant(8), and with tenant 0 a domain and a zero byte. */
 enum audit_table {
     AUDIT_BY_DOMAIN = 'd',  /* domain 0 generation(8) id */
     AUDIT_SIZES = 'h',      /* owner: le64 bytes */
@@ -19,7 +18,6 @@ enum audit_table {
     AUDIT_BY_OWNER = 'o',   /* owner id */
     AUDIT_BY_USER = 'u',    /* owner user(8) id */
     AUDIT_USER_SIZES = 'v', /* owner user(8): le64 bytes */
-    AUDIT_OUTBOX = 'x',     /* audit_outbox.h */
 };
 
 /* Whether it has all its parts, and fits into a row. Only such a line may be given to the functions below. */

@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "storage/audit/audit_rows.h"
 #include "storage/check/check_internal.h"
+#include "storage/outbox/outbox.h"
 
 struct audit_walk {
     struct check_run *run;
@@ -60,8 +61,10 @@ static enum err audit_row_check(void *ctx, const struct key *prefix, struct slic
         TRY(audit_line_unpack(value, &arena, &line));
         return audit_line_check(w, prefix, rest, line, value.n);
     }
-    if (table == AUDIT_OUTBOX && rest.n == 1 + sizeof(uint64_t)) {
-        return audit_line_unpack(value, &arena, &line);
+    for (enum outbox_kind kind = 0; kind < OUTBOX_KINDS; kind++) {
+        if (table == outbox_defs[kind].letter && rest.n == 1 + sizeof(uint64_t)) {
+            return outbox_row_check(kind, value);
+        }
     }
     if ((table == AUDIT_SIZES || table == AUDIT_USER_SIZES) && value.n == sizeof(uint64_t)) {
         return owner_count(w, rest, 0, get_le64(value.p));

@@ -13,10 +13,10 @@ bool directory_replica_asked(const struct rpc_head *h)
  * move the account's old shard names the new one. */
 static bool changes_answers(struct slice command)
 {
-    static const enum method harmless[] = {METHOD_SEND_COUNT,       METHOD_TLS_COUNT,       METHOD_DMARC_COUNT,
-                                           METHOD_TOKEN_SET,        METHOD_AUDIT_ADD,       METHOD_AUDIT_DROP,
-                                           METHOD_TRACE_ADD,        METHOD_TRACE_DROP,      METHOD_PURGE,
-                                           METHOD_DIR_ACCOUNT_MOVE, METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE};
+    static const enum method harmless[] = {
+        METHOD_SEND_COUNT,  METHOD_TLS_COUNT,      METHOD_DMARC_COUNT,     METHOD_TOKEN_SET,    METHOD_AUDIT_ADD,
+        METHOD_AUDIT_DROP,  METHOD_TRACE_ADD,      METHOD_TRACE_DROP,      METHOD_PURGE,        METHOD_DIR_ACCOUNT_MOVE,
+        METHOD_WEBHOOK_ADD, METHOD_WEBHOOK_REPORT, METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE};
     struct entry_head head;
     struct slice op;
     if (entry_decode(command, &head, &op) != OK) {

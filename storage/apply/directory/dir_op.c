@@ -1,6 +1,7 @@
 #include "storage/apply/directory/dir_op.h"
 
 #include "proto/base/minmax.h"
+#include "storage/apply/context/webhook_event.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/former_holders.h"
 #include "storage/directory/renamed.h"
@@ -50,6 +51,7 @@ enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const 
     }
     ox->changed = true;
     TRY(dir_counts_inc(&ox->store, &by->counts, out->shard));
+    TRY(webhook_event_user(ox, PB__WEBHOOK_EVENT__TYPE__USER_CREATED, out->account, n, NULL));
     return dir_account_put(&ox->store, n, out);
 }
 
@@ -96,6 +98,7 @@ enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const 
     if (ox->head.level >= LEVEL_PRUNE) {
         TRY(dir_former_holder_put(&ox->store, user, a->account, DIR_USER_REMOVED, ox->pos.index));
     }
+    TRY(webhook_event_user(ox, PB__WEBHOOK_EVENT__TYPE__USER_REMOVED, a->account, n, NULL));
     TRY(dir_counts_dec(&ox->store, io_counts, a->shard));
     TRY(dir_alias_del(&ox->store, n)); /* its forward */
     TRY(dir_account_del(&ox->store, n));

@@ -1,6 +1,7 @@
 /* OpAuditAdd: the directory takes the audit lines of account shards. ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/context/op.h"
 #include "storage/audit/audit_rows.h"
+#include "storage/outbox/outbox.h"
 
 static enum err audit_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -10,7 +11,7 @@ static enum err audit_add_prepare(struct op_context *ox, const void *request, vo
     if (ox->head.shard.v != 0) {
         return ERR_INVAL;
     }
-    if (req->n_lines > AUDIT_ADD_LINES_MAX) {
+    if (req->n_lines > OUTBOX_BATCH_ROWS_MAX) {
         return ERR_LIMIT;
     }
     for (size_t i = 0; i < req->n_lines; i++) {

@@ -2,6 +2,7 @@
  * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only, or
  * with `replaces_alias` any alias. ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA,
  * ERR_PERM, ERR_STALE. */
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/alias_origin.h"
 #include "storage/directory/departures.h"
@@ -128,6 +129,7 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     if (ox->head.level >= LEVEL_PRUNE) {
         TRY(dir_former_holder_put(&ox->store, p->from_text, p->account.account, DIR_USER_RENAMED, ox->pos.index));
     }
+    TRY(webhook_event_user(ox, PB__WEBHOOK_EVENT__TYPE__USER_RENAMED, p->account.account, &p->to, &p->from));
     TRY(dir_account_del(&ox->store, &p->from));
     TRY(dir_account_put(&ox->store, &p->to, &p->account));
     TRY(dir_renamed_put(&ox->store, p->account.account, &p->to));

@@ -1,6 +1,7 @@
 /* OpDirAccountRestore: gives a name to an account that is about to be brought back. The name may be that account's
  * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
  * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA, ERR_PERM. */
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
@@ -81,6 +82,7 @@ static enum err dir_account_restore_commit(struct op_context *ox, const void *re
     if (!p->named) {
         TRY(earlier_name_del(ox, p));
         TRY(dir_counts_inc(&ox->store, &p->counts, a.shard));
+        TRY(webhook_event_user(ox, PB__WEBHOOK_EVENT__TYPE__USER_CREATED, a.account, &p->name, NULL));
         TRY(dir_account_put(&ox->store, &p->name, &a));
         TRY(dir_counts_put(&ox->store, &p->counts));
         TRY(dir_ledger_store(&p->ledger));

@@ -1,5 +1,6 @@
 /* OpDomainProve: a pending domain is proven for its owner, or begins to yield to a claimant (directory/pending.h).
  * Either may be repeated. ERR_NOTFOUND, ERR_STALE, ERR_LOCKED, ERR_NOPARENT, ERR_QUOTA, ERR_EXISTS, ERR_INVAL. */
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"
@@ -93,6 +94,7 @@ static enum err aside_add(struct op_context *ox, const struct plan *p, uint64_t 
         row.usage = one_domain;
     }
     TRY(dir_ledger_store(&p->ledger));
+    TRY(webhook_event_domain(ox, slice_str(p->aside), &row));
     return dir_domain_put(&ox->store, slice_str(p->aside), &row);
 }
 
@@ -138,6 +140,7 @@ static enum err domain_prove_commit(struct op_context *ox, const void *request, 
     }
     ox->changed = true;
     p->row.proof = (struct dir_proof){.aside = p->row.proof.aside, .yielded_ms = p->row.proof.yielded_ms};
+    TRY(webhook_event_domain(ox, p->name, &p->row));
     return dir_domain_put(&ox->store, p->name, &p->row);
 }
 

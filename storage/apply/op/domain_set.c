@@ -2,6 +2,7 @@
  * A domain's first owner has its users and aliases counted, once. The removal of a domain that yields adds it for its
  * claimant (directory/pending.h). ERR_NOTFOUND, ERR_NONEMPTY (it still has accounts or aliases), ERR_NOPARENT (the
  * tenant), ERR_EXISTS, ERR_QUOTA, ERR_LOCKED, ERR_INVAL. */
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/domain_rename.h"
@@ -180,6 +181,7 @@ static enum err removal_commit(struct op_context *ox, struct plan *p)
     TRY(former_owner_note(ox, d->name));
     TRY(dir_send_total_del(&ox->store, d->name));
     TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_DOMAIN, d->name}));
+    TRY(webhook_event_domain(ox, d->name, NULL));
     return dir_domain_del(&ox->store, d->name);
 }
 
@@ -212,6 +214,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     }
     for (size_t i = 0; i < p->n; i++) {
         TRY(dir_domain_rename_cancel(&ox->store, ox->arena, p->written[i].name, ox->pos.index));
+        TRY(webhook_event_domain(ox, p->written[i].name, &p->written[i].row));
         TRY(dir_domain_put(&ox->store, p->written[i].name, &p->written[i].row));
     }
     return OK;

@@ -1,5 +1,6 @@
 /* OpQueueSwitch: holds or releases an account; with account 0 it stops or starts the shard's queue. A further hold only
  * changes the reason. An account that is released has its full allowance again. ERR_NOTFOUND, ERR_INVAL. */
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/queue/queue_limits.h"
 #include "storage/mailbox/secret.h"
@@ -42,6 +43,9 @@ static enum err switch_off(struct op_context *ox, const struct plan *p)
     if (p->account->id.v == 0) {
         p->account->dirty = true; /* it may have no row yet */
         return OK;
+    }
+    if (!p->hold.on) {
+        TRY(webhook_event_hold(ox, p->account->id, p->reason));
     }
     return trace_account(ox, p, PB__TRACE_EVENT__KIND__ACCOUNT_HELD);
 }

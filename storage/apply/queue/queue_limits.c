@@ -1,5 +1,6 @@
 #include "storage/apply/queue/queue_limits.h"
 
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/queue/warning.h"
 #include "storage/queue/hold.h"
@@ -17,6 +18,7 @@ enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char 
     TRY(queue_text(m->q->ox, reason, QUEUE_REPLY_BYTES_MAX, &text));
     TRY(hold_put(m->q->store, m->account, m->q->now_ms, slice_str(text)));
     TRY(queue_mail_trace(m, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCOUNT_HELD, .reason = text}));
+    TRY(webhook_event_hold(m->q->ox, m->account, text));
     if (m->q->ox->head.warnings.holds && m->account.v != 0) {
         TRY(warning_queue(m->q, m->account, PB__QUEUE_ACTION__ACTION_WARN_HELD, text));
     }

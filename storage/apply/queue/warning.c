@@ -1,6 +1,7 @@
 #include "storage/apply/queue/warning.h"
 
 #include "storage/apply/context/quota.h"
+#include "storage/apply/context/webhook_event.h"
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/remote.h"
@@ -94,13 +95,16 @@ static enum err warn_of_quota(struct op_context *ox, const struct op_account *a,
     return queue_work_end(&q);
 }
 
-/* Most entries end at the first test, without a look at the duplicate record. */
+/* Most entries end without a look at the duplicate record. */
 static enum err warning_update(struct op_context *ox, const struct op_account *a)
 {
     const struct entry_warnings *at = &ox->head.warnings;
     uint32_t percent = quota_percent(&a->row);
     uint32_t warned;
     Pb__Remote *remote;
+    if (percent == 100 && a->percent_before < 100) {
+        TRY(webhook_event_quota(ox, a));
+    }
     bool reached = a->addressed && (percent == 100 || warning_between(at, 0, percent) != PB__QUEUE_ACTION__ACTION_NONE);
     if (!reached && percent >= a->percent_before) {
         return OK;

@@ -155,7 +155,8 @@ static bool is_minor_step(unsigned method)
     static const enum method minor[] = {METHOD_DIR_ACCOUNT_ADD, METHOD_DIR_ACCOUNT_ADD_MANY, METHOD_MAILBOX_SUBSCRIBE,
                                         METHOD_STAGE_BEGIN,     METHOD_STAGE_CHUNK,          METHOD_APPEND,
                                         METHOD_RESTORE,         METHOD_IMPORT_FOLDER,        METHOD_IMPORT_MESSAGE,
-                                        METHOD_IMPORT_CHANGE,   METHOD_IMPORT_FILES,         METHOD_LATE_MAIL};
+                                        METHOD_IMPORT_CHANGE,   METHOD_IMPORT_FILES,         METHOD_LATE_MAIL,
+                                        METHOD_WEBHOOK_REPORT};
     for (size_t i = 0; i < sizeof(minor) / sizeof(minor[0]); i++) {
         if (minor[i] == method) {
             return true;

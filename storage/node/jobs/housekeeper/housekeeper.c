@@ -7,7 +7,7 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/handoff/handoff_gauges.h"
 #include "storage/node/jobs/handoff/handoff_receipts.h"
-#include "storage/node/jobs/housekeeper/audit_collect.h"
+#include "storage/node/jobs/housekeeper/outbox_collect.h"
 #include "storage/node/jobs/housekeeper/purge_due.h"
 #include "storage/node/jobs/housekeeper/referrers_fill.h"
 #include "storage/node/jobs/housekeeper/retention.h"
@@ -24,7 +24,7 @@ struct housekeeper {
     struct job job;
     struct purge_walk *purge;               /* by shard */
     struct summaries_pass *summaries;       /* by shard */
-    struct audit_sent *audit;               /* by shard */
+    struct outbox_sent *outbox;             /* by shard */
     struct handoff_receipts_walk *receipts; /* by shard */
     uint64_t purge_from_ms;                 /* monotonic */
     uint64_t handoff_gauges_ms;             /* when they are due */
@@ -54,7 +54,7 @@ static void housekeeper_run(void *arg)
     struct housekeeper *h = arg;
     do {
         handoff_gauges_tick(&h->worker, &h->handoff_gauges_ms, &h->job.stopping);
-        audit_collect_tick(&h->worker, h->audit, &h->job.stopping);
+        outbox_collect_tick(&h->worker, h->outbox, &h->job.stopping);
         if (!conditions_doubts_clock(h->worker.cluster->conditions)) {
             purge_all(h);
             retention_tick(&h->worker, &h->job.stopping);
@@ -72,7 +72,7 @@ static void housekeeper_free(struct housekeeper *h)
 {
     mem_sparse_free(h->purge);
     mem_sparse_free(h->summaries);
-    mem_sparse_free(h->audit);
+    mem_sparse_free(h->outbox);
     mem_sparse_free(h->receipts);
     mem_free(h);
 }
@@ -84,13 +84,13 @@ enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
     h->worker = *by;
     h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
     h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));
-    h->audit = mem_sparse(SHARDS_MAX + 1, sizeof(*h->audit));
+    h->outbox = mem_sparse(SHARDS_MAX + 1, sizeof(*h->outbox));
     h->receipts = mem_sparse(SHARDS_MAX + 1, sizeof(*h->receipts));
     const uint8_t level = node_table_level(by->cluster->table);
     if (level > LEVEL_FIRST && level < LEVEL_HANDOFF_RECEIPTS) { /* a new node has the first */
         h->purge_from_ms = clock_mono_ms(by->node->clock) + OLDER_RECORDS_MS;
     }
-    if (h->purge == NULL || h->summaries == NULL || h->audit == NULL || h->receipts == NULL ||
+    if (h->purge == NULL || h->summaries == NULL || h->outbox == NULL || h->receipts == NULL ||
         job_start(&h->job, "pb-housekeeper", housekeeper_run, h) != OK) {
         housekeeper_free(h);
         return ERR_NOMEM;

@@ -1,9 +1,10 @@
 /* Stored audit lines, and a node's last hour. */
 extern "C" {
-#include "storage/audit/audit_outbox.h"
+#include "storage/audit/audit_rows.h"
 #include "storage/method/activity.h"
 }
 
+#include "storage/outbox/outbox.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
 
@@ -112,7 +113,7 @@ TEST_F(AuditLines, an_outbox_can_be_sent_again_and_drops_only_what_was_sent)
     ASSERT_EQ(OK, s.create_account(7));
     ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("first", 1, "a.test").prefix() + packed(&op.base), 7));
     s.now_ms += 1000;
-    const uint64_t between = audit_outbox_position(s.now_ms);
+    const uint64_t between = outbox_position(s.now_ms);
     s.now_ms += 1000;
     ASSERT_EQ(OK, write(s, METHOD_QUOTA_SET, Words("second", 1, "a.test").prefix() + packed(&op.base), 7));
     for (int i = 0; i < 2; i++) {
@@ -166,8 +167,8 @@ TEST_F(AuditLines, a_scope_is_read_without_walking_others_lines)
                         Words("old", 1, "a.test", 1).add(1) + Words("new", 2, "a.test", 2).add(2)));
     for (uint64_t batch = 0; batch < 26; batch++) {
         std::string op;
-        for (uint64_t i = 0; i < AUDIT_ADD_LINES_MAX; i++) {
-            op += Words("other", 3, "b.test").add(10 + batch * AUDIT_ADD_LINES_MAX + i);
+        for (uint64_t i = 0; i < OUTBOX_BATCH_ROWS_MAX; i++) {
+            op += Words("other", 3, "b.test").add(10 + batch * OUTBOX_BATCH_ROWS_MAX + i);
         }
         ASSERT_EQ(OK, write(directory, METHOD_AUDIT_ADD, op));
     }
