@@ -63,6 +63,7 @@ static enum err parts_open(struct auth *a, struct buf *why)
 {
     TRY(limits_open(a, why));
     TRY(memory_open(a, why));
+    TRY(auth_last_login_open(a->cfg.backend, &a->last_login));
     const struct auth_pool_config cfg = {.threads = a->cfg.threads,
                                          .queue_max = or_default(a->cfg.queue_max, UINT32_MAX),
                                          .loop_max = or_default(a->cfg.loop_waiting_max, 2048)};
@@ -89,6 +90,7 @@ enum err auth_open(const struct auth_config *cfg, struct auth **out, struct buf 
 void auth_close(struct auth *a)
 {
     auth_pool_close(a->pool);
+    auth_last_login_close(a->last_login);
     auth_resend_close(a->resend);
     verified_close(a->verified);
     verified_close(a->verified_masters);
@@ -101,6 +103,13 @@ void auth_close(struct auth *a)
 bool auth_allowed(const struct auth *a, const struct conn *c)
 {
     return a->cfg.insecure_auth || conn_is_tls(c);
+}
+
+void auth_login_record(struct auth *a, const struct account_ref *account)
+{
+    if (account->last_login_due) {
+        auth_last_login_note(a->last_login, account);
+    }
 }
 
 /* --- addresses that users have logged in from: leaders remember them over a frontend's restart --- */
@@ -193,6 +202,9 @@ static enum err user_check(struct attempt *t)
     TRY(e);
     TRY(attempt_tenant_check(t));
     address_remember(t);
+    if (t->protocol != LOGIN_CONSOLE && backend_has(t->auth->cfg.backend, FEATURE_LAST_LOGIN)) {
+        auth_login_record(t->auth, &t->account);
+    }
     return OK;
 }
 

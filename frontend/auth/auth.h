@@ -60,6 +60,9 @@ struct auth_request {
  * With LOGIN_CONSOLE c is NULL, the client is `origin`, and ERR_AUTH takes the place of ERR_PERM. */
 MUST_CHECK enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *request,
                                struct account_ref *out_account);
+/* Makes it the account's last login. auth_login does so itself, but not for a master, and not for the console, where a
+ * second factor may follow. Any thread. */
+void auth_login_record(struct auth *a, const struct account_ref *account);
 
 /* Takes authzid, user and password from a SASL PLAIN message (RFC 4616). ERR_INVAL. */
 MUST_CHECK enum err auth_sasl_plain(struct slice message, struct auth_request *io);

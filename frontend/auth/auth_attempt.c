@@ -156,8 +156,16 @@ enum err attempt_read(struct attempt *t, uint64_t have_version)
     t->state = r;
     t->account.names = namespace_of(r->folder_namespace);
     t->account.local = r->remote == NULL || (!r->remote->remote && !r->remote->frozen);
+    t->account.last_login_due =
+        last_login_is_due(r->last_login_s, (int64_t)(backend_wall_ms(t->auth->cfg.backend) / 1000));
     t->login.version = r->version;
     return OK;
+}
+
+/* The credentials are absent only if a password is remembered under their version, and a refused one never is. */
+bool attempt_needs_app_password(const struct attempt *t)
+{
+    return t->protocol != LOGIN_CONSOLE && t->state->credentials != NULL && t->state->credentials->app_passwords_only;
 }
 
 enum err attempt_admit(const struct attempt *t)

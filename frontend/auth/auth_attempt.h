@@ -1,6 +1,7 @@
 /* One login attempt, and the steps that its ways have in common. Only for the files of this folder. On a fiber. */
 #pragma once
 
+#include "frontend/auth/auth_last_login.h"
 #include "frontend/auth/auth_limits.h"
 #include "frontend/auth/auth_pool.h"
 #include "frontend/auth/auth_share.h"
@@ -18,6 +19,7 @@ struct auth {
     struct verified_table *verified_masters; /* apart from the users', and never shared */
     struct auth_resend *resend; /* NULL: the key is this process's own, and nobody else knows its digests */
     struct auth_pool *pool;
+    struct auth_last_login *last_login;
     uint8_t key[CREDENTIALS_KEY_BYTES];
     uint64_t key_id;
     bool source_turns[AUTH_SOURCE_TURNS]; /* atomic, by account: a source is being asked about a password */
@@ -63,6 +65,8 @@ MUST_CHECK enum err attempt_find(struct attempt *t);
 /* Reads the account, and its credentials unless they have this version. ERR_NOTFOUND. ERR_STALE: the account has
  * another name than the cache says. */
 MUST_CHECK enum err attempt_read(struct attempt *t, uint64_t have_version);
+/* After attempt_read: the user's own password does not count in this protocol. */
+bool attempt_needs_app_password(const struct attempt *t);
 /* Compares the password with a hash. c NULL: there is none; a hash is made for the time that it takes. */
 MUST_CHECK enum err attempt_hash(struct attempt *t, const Pb__Credentials *c);
 /* The password is right, and no hash was needed. If wrong passwords have reached the limit meanwhile, this login is

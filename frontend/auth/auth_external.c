@@ -31,7 +31,7 @@ static enum err external_ask(struct attempt *t, struct slice secret,
 enum err auth_external_password_check(struct attempt *t)
 {
     TRY(attempt_read(t, 0));
-    if (t->state->credentials != NULL && t->state->credentials->password_off) {
+    if ((t->state->credentials != NULL && t->state->credentials->password_off) || attempt_needs_app_password(t)) {
         return attempt_hash(t, NULL);
     }
     enum err e = external_ask(t, t->password, external_password_check);

@@ -56,6 +56,9 @@ static enum err password_compare(struct attempt *t, enum verified_match match, c
 {
     TRY(attempt_read(t, match == VERIFIED_SAME ? own->version : 0));
     const Pb__ReadAccountResult *r = t->state;
+    if (attempt_needs_app_password(t)) {
+        return attempt_hash(t, NULL);
+    }
     if (match != VERIFIED_UNKNOWN && own->version == r->version) {
         if (match == VERIFIED_SAME) {
             return attempt_recall(t);
@@ -71,7 +74,9 @@ static enum err password_compare(struct attempt *t, enum verified_match match, c
     if (r->credentials->argon2id.len == 0) {
         hash_upgrade(t);
     }
-    login_remember(t);
+    if (!r->credentials->app_passwords_only) { /* the console has let it in, and mail programs must not recall that */
+        login_remember(t);
+    }
     return OK;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/mail/login.h"
 
 #define SECRET_BYTES_MIN 32
 #define SECRET_BYTES_MAX 65536
@@ -81,6 +82,7 @@ enum err auth_share_lookup(struct backend *b, struct account_ref *account, const
     const Pb__ReadLoginResult *r = (const Pb__ReadLoginResult *)(const void *)reply.message;
     account->names = namespace_of(r->folder_namespace);
     account->local = !r->remote;
+    account->last_login_due = last_login_is_due(r->last_login_s, (int64_t)(backend_wall_ms(b) / 1000));
     *out =
         (struct auth_shared){.version = r->version, .match = match_of(r->match), .since_ms = u64_minus(now, r->age_ms)};
     return OK;
