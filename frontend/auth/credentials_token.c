@@ -104,3 +104,28 @@ uint64_t totp_step_find(struct slice secret, struct slice code, int64_t now_s, u
     }
     return 0;
 }
+
+/* --- recovery codes --- */
+
+void recovery_code_make(struct rng *rng, char out[RECOVERY_CODE_BYTES + 1])
+{
+    static const char symbols[] = "abcdefghijkmnpqrstuvwxyz23456789"; /* without 0, o, 1 and l */
+    rng_fill(rng, out, RECOVERY_CODE_BYTES);
+    for (size_t i = 0; i < RECOVERY_CODE_BYTES; i++) {
+        out[i] = (char)(i % 5 == 4 ? '-' : symbols[(uint8_t)out[i] & 31]);
+    }
+    out[RECOVERY_CODE_BYTES] = '\0';
+}
+
+void recovery_code_digest(struct slice code, uint8_t out[TOKEN_DIGEST_BYTES])
+{
+    SHA256_CTX sha;
+    (void)SHA256_Init(&sha);
+    for (size_t i = 0; i < code.n; i++) {
+        const uint8_t c = ascii_lower(code.p[i]);
+        if (c != '-' && c != ' ') {
+            (void)SHA256_Update(&sha, &c, 1);
+        }
+    }
+    (void)SHA256_Final(out, &sha);
+}

@@ -31,3 +31,9 @@ void totp_secret_text(const uint8_t secret[TOTP_SECRET_BYTES], char out[TOTP_SEC
 /* The step behind `after` that has this code, among the step of now_s and its two neighbours; 0 if there is none. The
  * code may have spaces. */
 uint64_t totp_step_find(struct slice secret, struct slice code, int64_t now_s, uint64_t after);
+
+#define RECOVERY_CODE_BYTES 19 /* 80 random bits, as "k3vq-7hxm-a2pd-w9rt" */
+
+void recovery_code_make(struct rng *rng, char out[RECOVERY_CODE_BYTES + 1]);
+/* Capitals, dashes and spaces make no difference. */
+void recovery_code_digest(struct slice code, uint8_t out[TOKEN_DIGEST_BYTES]);

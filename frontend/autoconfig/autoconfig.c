@@ -133,7 +133,7 @@ static enum err apple_serve(struct visit *v)
     const char *address, *domain;
     TRY(query_address_find(v, &address, &domain));
     provider_find(v, domain);
-    TRY(autoconfig_apple(&v->settings, address, v->document));
+    TRY(autoconfig_apple(&v->settings, address, NULL, v->document));
     TRY(http_answer_field(v->x, "Content-Disposition", "attachment; filename=\"mail.mobileconfig\""));
     return http_respond(v->x, 200, AUTOCONFIG_APPLE_TYPE, buf_slice(v->document));
 }

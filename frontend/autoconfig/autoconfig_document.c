@@ -206,7 +206,7 @@ static enum err apple_account(const struct autoconfig_settings *s, const char *a
     return buf_append_str(out, "<key>OutgoingPasswordSameAsIncomingPassword</key><true/>\n");
 }
 
-enum err autoconfig_apple(const struct autoconfig_settings *s, const char *address, struct buf *out)
+enum err autoconfig_apple(const struct autoconfig_settings *s, const char *address, const char *person, struct buf *out)
 {
     const char *name = address;
     if (mail_address_is_whole_domain(address)) {
@@ -221,5 +221,8 @@ enum err autoconfig_apple(const struct autoconfig_settings *s, const char *addre
     }
     TRY(buf_append_str(out, "<key>PayloadContent</key><array><dict>\n"));
     TRY(apple_account(s, address, name, out));
+    if (person != NULL) {
+        TRY(plist_text(out, "Email", "AccountName", person));
+    }
     return buf_append_str(out, "</dict></array>\n</dict></plist>\n");
 }

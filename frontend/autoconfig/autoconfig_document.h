@@ -36,5 +36,7 @@ MUST_CHECK enum err autoconfig_mozilla(const struct autoconfig_settings *s, cons
 /* Autodiscover's "plain old XML" (MS-OXDSCLI). */
 MUST_CHECK enum err autoconfig_outlook(const struct autoconfig_settings *s, const char *address, struct buf *out);
 MUST_CHECK enum err autoconfig_outlook_error(unsigned code, const char *message, struct buf *out);
-/* A configuration profile, unsigned and without a password. With "@domain" the device asks for the address. */
-MUST_CHECK enum err autoconfig_apple(const struct autoconfig_settings *s, const char *address, struct buf *out);
+/* A configuration profile, unsigned and without a password. With "@domain" the device asks for the address.
+ * person: the name in From; NULL: the device asks for it. */
+MUST_CHECK enum err autoconfig_apple(const struct autoconfig_settings *s, const char *address, const char *person,
+                                     struct buf *out);

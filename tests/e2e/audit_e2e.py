@@ -75,6 +75,8 @@ STEPS = [
     Step(f"user quota {NEW}", []),
     Step(f"user index {NEW} off", [(NEW, "text_index=yes", "text_index=no")]),
     Step(f"user index {NEW}", []),
+    Step(f"user name {NEW} --name Ann", [(NEW, "name=", "name=Ann")]),
+    Step(f"user name {NEW}", []),
     Step("user set set@example.test --password --disabled yes", [("set@example.test", "", NO_QUOTA + " disabled=yes")], SECRET),
     Step("user set set@example.test --password", [], SECRET),
     Step("identity set set@example.test a@x.test @y.test", [("set@example.test", "", "a@x.test @y.test")]),

@@ -113,6 +113,8 @@ class Transcript:
 
     def command(self, words: list[str], numbers_vary: bool) -> list[str]:
         stdout, stderr, status = self.run(words, self.program_for(words))
+        if words[-2:-1] == ["<<<"] and words[-1].strip() == PASSWORD:
+            stderr = re.sub(r".*: the password is easy to guess\n", "", stderr)
         if status == 0 and "--json" in words and stdout:
             json.loads(stdout)
         before, found, usage = stderr.partition(USAGE)

@@ -98,6 +98,9 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
 static enum err member_take(struct import_set *s, struct slice key, const json_t *value, struct import_row *row)
 {
     struct import_column column = import_column_find(key);
+    if (column.field == FIELD_OF(PROPERTY_NAME) && !json_is_string(value) && !json_is_null(value)) {
+        column.field = FIELD_IGNORED; /* some directories have an object of the name's parts there */
+    }
     SCOPED_BUF(text, IMPORT_FILE_BYTES_MAX);
     if (slice_eq_str(key, "vacation") && json_is_object(value)) {
         return vacation_take(s, value, row);

@@ -73,6 +73,9 @@ static enum err text_take(struct import_set *s, uint32_t line, const struct prop
                           struct property_value *io)
 {
     const char *problem = property_text_problem(p, text, io->n);
+    if (problem != NULL && p->id == PROPERTY_NAME) { /* no reason to refuse a user */
+        return import_note(s, line, "the name is left out: %s", problem);
+    }
     if (problem != NULL) {
         return import_bad(s, line, "%s in %s: %s", import_shown(s, text), p->name, problem);
     }
@@ -254,7 +257,7 @@ static enum err value_merge(struct import_set *s, uint32_t line, const struct pr
                             struct import_entry *e)
 {
     const struct property_value had = e->values[p->id];
-    if (said.n == 0) {
+    if (said.n == 0 || (p->id == PROPERTY_NAME && had.n > 0)) { /* of several names the first counts */
         return OK;
     }
     e->values[p->id] = said;
@@ -328,6 +331,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
             return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
         }
         said.values[PROPERTY_DISABLED].n = 0;
+        said.values[PROPERTY_NAME].n = 0;
     } else {
         TRY(id_merge(s, r, e));
     }

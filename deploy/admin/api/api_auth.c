@@ -61,6 +61,11 @@ enum err api_identity_log_in(struct verb *v, const char *user, struct slice pass
     return api_passwords_check(id->auth->passwords, v, user, password, id->bearer.client, out);
 }
 
+void api_identity_record_login(const struct verb *v, const struct account_ref *user)
+{
+    api_passwords_record(api_identity_of(v)->auth->passwords, user);
+}
+
 static enum err bearer_password_check(struct verb *v, const char *address, struct slice password)
 {
     struct account_ref account;

@@ -57,6 +57,8 @@ struct api_identity *api_identity_of(const struct verb *v);
 /* Checks a password for its client, as api_passwords_check does. */
 MUST_CHECK enum err api_identity_log_in(struct verb *v, const char *user, struct slice password,
                                         struct account_ref *out);
+/* That user has passed all steps of signing in, so this is the last login. */
+void api_identity_record_login(const struct verb *v, const struct account_ref *user);
 /* Makes it the holder of this token, which is copied. */
 MUST_CHECK enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given);
 

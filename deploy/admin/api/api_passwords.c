@@ -135,3 +135,8 @@ enum err api_passwords_check(struct api_passwords *p, struct verb *v, const char
     }
     return c.result;
 }
+
+void api_passwords_record(struct api_passwords *p, const struct account_ref *account)
+{
+    auth_login_record(p->auth, account);
+}

@@ -16,3 +16,5 @@ void api_passwords_close(struct api_passwords *p);
 /* Any thread; it blocks. Errors and *out are those of auth_login. It logs a refusal. */
 MUST_CHECK enum err api_passwords_check(struct api_passwords *p, struct verb *v, const char *user,
                                         struct slice password, const char *client, struct account_ref *out);
+/* As auth_login_record. */
+void api_passwords_record(struct api_passwords *p, const struct account_ref *account);

@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/tokens/console_url.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/clock.h"
 #include "proto/base/hex.h"
 #include "proto/base/version.h"
@@ -35,6 +36,7 @@ static const struct verb_cell me_cells[] = {
     {"scope", CELL_TEXT, "where, if the role has a scope"},
     {"tenant", CELL_TEXT, "the one that is the scope or owns it, if any"},
     {"mailbox", CELL_TEXT, "the caller's own address, if it has one"},
+    {"name", CELL_TEXT, "what the person with that mailbox is called"},
     {"login", CELL_TEXT, "what the audit log calls the caller"},
     {"read_only", CELL_BOOL, "it can change nothing"},
     {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
@@ -64,12 +66,14 @@ static enum err me_run(struct verb *v)
     const Pb__Token *t = id->bearer.token;
     const char *mailbox = own_mailbox(t);
     bool totp = false;
+    const char *name = NULL;
     if (mailbox[0] != '\0' && !id->leaderless) {
         TRY(verb_totp_is_on(v, mailbox, &totp));
+        TRY(verb_display_name(v, mailbox, &name));
     }
     VERB_FIELDS(v, {"role", .text = verb_role_name(id->principal.role)}, verb_text_value("scope", t->scope),
                 verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
-                {"login", .text = id->login}, {"read_only", .flag = t->read_only},
+                {"name", .text = name}, {"login", .text = id->login}, {"read_only", .flag = t->read_only},
                 {"domain_moves", .flag = !t->no_domain_moves}, {"suspended", .flag = id->principal.suspended},
                 {"totp", .flag = totp, .none = id->leaderless}, {"by_link", .flag = t->by_link},
                 {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
@@ -93,7 +97,7 @@ static const struct verb_param login_params[] = {
      .needs = "password", .excludes = "link"},
     {"password", PARAM_SECRET, PARAM_OPTION, "the user's own; no application password", .needs = "address"},
     {"code", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "of the user's authenticator, if there is one"},
+     "of the user's authenticator, if there is one; or a recovery code"},
     {"link", PARAM_SECRET, PARAM_OPTION, "the secret of a link, in place of the others"},
     {NULL},
 };
@@ -164,11 +168,6 @@ static enum err login_by_link(struct verb *v)
 
 static enum err login_code_check(struct verb *v, const char *address)
 {
-    bool needed;
-    TRY(verb_totp_is_on(v, address, &needed));
-    if (!needed) {
-        return OK;
-    }
     if (verb_text(v, "code") == NULL) {
         verb_code(v, "totp_required");
         return verb_fail(v, ERR_AUTH, "code", "enter the code that your authenticator shows");
@@ -197,6 +196,21 @@ static enum err session_begin_as(struct verb *v, struct account_ref *user)
     return session_begin(v, &op);
 }
 
+/* The second factor may have been turned on meanwhile, and the other sessions ended before this one was written. */
+static enum err session_without_code_confirm(struct verb *v, const char *address)
+{
+    struct api_identity *id = api_identity_of(v);
+    bool on = false;
+    const enum err e = verb_totp_is_on(v, address, &on);
+    if (e == OK && !on) {
+        return OK;
+    }
+    cookie_set(id, "", 0);
+    TRY(e);
+    (void)!verb_token_remove(v, id->bearer.token->id); /* nobody has its secret */
+    return ERR_AUTH;
+}
+
 static enum err login_by_password(struct verb *v)
 {
     struct account_ref user;
@@ -207,8 +221,17 @@ static enum err login_by_password(struct verb *v)
         return verb_fail(v, e, NULL, "too many wrong passwords; try again in a minute");
     }
     TRY(e);
-    TRY(login_code_check(v, user.name));
-    return session_begin_as(v, &user);
+    bool needs_code;
+    TRY(verb_totp_is_on(v, user.name, &needs_code));
+    if (needs_code) {
+        TRY(login_code_check(v, user.name));
+    }
+    TRY(session_begin_as(v, &user));
+    if (!needs_code) {
+        TRY(session_without_code_confirm(v, user.name));
+    }
+    api_identity_record_login(v, &user);
+    return OK;
 }
 
 static enum err login_run(struct verb *v)
@@ -271,6 +294,18 @@ static const struct verb_param password_params[] = {
 
 static const struct verb_param code_params[] = {
     {"code", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "what the authenticator shows"},
+    {NULL},
+};
+
+static const struct verb_param restrict_params[] = {
+    {"app_passwords_only", PARAM_BOOL, PARAM_OPTION | PARAM_REQUIRED,
+     "whether mail programs are refused the caller's own password"},
+    {"password", PARAM_SECRET, 0, "the caller's own"},
+    {NULL},
+};
+
+static const struct verb_cell recovery_cells[] = {
+    {"recovery_codes", CELL_TEXTS, "each works once in the place of a code; they are not shown again"},
     {NULL},
 };
 
@@ -355,6 +390,25 @@ static enum err totp_drop_run(struct verb *v)
     return verb_totp_remove(v, mailbox);
 }
 
+static enum err totp_recovery_run(struct verb *v)
+{
+    const char *mailbox;
+    char *codes[VERB_RECOVERY_CODES];
+    TRY(own_mailbox_require(v, &mailbox));
+    TRY(verb_password_confirm(v, "password", mailbox));
+    TRY(verb_totp_recovery_codes_make(v, mailbox, codes));
+    VERB_FIELDS(v, {"recovery_codes", .texts = codes, .n = VERB_RECOVERY_CODES});
+    return OK;
+}
+
+static enum err totp_restrict_run(struct verb *v)
+{
+    const char *mailbox;
+    TRY(own_mailbox_require(v, &mailbox));
+    TRY(verb_password_confirm(v, "password", mailbox));
+    return verb_totp_restrict(v, mailbox, verb_number(v, "app_passwords_only") != 0);
+}
+
 static const struct verb_def totp_add = {
     .name = "me totp add",
     .help = "make a secret for the caller's authenticator; it counts once a code has confirmed it",
@@ -368,7 +422,8 @@ static const struct verb_def totp_add = {
 
 static const struct verb_def totp_confirm = {
     .name = "me totp confirm",
-    .help = "show that the authenticator has the new secret; from now on signing in needs its codes",
+    .help = "show that the authenticator has the new secret; from now on signing in needs its codes, and the other "
+            "sessions end",
     .params = code_params,
     .missing = "no secret waits to be confirmed",
     .run = totp_confirm_run,
@@ -388,4 +443,28 @@ static const struct verb_def totp_drop = {
     .traits = VERB_HARMLESS,
 };
 
-const struct verb_def *const api_auth_verbs[] = {&login, &logout, &me, &totp_add, &totp_confirm, &totp_drop, NULL};
+static const struct verb_def totp_recovery = {
+    .name = "me totp recovery-codes",
+    .help = "make ten codes for signing in without the authenticator; earlier ones stop working",
+    .params = password_params,
+    .fields = recovery_cells,
+    .missing = "you have no authenticator",
+    .run = totp_recovery_run,
+    .route = "POST /v1/me/totp/recovery-codes",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+static const struct verb_def totp_restrict = {
+    .name = "me totp restrict",
+    .help = "restrict the caller's mail programs to application passwords, or end that",
+    .params = restrict_params,
+    .missing = "you have no authenticator",
+    .run = totp_restrict_run,
+    .route = "POST /v1/me/totp/restrict",
+    .role = ROLE_USER,
+    .traits = VERB_HARMLESS,
+};
+
+const struct verb_def *const api_auth_verbs[] = {
+    &login, &logout, &me, &totp_add, &totp_confirm, &totp_drop, &totp_recovery, &totp_restrict, NULL};

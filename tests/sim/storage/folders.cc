@@ -77,6 +77,17 @@ void World::op_misc(const AccountRef &a)
         op.account = a->id;
         op.off = chance(60);
         submit(request(a->shard, METHOD_INDEX_SET, a->id, &op.base));
+    } else if (pick == 10 && options_.level >= LEVEL_LAST_LOGIN && name.size() % 3 == 0) {
+        uint64_t accounts[] = {a->id};
+        Pb__OpLastLoginSet op = PB__OP_LAST_LOGIN_SET__INIT;
+        op.accounts = accounts;
+        op.n_accounts = 1;
+        submit(request(a->shard, METHOD_LAST_LOGIN_SET, a->id, &op.base));
+    } else if (pick == 10 && options_.level >= LEVEL_SECOND_FACTOR && name.size() % 3 == 1) {
+        Pb__OpAppPasswordsOnly op = PB__OP_APP_PASSWORDS_ONLY__INIT;
+        op.account = a->id;
+        op.only = chance(50);
+        submit(request(a->shard, METHOD_APP_PASSWORDS_ONLY, a->id, &op.base));
     } else if (pick == 10) {
         Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
         op.account = a->id;

@@ -159,6 +159,8 @@ Outcome Model::run(const Entry &e)
         {METHOD_CREDENTIALS_SET, &Model::credentials_set},
         {METHOD_ACCOUNT_DISABLE, &Model::account_disable},
         {METHOD_APP_PASSWORD_SET, &Model::app_password_set},
+        {METHOD_APP_PASSWORDS_ONLY, &Model::app_passwords_only},
+        {METHOD_LAST_LOGIN_SET, &Model::last_login_set},
         {METHOD_MAILBOX_CREATE, &Model::mailbox_create},
         {METHOD_MAILBOX_DELETE, &Model::mailbox_delete},
         {METHOD_MAILBOX_RENAME, &Model::mailbox_rename},

@@ -106,6 +106,8 @@ struct Account {
     uint64_t password_since = 0;
     bool disabled = false;
     std::set<std::string> app_passwords;
+    bool app_passwords_only = false;
+    int64_t last_login_s = 0;
     bool index_off = false;
     std::map<std::string, MailboxRef> tree; /* by full name; null: \NoSelect */
     std::map<uint64_t, MailboxRef> by_id;   /* that were seen, deleted ones too */
@@ -270,6 +272,8 @@ class Model
     Outcome index_set(const Entry &e);
     Outcome script(const Entry &e);
     Outcome credentials_set(const Entry &e);
+    Outcome app_passwords_only(const Entry &e);
+    Outcome last_login_set(const Entry &e);
     Outcome account_disable(const Entry &e);
     Outcome app_password_set(const Entry &e);
     Outcome mailbox_create(const Entry &e);

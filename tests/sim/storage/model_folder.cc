@@ -236,6 +236,34 @@ Outcome Model::account_disable(const Entry &e)
     return o;
 }
 
+Outcome Model::app_passwords_only(const Entry &e)
+{
+    auto req = unpack<Pb__OpAppPasswordsOnly>(e.op);
+    Outcome o;
+    AccountRef a = find(e, req->account);
+    o.status = a == nullptr ? ERR_NOTFOUND : OK;
+    if (o.status == OK && !e.dry && a->app_passwords_only != (req->only != 0)) {
+        a->version++;
+        a->app_passwords_only = req->only != 0;
+        o.changed = true;
+    }
+    return o;
+}
+
+Outcome Model::last_login_set(const Entry &e)
+{
+    auto req = unpack<Pb__OpLastLoginSet>(e.op);
+    const auto now_s = static_cast<int64_t>(e.entry_ms / 1000);
+    Outcome o;
+    o.recorded = false;
+    AccountRef a = find(e, req->accounts[0]);
+    if (a != nullptr && !e.dry && (a->last_login_s == 0 || std::abs(now_s - a->last_login_s) >= 6 * 3600)) {
+        a->last_login_s = now_s;
+        o.changed = true;
+    }
+    return o;
+}
+
 Outcome Model::app_password_set(const Entry &e)
 {
     auto req = unpack<Pb__OpAppPasswordSet>(e.op);

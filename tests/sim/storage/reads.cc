@@ -109,6 +109,8 @@ void Reader::check_row(Account &a)
     EXPECT_EQ(res->credentials->since, a.since);
     EXPECT_EQ(res->credentials->password_since, a.password_since);
     EXPECT_EQ(res->credentials->n_app_passwords, a.app_passwords.size());
+    EXPECT_EQ(res->credentials->app_passwords_only != 0, a.app_passwords_only);
+    EXPECT_EQ(res->last_login_s, a.last_login_s);
     check_scripts(a);
     check_rights(a);
 }

@@ -1,6 +1,8 @@
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/config/config.h"
 
@@ -16,6 +18,7 @@ static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
     {"quota", PARAM_BYTES, PARAM_OPTION, "the user's quota, instead of the domain's default", .label = "BYTES",
      .check = quota_check},
+    {"name", VERB_PARAM_OF_TEXT, .help = "what the person is called, such as Ann Smith"},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
@@ -24,8 +27,17 @@ static enum err user_add_run(struct verb *v)
 {
     const uint64_t quota = verb_number(v, "quota");
     Pb__Credentials cred = PB__CREDENTIALS__INIT;
+    const struct verb_texts name = verb_texts(v, "name");
+    const struct property_value values[PROPERTY_N] = {[PROPERTY_NAME] = {name.n, .texts = name.list}};
+    char *stored;
+    TRY(verb_properties_require(v, properties_present(values)));
     TRY(verb_credentials(v, &cred));
-    return verb_account_make(v, verb_text(v, "address"), &cred, verb_given(v, "quota") ? &quota : NULL);
+    TRY(verb_account_make(v, verb_text(v, "address"), &cred, verb_given(v, "quota") ? &quota : NULL));
+    if (name.n == 0) {
+        return OK;
+    }
+    TRY(verb_name(v, verb_text(v, "address"), &stored));
+    return verb_properties_write(v, stored, PROPERTY_BIT(PROPERTY_NAME), values);
 }
 
 VERB(user_add) = {

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/directory/brand.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/public.h"
+#include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
@@ -12,6 +13,7 @@ static enum err user_apple_profile_run(struct verb *v)
 {
     const Pb__ResolvedTarget *user;
     const Pb__Brand *brand;
+    const char *person;
     struct autoconfig_settings settings;
     SCOPED_BUF(profile, AUTOCONFIG_DOCUMENT_BYTES_MAX);
     TRY(verb_user_find(v, verb_text(v, "address"), &user));
@@ -22,7 +24,8 @@ static enum err user_apple_profile_run(struct verb *v)
     }
     TRY(verb_brand_of_domain(v, user->name, &brand));
     settings.provider = brand->name;
-    TRY(autoconfig_apple(&settings, user->name, &profile));
+    TRY(verb_display_name(v, user->name, &person));
+    TRY(autoconfig_apple(&settings, user->name, person, &profile));
     return verb_write(v, buf_slice(&profile));
 }
 

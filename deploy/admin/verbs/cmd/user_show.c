@@ -51,6 +51,10 @@ static const struct verb_cell fields[] = {
     {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
     {"application_passwords", CELL_NUMBER, "how many `password list` has"},
     {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_JSON},
+    {"recovery_codes", CELL_NUMBER, "how many are left to take the place of such a code", .only = FORM_JSON},
+    {"app_passwords_only", CELL_BOOL, "whether the user's own password counts only for the console"},
+    {"last_login", CELL_TIME, "when the user last logged in, if ever; up to six hours behind",
+     .only = FORM_TABLE | FORM_JSON},
     {"login_names", CELL_TEXTS, "under which the user also logs in"},
     {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
     {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
@@ -97,14 +101,17 @@ static unsigned text_unless(bool used)
 static enum err logins_show(struct verb *v, const struct showing *s, const Pb__Credentials *c)
 {
     struct property_value has[PROPERTY_N];
-    bool totp;
+    struct verb_totp totp;
     if ((verb_form(v) & FORMS_TEXT) == 0) {
-        TRY(verb_totp_is_on(v, s->name, &totp));
-        VERB_FIELDS(v, {"totp", .flag = totp});
+        TRY(verb_totp_read(v, s->name, &totp));
+        VERB_FIELDS(v, {"totp", .flag = totp.on}, {"recovery_codes", .number = totp.recovery_codes});
     }
     TRY(verb_properties_read(v, s->name, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has));
     VERB_FIELDS(v, {"password_off", .flag = c->password_off, .hidden = text_unless(c->password_off)},
                 {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)});
+    VERB_FIELDS(v, {"app_passwords_only", .flag = c->app_passwords_only, .hidden = text_unless(c->app_passwords_only)},
+                {"last_login", .seconds = c->last_login_s, .none = c->last_login_s == 0,
+                 .hidden = text_unless(c->last_login_s != 0)});
     verb_properties_give(v, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has);
     return OK;
 }

@@ -214,6 +214,8 @@ MUST_CHECK enum err verb_import_source_note(struct verb_import *job, const struc
 
 /* --- import_settings.c --- */
 
+/* One warning for those that the import sets. None is refused, since their users have them on the old server. */
+void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job);
 /* Compares PROPERTIES_REPLACED with what is stored, and the file's login names with those of all users. */
 MUST_CHECK enum err verb_import_settings_compare(struct verb *v, struct verb_import *job);
 

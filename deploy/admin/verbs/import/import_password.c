@@ -3,6 +3,7 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/weak_password.h"
 #include "frontend/auth/auth.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
@@ -231,4 +232,21 @@ enum err verb_import_password_update(struct verb *v, const struct verb_import *j
     verb_audit(v, has->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
                arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
     return verb_call(v, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+}
+
+void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job)
+{
+    uint32_t first_line = 0;
+    size_t n = 0;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        if (e->clear && !e->bad && (verb_import_changes(job, i) & (CHANGE_USER_NEW | CHANGE_PASSWORD)) != 0 &&
+            password_is_weak(slice_str(strchr(e->password, '}') + 1), slice_str(e->address))) {
+            first_line = n == 0 ? e->line : first_line;
+            n++;
+        }
+    }
+    if (n > 0) {
+        verb_warn(v, "passwords that are easy to guess: %zu, the first in line %u", n, first_line);
+    }
 }

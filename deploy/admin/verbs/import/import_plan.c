@@ -186,7 +186,7 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
                                  const struct verb_import_found *found, bool to_itself)
 {
     bool user = e->password != NULL || found->is_user;
-    bool of_user = properties_present(e->values) != 0;
+    bool of_user = (properties_present(e->values) & ~PROPERTY_BIT(PROPERTY_NAME)) != 0;
     if (found->cut) {
         return "stands in a last line without a line end, and its id or target looks cut";
     }
@@ -296,6 +296,9 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
                    : import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
     }
     found->lacking = properties_present(e->values) & ~(PROPERTIES_IN_ACCOUNT | found->stored);
+    if (e->password == NULL && !found->is_user) { /* panels give names to aliases too */
+        found->lacking &= ~PROPERTY_BIT(PROPERTY_NAME);
+    }
     TRY(logins_decide(job, e));
     if (found->replaced != NULL) {
         TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
@@ -381,5 +384,6 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     TRY(ids_check(v, job));
     TRY(verb_import_key(v, job));
     TRY(verb_import_compare(v, job));
+    verb_import_weak_passwords_warn(v, job);
     return verb_import_local_note(v, job);
 }

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/import/import.h"
-#include "deploy/admin/verbs/users/credentials.h"
+#include "deploy/admin/verbs/users/weak_password.h"
 
 #include "deploy/admin/verbs/access/access.h"
 #include "frontend/auth/credentials_hash.h"
@@ -40,9 +40,9 @@ enum err verb_import_scope_check(struct verb *v, struct verb_import *job)
         } else if (problem != NULL && !e->bad) {
             e->bad = true;
             TRY(import_go_on(import_bad(&job->set, e->line, "%s %s", e->address, problem)));
-        } else if (e->clear && verb_password_is_short(slice_str(strchr(e->password, '}') + 1))) {
+        } else if (e->clear && password_is_short(slice_str(strchr(e->password, '}') + 1))) {
             TRY(import_note(&job->set, e->line, "the password of %s has fewer than %d characters", e->address,
-                            VERB_PASSWORD_CHARACTERS_MIN));
+                            PASSWORD_CHARACTERS_MIN));
         }
     }
     return OK;

@@ -84,8 +84,21 @@ static enum err stored_visit(struct verb *v, const Pb__Setting *setting, void *u
     return OK;
 }
 
+/* A panel's file may have had the column all along, and its import must go on during an upgrade. */
+static void names_leave_out(struct verb *v, struct import_set *set)
+{
+    verb_warn(v, "the users' names are left out until all nodes run this version");
+    set->properties &= ~PROPERTY_BIT(PROPERTY_NAME);
+    for (size_t i = 0; i < set->n_entries; i++) {
+        import_entry_at(set, i)->values[PROPERTY_NAME].n = 0;
+    }
+}
+
 enum err verb_import_settings_compare(struct verb *v, struct verb_import *job)
 {
+    if (verb_properties_require(v, job->set.properties & PROPERTY_BIT(PROPERTY_NAME)) == ERR_UNSUPPORTED) {
+        names_leave_out(v, &job->set);
+    }
     PROPERTY_FOREACH (p, job->set.properties & PROPERTIES_REPLACED) {
         if (p->setter == SET_BY_PROVIDER && verb_is_scoped(v)) { /* verb_import_scope_check has refused those entries */
             continue;

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/weak_password.h"
 #include "frontend/auth/auth.h"
 #include "frontend/auth/credentials_digest.h"
 #include "deploy/admin/verbs/verb.h"
@@ -75,6 +77,31 @@ static enum err password_of_hash(struct verb *v, const struct password_hash *h, 
     return OK;
 }
 
+/* A session is the console's, and a stranger has followed a link to one of its pages. */
+static bool caller_is_person(const struct verb *v)
+{
+    const Pb__Token *token = verb_bearer_token(v);
+    return verb_principal(v)->role == ROLE_ANYONE || (token != NULL && token->kind == PB__TOKEN_KIND__TOKEN_SESSION);
+}
+
+/* A person can choose another password. A program may be passing on one that is in use. address may be NULL. */
+static enum err strength_check(struct verb *v, const char *param, const char *address, const struct verb_password *p)
+{
+    if (p->is_hash || !password_is_weak(p->text, slice_str(address != NULL ? address : ""))) {
+        return OK;
+    }
+    if (password_is_short(p->text) && (verb_is_scoped(v) || caller_is_person(v))) {
+        verb_code(v, "weak_password");
+        return verb_fail(v, ERR_INVAL, param, "a password has at least %d characters", PASSWORD_CHARACTERS_MIN);
+    }
+    if (caller_is_person(v)) {
+        verb_code(v, "common_password");
+        return verb_fail(v, ERR_INVAL, param, "the password is easy to guess; take several unrelated words");
+    }
+    verb_warn(v, "the password is easy to guess");
+    return OK;
+}
+
 enum err verb_credentials(struct verb *v, Pb__Credentials *out)
 {
     SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
@@ -89,28 +116,16 @@ enum err verb_credentials(struct verb *v, Pb__Credentials *out)
                                "that looks like a password hash, but %s; it was not made the password",
                                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
     }
+    TRY(strength_check(v, "password", verb_subject(v), &p));
     return verb_password_make(v, &p, out);
 }
 
-bool verb_password_is_short(struct slice password)
-{
-    size_t characters = 0;
-    for (size_t i = 0; i < password.n; i++) {
-        characters += (password.p[i] & 0xc0) != 0x80;
-    }
-    return characters < VERB_PASSWORD_CHARACTERS_MIN;
-}
-
-static enum err length_require(struct verb *v, const char *param, const struct verb_password *p)
-{
-    if (p->is_hash || !verb_is_scoped(v) || !verb_password_is_short(p->text)) {
-        return OK;
-    }
-    verb_code(v, "weak_password");
-    return verb_fail(v, ERR_INVAL, param, "a password has at least %d characters", VERB_PASSWORD_CHARACTERS_MIN);
-}
-
 enum err verb_password_take(struct verb *v, const char *param, struct verb_password *out)
+{
+    return verb_password_take_for(v, param, verb_subject(v), out);
+}
+
+enum err verb_password_take_for(struct verb *v, const char *param, const char *address, struct verb_password *out)
 {
     SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
     struct slice text;
@@ -123,7 +138,7 @@ enum err verb_password_take(struct verb *v, const char *param, struct verb_passw
         return verb_fail(v, ERR_INVAL, param, "that looks like a password hash; it was not made the password");
     }
     *out = (struct verb_password){.text = text};
-    return length_require(v, param, out);
+    return strength_check(v, param, address, out);
 }
 
 enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, struct verb_password *out)
@@ -138,7 +153,7 @@ enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, s
     }
     if (e == OK) {
         TRY(password_of_hash(v, &h, out));
-        return length_require(v, param, out);
+        return strength_check(v, param, verb_subject(v), out);
     }
     if (e == ERR_NOTFOUND && verb_param_find(v->def, "scheme") != NULL) {
         hint = ": write {SCHEME} before it, or give --scheme";

@@ -1,4 +1,5 @@
-/* A password that a verb is given, or its hash. The functions report what is wrong with it. */
+/* A password that a verb is given, or its hash. The functions report what is wrong with it. One that is easy to
+ * guess (weak_password.h) is refused to the console, and gives other callers a warning. */
 #pragma once
 
 #include "deploy/admin/verbs/calls/call.h"
@@ -15,10 +16,6 @@
  * one, is refused. */
 MUST_CHECK enum err verb_credentials(struct verb *v, Pb__Credentials *out);
 
-#define VERB_PASSWORD_CHARACTERS_MIN 8 /* for a caller with a scope */
-
-bool verb_password_is_short(struct slice password);
-
 /* It is checked, but nothing is hashed yet. */
 struct verb_password {
     struct slice text; /* in the arena: the password, or "{SCHEME}hash"; empty: none was given */
@@ -28,6 +25,9 @@ struct verb_password {
 
 /* Asks for the secret of this name, which must not look like a hash. */
 MUST_CHECK enum err verb_password_take(struct verb *v, const char *param, struct verb_password *out);
+/* The same where the user is not the verb's subject. */
+MUST_CHECK enum err verb_password_take_for(struct verb *v, const char *param, const char *address,
+                                           struct verb_password *out);
 /* The same for a hash. scheme: of one that names none; may be NULL. A caller with a scope may give no costly one. */
 MUST_CHECK enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, struct verb_password *out);
 /* Whether the account has it already. A hash also counts if a login has replaced it since it was given. */

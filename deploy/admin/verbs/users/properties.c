@@ -75,6 +75,14 @@ enum err verb_properties_read(struct verb *v, const char *user, unsigned set, st
     return OK;
 }
 
+enum err verb_display_name(struct verb *v, const char *user, const char **out)
+{
+    struct property_value has[PROPERTY_N] = {{0}};
+    TRY(verb_properties_read(v, user, PROPERTY_BIT(PROPERTY_NAME), has));
+    *out = has[PROPERTY_NAME].n > 0 ? has[PROPERTY_NAME].texts[0] : NULL;
+    return OK;
+}
+
 /* A setting counts only if the user has it, so that a further row in the table changes no ETag. */
 enum err verb_user_properties(struct verb *v, const char *user, const Pb__ReadAccountResult *row,
                               struct property_value out[PROPERTY_N], uint64_t *out_version)

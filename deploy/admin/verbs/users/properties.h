@@ -41,3 +41,6 @@ MUST_CHECK enum err verb_properties_require(struct verb *v, unsigned set);
  * verb_setting_change does. */
 MUST_CHECK enum err verb_properties_write(struct verb *v, const char *user, unsigned set,
                                           const struct property_value values[PROPERTY_N]);
+
+/* What the person is called, in the arena. *out is NULL if the user has no name. */
+MUST_CHECK enum err verb_display_name(struct verb *v, const char *user, const char **out);

@@ -228,6 +228,17 @@ inline std::vector<Entry> shard_entries()
     app_password.account = kAlice;
     app_password.password = &phone;
     e.push_back({METHOD_APP_PASSWORD_SET, pack(app_password), kAlice, ""});
+
+    Pb__OpAppPasswordsOnly only = PB__OP_APP_PASSWORDS_ONLY__INIT;
+    only.account = kAlice;
+    only.only = true;
+    e.push_back({METHOD_APP_PASSWORDS_ONLY, pack(only), kAlice, ""});
+
+    uint64_t logged_in[] = {999, kAlice};
+    Pb__OpLastLoginSet last_login = PB__OP_LAST_LOGIN_SET__INIT;
+    last_login.accounts = logged_in;
+    last_login.n_accounts = 2;
+    e.push_back({METHOD_LAST_LOGIN_SET, pack(last_login), 0, ""});
     e.back().level = LEVEL_APP_PASSWORDS;
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = kAlice;

@@ -44,6 +44,7 @@ struct SettingOp {
         setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
         setting.source = kind == PB__SETTING_KIND__SETTING_SOURCE ? &source : nullptr;
         setting.totp = kind == PB__SETTING_KIND__SETTING_TOTP ? &totp : nullptr;
+        setting.display_name = kind == PB__SETTING_KIND__SETTING_DISPLAY_NAME ? &display_name : nullptr;
         setting.api_job = kind == PB__SETTING_KIND__SETTING_API_JOB ? &api_job : nullptr;
         setting.claims = kind == PB__SETTING_KIND__SETTING_CLAIMS ? &claims : nullptr;
         logins.names = &login;
@@ -80,6 +81,7 @@ struct SettingOp {
     Pb__FolderNamespace new_namespace = PB__FOLDER_NAMESPACE__INIT;
     Pb__Source source = PB__SOURCE__INIT;
     Pb__Totp totp = PB__TOTP__INIT;
+    Pb__DisplayName display_name = PB__DISPLAY_NAME__INIT;
     Pb__DomainClaims claims = PB__DOMAIN_CLAIMS__INIT;
     char *login = const_cast<char *>("Web1");
     Pb__LoginNames logins = PB__LOGIN_NAMES__INIT;
