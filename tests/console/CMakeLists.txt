@@ -16,7 +16,10 @@ function(pb_console name labels)
 endfunction()
 
 pb_console(lint full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.js)
+pb_console(texts full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.js)
 pb_console(qr full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/qr_test.js)
 pb_console(tasks "full;e2e" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py short)
 pb_console(tasks_long long ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py long)
+pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py
+  everyScreenIsAccessibleAndFits)
 pb_console(site long ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/site.js)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { LANGUAGE, LOCALE, translateLocators } from './language.js';
 import { require, ROOT } from './packages.js';
 
 const WAIT_MS = 60000;
@@ -24,7 +25,7 @@ async function serveFromTree(context, url) {
 export class Tab {
   static async open(browser, url) {
     const context = await browser.newContext({
-      viewport: DESKTOP, locale: 'en-GB', timezoneId: 'Europe/Berlin', reducedMotion: 'reduce', permissions: ['clipboard-read', 'clipboard-write'],
+      viewport: DESKTOP, locale: LOCALE, timezoneId: 'Europe/Berlin', reducedMotion: 'reduce', permissions: ['clipboard-read', 'clipboard-write'],
     });
     context.setDefaultTimeout(Number(process.env.PB_WAIT_MS ?? WAIT_MS));
     if (process.env.PB_CONSOLE_FILES) await serveFromTree(context, url);
@@ -33,6 +34,7 @@ export class Tab {
 
   constructor(page, url) {
     Object.assign(this, { page, url, faults: [], allowed: [] });
+    if (LANGUAGE !== 'en') translateLocators(page);
     page.on('pageerror', (error) => this.faults.push(`exception: ${error.stack}`));
     page.on('dialog', (dialog) => this.faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss());
     // Violations of the CSP are errors in the console. So are failed requests, which are checked below.

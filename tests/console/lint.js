@@ -7,6 +7,11 @@ const { ESLint } = require('eslint');
 const globals = require('globals');
 
 const MARKUP = ['innerHTML', 'outerHTML', 'insertAdjacentHTML', 'srcdoc', 'cssText'];
+// A capitalised word, or several words. What has this form and is no text for people is named in NO_TEXT.
+const WORDS = '/^[A-Z][a-z]+[.:?…]?( |$)|[a-z]+,? [a-z]+ [a-z]+|^ [a-z]{2,} /';
+const NO_TEXT = '/^(Pillarbox|Escape|Enter|Authorization: Bearer|pillarbox ctl .*)$/';
+const NOT_SHOWN = ':not(Property[key.name="class"] *, CallExpression[callee.property.name=/^(startsWith|includes|replace|querySelector(All)?)$/] > *)';
+const ENGLISH = [`Literal[value=${WORDS}]:not([value=${NO_TEXT}])`, `TemplateElement[value.raw=${WORDS}]`];
 const CONFIG = [
   require('@eslint/js').configs.recommended,
   {
@@ -35,6 +40,10 @@ const CONFIG = [
       // These names of the window are easily used by mistake.
       'no-restricted-globals': ['error', 'close', 'event', 'length', 'name', 'open', 'status', 'top'],
     },
+  },
+  {
+    files: ['deploy/console/**'],
+    rules: { 'no-restricted-syntax': ['error', ...ENGLISH.map((literal) => ({ selector: literal + NOT_SHOWN, message: 'Put texts into texts/*.json.' }))] },
   },
   // Some of the tests' functions run in the page.
   { files: ['tests/**'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },

@@ -16,7 +16,10 @@ export function translated(words) {
     const reason = match?.groups?.reason && translated(match.groups.reason);
     if (match && reason !== null) return t(key, { ...match.groups, reason });
   }
-  return null;
+  // The server puts the name or value that a text is about before it.
+  const [, subject, rest] = /^('.*?'|\S+|[^:]*@[^:]*): (.+)$/s.exec(words) ?? [];
+  const known = rest && translated(rest);
+  return known ? `${subject}: ${known}` : null;
 }
 
 /** Marks words as English, for screen readers and the browser's own translation. @param {string} words */

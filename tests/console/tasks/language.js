@@ -1,0 +1,39 @@
+// The browser chooses the language.
+import assert from 'node:assert/strict';
+
+async function prefer(tab, languages) {
+  await tab.page.addInitScript((value) => Object.defineProperty(navigator, 'languages', { value, configurable: true }), languages);
+  await tab.reload();
+  return tab.page.locator('html').getAttribute('lang');
+}
+
+export const short = {
+  async theBrowserChoosesTheLanguage(tab, world) {
+    const address = 'office@german.example';
+    await world.customer('german', ['office'], { quota_bytes: 5 * 2 ** 30 });
+    await tab.go('');
+    assert.equal(await prefer(tab, ['fr']), 'en');
+    assert.equal(await prefer(tab, ['en-US', 'de']), 'en');
+    assert.equal(await prefer(tab, ['fr', 'de-AT', 'en']), 'de');
+    await tab.sees('Von einem Sprachmodell übersetzt');
+    tab.allowed.push(401, 409, 422);
+    await tab.submit('Anmelden', { Adresse: address, Passwort: 'not this one' });
+    await tab.sees('Adresse oder Passwort ist falsch');
+
+    await tab.go(await world.link('tenant', 'german'));
+    await tab.go(`#/users/${address}`);
+    await tab.sees('Posteingang');
+    await tab.ask('Speicher ändern', 'Speichern', { 'Speicher in GiB': '1.000' });
+    await tab.sees('ohne Tausendertrennzeichen');
+    await tab.submit('Speichern', { 'Speicher in GiB': '9' });
+    await tab.sees('des Mandanten');
+    await tab.submit('Speichern', { 'Speicher in GiB': '2,5' });
+    await tab.sees('von 2,5 GiB');
+    assert.equal((await world.get(`/users/${address}`)).quota_bytes, 2.5 * 2 ** 30);
+
+    await tab.ask('Umbenennen', 'Umbenennen', { 'Neue Adresse': 'front desk@german.example' });
+    await tab.sees('Vor dem @ steht ein Leerzeichen');
+    await tab.submit('Umbenennen', { 'Neue Adresse': 'SRS0=x@german.example' });
+    await tab.top.locator('[lang=en]', { hasText: 'kept for the bounces' }).waitFor();
+  },
+};
