@@ -9,6 +9,7 @@ const [english, other] = ['en', LANGUAGE].map((tag) => JSON.parse(readFileSync(n
 const escaped = (words) => words.replace(/[.*+?^${}()[\]|\\/]/g, '\\$&').replace(/\s+/g, '\\s+').replace(/['"`]/g, '.');
 /** A pattern for a text, with what `fill` gives for each placeholder. */
 const patternOf = (words, fill) => words.split(PLACEHOLDER).map((part, i) => (i % 2 ? fill(part) : escaped(part))).join('');
+const capitalised = (words) => words.replace(/^./, (letter) => letter.toUpperCase());
 const hasWords = (words) => /\p{L}{2}/u.test(words.replace(PLACEHOLDER, ''));
 
 const TEXTS = Object.entries(english).filter(([key, words]) => !key.startsWith('mail.') && hasWords(words) && hasWords(other[key])).map(([key, words]) => ({
@@ -24,7 +25,7 @@ function wholeTexts(words) {
     const values = pattern.exec(words)?.slice(1);
     return !values ? [] : patternOf(translation, (name) => {
       const value = values[names.indexOf(name)] ?? '';
-      return `(?:${[escaped(value).replace(/(?<=\d)(\\\.|,)(?=\d)/g, '[.,]'), ...wholeTexts(value)].join('|')})`;
+      return `(?:${[escaped(value).replace(/(?<=\d)(\\\.|,)(?=\d)/g, '[.,]'), ...[...new Set([value, capitalised(value)])].flatMap(wholeTexts)].join('|')})`;
     });
   });
 }

@@ -8,7 +8,7 @@ import { bytes, clock, date, dateTime } from '../lib/format.js';
 import { inEnglish } from '../lib/server_texts.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
-import { english, rich, t } from '../lib/texts.js';
+import { english, language, rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
 
 /** @typedef {import('../lib/session.js').Role} Role */
@@ -185,7 +185,7 @@ function difference({ before, after }) {
   const [old, now] = [before, after].map((state) => (state ? state.split(/ (?=[a-z_.]+=)/) : []));
   const [gone, come] = [old.filter((x) => !now.includes(x)), now.filter((x) => !old.includes(x))]
     .map((list) => list.length > 0 && texts(list.flatMap((x) => x.split(' ')).map(readable), ''));
-  return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, t('audit.before'), ' '), gone), come);
+  return h('code', { class: 'difference', lang: 'en' }, gone && h('del', {}, h('span', { class: 'hidden', lang: language }, t('audit.before'), ' '), gone), come);
 }
 
 function auditCard() {
