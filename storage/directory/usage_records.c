@@ -284,37 +284,37 @@ static enum err first_block(const struct store *s, enum usage_table table, uint3
     return OK;
 }
 
-/* The prefix of some rows that have only earlier days. ERR_NOTFOUND. */
-static enum err expired_find(const struct store *s, uint32_t before_day, struct key *out)
+/* Gives the prefix of some rows of the oldest block. ERR_NOTFOUND. */
+static enum err oldest_find(const struct store *s, struct key *out_prefix, uint64_t *out_end_ms)
 {
-    static const enum usage_table tables[] = {USAGE_BLOCKS, USAGE_OWNERS};
-    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-        uint32_t block = UINT32_MAX;
-        TRY(store_optional(first_block(s, tables[i], 0, &block)));
-        if (block < before_day / BLOCK_DAYS) {
-            table_key(out, s, tables[i]);
-            key_u32(out, block);
-            return OK;
-        }
+    uint32_t of_records = UINT32_MAX;
+    uint32_t of_owners = UINT32_MAX;
+    TRY(store_optional(first_block(s, USAGE_BLOCKS, 0, &of_records)));
+    TRY(store_optional(first_block(s, USAGE_OWNERS, 0, &of_owners)));
+    const uint64_t block = u64_min(of_records, of_owners);
+    if (block == UINT32_MAX) {
+        return ERR_NOTFOUND;
     }
-    return ERR_NOTFOUND;
+    table_key(out_prefix, s, block == of_records ? USAGE_BLOCKS : USAGE_OWNERS);
+    key_u32(out_prefix, (uint32_t)block);
+    *out_end_ms = (block + 1) * BLOCK_DAYS * DAY_MS;
+    return OK;
 }
 
-enum err dir_usage_drop_due(const struct store *s, uint32_t before_day, bool *out)
+enum err dir_usage_oldest_ms(const struct store *s, uint64_t *out_ms)
 {
     struct key prefix;
-    const enum err e = expired_find(s, before_day, &prefix);
-    *out = e == OK;
-    return store_optional(e);
+    return oldest_find(s, &prefix, out_ms);
 }
 
-enum err dir_usage_drop(const struct store *s, uint32_t before_day)
+enum err dir_usage_drop(const struct store *s, uint64_t before_ms)
 {
     struct key prefix;
+    uint64_t end_ms = UINT64_MAX;
     uint32_t budget = DROP_ROWS_MAX;
     bool done;
-    const enum err e = expired_find(s, before_day, &prefix);
-    return e == OK ? store_del_range(s, &prefix, &budget, &done) : store_optional(e);
+    TRY(store_optional(oldest_find(s, &prefix, &end_ms)));
+    return end_ms < before_ms ? store_del_range(s, &prefix, &budget, &done) : OK;
 }
 
 /* --- reading --- */

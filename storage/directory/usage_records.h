@@ -20,10 +20,10 @@ MUST_CHECK enum err dir_usage_note_owner(const struct store *s, struct slice dom
 MUST_CHECK enum err dir_usage_add_mail(const struct store *s, uint32_t shard, const Pb__MailCount *count,
                                        uint64_t now_ms);
 
-/* Whether dir_usage_drop would drop something. */
-MUST_CHECK enum err dir_usage_drop_due(const struct store *s, uint32_t before_day, bool *out);
-/* Drops a bounded number of the rows that have only earlier days. */
-MUST_CHECK enum err dir_usage_drop(const struct store *s, uint32_t before_day);
+/* When the last day of the oldest block ends. ERR_NOTFOUND. */
+MUST_CHECK enum err dir_usage_oldest_ms(const struct store *s, uint64_t *out_ms);
+/* Drops a bounded number of that block's rows, if it ends before this time. */
+MUST_CHECK enum err dir_usage_drop(const struct store *s, uint64_t before_ms);
 
 MUST_CHECK enum err dir_usage_read(const struct store *s, const Pb__ReadUsageRecords *req, struct arena *arena,
                                    Pb__ReadUsageRecordsResult *out);

@@ -115,6 +115,16 @@ enum err mail_counts_waiting(const struct store *s, uint64_t *out)
     return store_optional(e);
 }
 
+bool mail_counts_are_valid(const Pb__MailCounts *row)
+{
+    for (size_t i = 0; i < row->n_counts; i++) {
+        if (strlen(row->counts[i]->domain) > MAIL_COUNT_DOMAIN_BYTES_MAX) {
+            return false;
+        }
+    }
+    return row->n_counts <= MAIL_COUNTS_ROW_MAX;
+}
+
 bool mail_counts_row_valid(struct slice rest, struct slice value)
 {
     if (rest.n == 1) {

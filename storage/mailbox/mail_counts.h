@@ -9,6 +9,7 @@
 #include "storage/mailbox/key.h"
 
 #define MAIL_COUNT_DOMAIN_BYTES_MAX 255
+#define MAIL_COUNTS_ROW_MAX 10     /* in a row of the outbox, which has KV_CHUNK_BYTES */
 #define MAIL_COUNTS_CLOSE_MAX 1000 /* that one entry moves */
 
 enum mail_direction { MAIL_IN, MAIL_OUT };
@@ -23,6 +24,8 @@ MUST_CHECK enum err mail_counts_take(const struct store *s, struct arena *arena,
 /* How many counts there are. */
 MUST_CHECK enum err mail_counts_waiting(const struct store *s, uint64_t *out);
 
+/* Whether the directory takes this row of an outbox. */
+bool mail_counts_are_valid(const Pb__MailCounts *row);
 /* Appends the bytes by which a shard's counts are ordered. */
 void mail_count_key(struct key *k, const Pb__MailCount *count);
 /* rest: the key behind SHARD_MAIL_COUNTS. */

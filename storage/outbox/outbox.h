@@ -11,7 +11,7 @@
 #define OUTBOX_BATCH_ROWS_MAX 200 /* that one entry stores in the directory, or drops from an outbox */
 
 /* The numbers are in the log (OpAuditDrop.kind). Add at the end. */
-enum outbox_kind { OUTBOX_AUDIT, OUTBOX_EVENTS, OUTBOX_KINDS };
+enum outbox_kind { OUTBOX_AUDIT, OUTBOX_EVENTS, OUTBOX_MAIL_COUNTS, OUTBOX_KINDS };
 
 struct outbox_def {
     uint8_t letter; /* behind SHARD_AUDIT; none of enum audit_table */

@@ -215,7 +215,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
                    "report list", "report print", "scrub status", "health", "archive status",
-                   "claim list", "domain show", "tenant list", "tenant show", "tenant usage",
+                   "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
                    "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}

@@ -12,6 +12,7 @@ import { badge, card, empty, muted, notice, page, row, setting, usage } from '..
 import { signInAs } from './access.js';
 import { addDomain, domainList } from './domains.js';
 import { tenantStats } from './tenant_stats.js';
+import { usageCard } from './tenant_usage.js';
 
 /** @typedef {import('./tenant_stats.js').Tenant} Tenant */
 
@@ -98,7 +99,8 @@ async function tenantScreen({ params: [name], reload }) {
   card({ title: t('common.account') }, h('div', {},
     setting(t('tenants.stored'), stored, null),
     setting(t('tenants.suspension'), t('tenants.suspension_hint'), button(tenant.suspended ? t('tenants.resume') : t('tenants.suspend'), change.toggle)),
-    setting(t('common.removal'), t('tenants.removal_hint'), button(t('common.remove'), change.remove, { kind: 'danger' })))));
+    setting(t('common.removal'), t('tenants.removal_hint'), button(t('common.remove'), change.remove, { kind: 'danger' })))),
+  usageCard(tenant.tenant));
 }
 
 /** @param {import('../screens.js').View} view */

@@ -1,25 +1,19 @@
-/* OpMailCountsAdd: the directory adds the shards' counts of mail to the usage records. ERR_INVAL. */
+/* OpMailCountsAdd: the directory adds the shards' counts of mail to the usage records. ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/context/op.h"
 #include "storage/directory/usage_records.h"
 #include "storage/mailbox/mail_counts.h"
-
-static bool row_is_valid(const Pb__MailCounts *row)
-{
-    for (size_t i = 0; i < row->n_counts; i++) {
-        if (strlen(row->counts[i]->domain) > MAIL_COUNT_DOMAIN_BYTES_MAX) {
-            return false;
-        }
-    }
-    return row->shard <= SHARDS_MAX;
-}
+#include "storage/outbox/outbox.h"
 
 static enum err mail_counts_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailCountsAdd *req = request;
     (void)plan;
     ox->unrecorded = true; /* a count that comes again is skipped */
+    if (req->n_rows > OUTBOX_BATCH_ROWS_MAX) {
+        return ERR_LIMIT;
+    }
     for (size_t i = 0; i < req->n_rows; i++) {
-        if (!row_is_valid(req->rows[i])) {
+        if (!mail_counts_are_valid(req->rows[i])) {
             return ERR_INVAL;
         }
     }

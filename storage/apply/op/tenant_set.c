@@ -43,6 +43,14 @@ static enum err tenant_settings_del(struct op_context *ox, uint64_t id)
     return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_CLAIMS, slice_str(name));
 }
 
+static enum err usage_note(struct op_context *ox, const struct dir_tenant *t)
+{
+    if (ox->head.level < LEVEL_USAGE_RECORDS) {
+        return OK;
+    }
+    return dir_usage_note_users(&ox->store, t, t->usage.of[DIR_USERS], ox->head.entry_ms);
+}
+
 static void tenant_fill(const Pb__Tenant *from, struct dir_tenant *io)
 {
     const Pb__TenantLimits none = PB__TENANT_LIMITS__INIT;
@@ -74,6 +82,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
         t.created_s = op_wall_s(ox);
     }
     if (req->remove) {
+        TRY(usage_note(ox, &t));
         TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_TENANT, slice_str(t.name)}));
         return tenant_settings_del(ox, t.id);
     }
@@ -84,9 +93,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
         t.resumed_ms = u64_max(ox->head.entry_ms, t.resumed_ms + 1); /* sessions end by its change */
     }
     TRY(dir_serials_put(&ox->store, &p->serials));
-    if (ox->head.level >= LEVEL_USAGE_RECORDS) {
-        TRY(dir_usage_note_users(&ox->store, &t, t.usage.of[DIR_USERS], ox->head.entry_ms));
-    }
+    TRY(usage_note(ox, &t));
     return dir_tenant_put(&ox->store, &t);
 }
 

@@ -1,4 +1,4 @@
-/* OpUsageMeasure: notes tenants' sizes in today's usage records, and drops old records. ERR_INVAL, ERR_LIMIT. */
+/* OpUsageMeasure: notes tenants' sizes in today's usage records. ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/context/op.h"
 #include "storage/directory/usage_records.h"
 
@@ -21,7 +21,7 @@ static enum err usage_measure_commit(struct op_context *ox, const void *request,
     for (size_t i = 0; i < req->n_sizes; i++) {
         TRY(dir_usage_note_size(&ox->store, req->sizes[i], ox->head.entry_ms));
     }
-    return dir_usage_drop(&ox->store, req->before_day);
+    return OK;
 }
 
 STORAGE_OP(usage_measure) = {

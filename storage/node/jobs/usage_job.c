@@ -12,12 +12,10 @@
 #include "storage/directory/usage_records.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/pb.h"
-#include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 
 #define ROUNDS_PER_INTERVAL 12
-#define DROP_STEPS_MAX 100
 #define READ_ACCOUNTS 500
 #define READ_ARENA_BYTES (16 * 1024 * 1024)
 #define LIST_BYTES_MAX ((size_t)1 << 31)
@@ -225,32 +223,6 @@ static enum err sizes_measure(const struct usage_job *j)
     return OK;
 }
 
-/* --- old records --- */
-
-static enum err drop_due(const struct usage_job *j, uint32_t before_day, bool *out)
-{
-    struct store s;
-    SCOPED_TXN(t);
-    TRY(snapshot_begin(j, DIRECTORY, &t, &s));
-    return dir_usage_drop_due(&s, before_day, out);
-}
-
-static enum err records_expire(const struct usage_job *j, uint64_t now_ms)
-{
-    Pb__OpUsageMeasure op = PB__OP_USAGE_MEASURE__INIT;
-    op.before_day = (uint32_t)u64_minus(now_ms / DAY_MS, USAGE_KEPT_DAYS);
-    for (unsigned i = 0; i < DROP_STEPS_MAX && !job_stopping(&j->job); i++) {
-        struct proposal_spec spec = {.method = METHOD_USAGE_MEASURE};
-        bool due;
-        TRY(drop_due(j, op.before_day, &due));
-        if (!due) {
-            break;
-        }
-        TRY(propose_op_and_wait(&j->worker, &spec, &op.base));
-    }
-    return OK;
-}
-
 /* --- the job --- */
 
 /* Intervals begin anew at midnight, so each day has a measurement. */
@@ -263,7 +235,7 @@ static enum err directory_update(struct usage_job *j)
     }
     TRY(sizes_measure(j));
     j->measured_ms = begun_ms;
-    return conditions_doubts_clock(j->worker.cluster->conditions) ? OK : records_expire(j, now_ms);
+    return OK;
 }
 
 static void usage_job_round(struct usage_job *j)

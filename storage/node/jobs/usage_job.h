@@ -1,5 +1,5 @@
 /* Keeps the tenants' usage records up to date. In each shard that this node leads it moves the counts of mail into the
- * outbox. If the node leads the directory, it also measures the size of every tenant's mail, and drops old records. */
+ * outbox. If the node leads the directory, it also measures the size of every tenant's mail. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"

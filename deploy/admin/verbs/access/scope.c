@@ -241,15 +241,42 @@ static enum err walk_search_take(struct verb *v, struct name_walk *w)
     return OK;
 }
 
-static enum err walk_params_take(struct verb *v, struct name_walk *w)
+static enum err walk_after_take(struct verb *v, struct name_walk *w)
 {
     struct dir_name name;
-    const char *domain;
     const char *after = verb_text_or(v, "after", "");
     if (after[0] != '\0' && dir_name_parse_alias(&v->arena, slice_str(after), &name) != OK) {
         return verb_refuse(v, "after", "a page begins after an address");
     }
     snprintf(w->after, sizeof(w->after), "%s", after);
+    return OK;
+}
+
+enum err verb_view_page_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
+                              verb_item_visit visit, void *user)
+{
+    struct name_walk w = walk_of_view(v, what);
+    TRY(walk_after_take(v, &w));
+    if (domain[0] != '\0') {
+        snprintf(w.domain, sizeof(w.domain), "%s", domain);
+        w.tenant = 0;
+    }
+    for (size_t left = verb_page_limit(v); !w.ended && left > 0;) {
+        const Pb__ReadDirectoryListResult *r;
+        arena_reset(&v->arena);
+        TRY(walk_next(v, &w, left, &r));
+        for (size_t i = 0; i < r->n_items; i++) {
+            TRY(visit(v, r->items[i], user));
+        }
+        left -= size_min(left, r->n_items);
+    }
+    return w.ended ? OK : verb_next(v, w.after);
+}
+
+static enum err walk_params_take(struct verb *v, struct name_walk *w)
+{
+    const char *domain;
+    TRY(walk_after_take(v, w));
     if (verb_given(v, "domain")) {
         TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
         snprintf(w->domain, sizeof(w->domain), "%s", domain);

@@ -14,7 +14,10 @@ typedef enum err (*verb_item_visit)(struct verb *v, const Pb__DirectoryItem *ite
 /* As verb_list_visit, for all that is in view. */
 MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What what, verb_item_visit visit,
                                     void *user);
-/* The same for the domains of the tenant with this id. */
+/* The same for one page, in a verb with VERB_PAGE_PARAMS. domain: only this one, as it is stored; may be empty. */
+MUST_CHECK enum err verb_view_page_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
+                                         verb_item_visit visit, void *user);
+/* As verb_view_visit, for the domains of the tenant with this id. */
 MUST_CHECK enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryList__What what,
                                       verb_item_visit visit, void *user);
 

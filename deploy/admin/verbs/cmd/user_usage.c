@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/access/scope.h"
@@ -6,6 +7,7 @@
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/config/config.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
@@ -38,13 +40,14 @@ static const struct verb_param params[] = {
      .check = sort_check},
     {"over", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only users who use this much or more",
      .label = "PERCENT%|BYTES", .otherwise = "0B", .check = over_check},
+    VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell user_cells[] = {VERB_USAGE_CELLS, {NULL}};
 
 static const struct verb_cell fields[] = {
-    {"users", CELL_LIST, "those who were chosen", .cells = user_cells},
+    {"users", CELL_LIST, "those who were chosen: all of them, unless a page is asked for", .cells = user_cells},
     {"total_users", CELL_NUMBER, "their number"},
     {"total_used_bytes", CELL_BYTES, "the size of their mail", .title = "total used"},
     {"total_used_messages", CELL_NUMBER, "the number of their messages", .title = "total messages"},
@@ -60,6 +63,7 @@ struct user {
 
 struct report {
     int (*order)(const void *a, const void *b); /* NULL: the directory's, by domain and name */
+    bool paged;
     bool by_percent;
     uint64_t over; /* percent or bytes */
     struct buf users;
@@ -140,15 +144,20 @@ static enum err item_add(struct verb *v, const Pb__DirectoryItem *item, void *re
 static enum err users_find(struct verb *v, const char *name, struct report *r)
 {
     const Pb__ResolvedTarget *user;
-    const char *stored;
+    const char *stored = "";
     if (mail_address_has_at(slice_str(name))) {
         TRY(verb_account_find(v, name, &user));
         return report_add(r, user->name, user->shard, user->account);
     }
+    if (name[0] != '\0') {
+        TRY(verb_domain_find(v, name, &stored));
+    }
+    if (r->paged && r->order == NULL) {
+        return verb_view_page_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, stored, item_add, r);
+    }
     if (name[0] == '\0') {
         return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, item_add, r);
     }
-    TRY(verb_domain_find(v, name, &stored));
     return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, name, item_add, r);
 }
 
@@ -183,6 +192,27 @@ static enum err usage_read(struct verb *v, struct report *r)
 
 /* --- the verb --- */
 
+/* A page in another order than the directory's is cut from all users. Its cursor is the number of those before it. */
+static enum err sorted_page_cut(struct verb *v, struct report *r)
+{
+    char next[24];
+    uint64_t before = 0;
+    size_t n;
+    struct user *all = users_of(r, &n);
+    const struct slice after = slice_str(verb_text_or(v, "after", ""));
+    if (after.n > 0 && slice_u64(after, &before) != OK) {
+        return verb_refuse(v, "after", "this is not where a page has ended");
+    }
+    const size_t first = size_min(before, n);
+    const size_t taken = size_min(n - first, verb_page_limit(v));
+    for (size_t i = 0; i < taken; i++) {
+        all[i] = all[first + i];
+    }
+    buf_truncate(&r->users, taken * sizeof(*all));
+    snprintf(next, sizeof(next), "%zu", first + taken);
+    return first + taken < n ? verb_next(v, next) : OK;
+}
+
 static void report_give(struct verb *v, const struct report *r)
 {
     size_t n;
@@ -205,6 +235,7 @@ static enum err user_usage_run(struct verb *v)
     static int (*const orders[])(const void *a, const void *b) = {NULL, by_size, by_messages, by_percent};
     SCOPED(report_fini)
     struct report r = {.order = orders[verb_number(v, "sort")],
+                       .paged = verb_given(v, "limit") || verb_given(v, "after"),
                        .by_percent = strchr(verb_text(v, "over"), '%') != NULL,
                        .over = verb_number(v, "over")};
     buf_init(&r.users, USERS_BYTES_MAX);
@@ -212,6 +243,9 @@ static enum err user_usage_run(struct verb *v)
     arena_init(&r.names, USERS_BYTES_MAX);
     TRY(users_find(v, verb_text_or(v, "name", ""), &r));
     TRY(usage_read(v, &r));
+    if (r.paged && r.order != NULL) {
+        TRY(sorted_page_cut(v, &r));
+    }
     report_give(v, &r);
     return OK;
 }

@@ -710,6 +710,24 @@ inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
     return all;
 }
 
+/* Each follows the earlier ones of its shard. */
+inline std::vector<std::pair<uint32_t, Entry>> usage_entries()
+{
+    using namespace tenant_requests;
+    std::vector<std::pair<uint32_t, Entry>> all = {{1, shard_entries()[1]}, {1, {METHOD_MAIL_COUNTS_CLOSE, "", 0, ""}}};
+    std::vector<Entry> before[2];
+    for (const Request &r : {domain_give("billed.test", 1), usage_measure(1, 100), mail_count_add("billed.test"),
+                             domain_set("billed.test", true)}) {
+        all.push_back({0, {r.method, r.op, 0, ""}});
+    }
+    for (auto &[shard, e] : all) {
+        e.level = LEVEL_USAGE_RECORDS;
+        e.before = before[shard];
+        before[shard].push_back(e);
+    }
+    return all;
+}
+
 using Loop = std::function<void(uint32_t shard, const Entry &)>;
 
 inline void each_entry(const Loop &loop)
@@ -775,6 +793,9 @@ inline void each_entry(const Loop &loop)
     loop(0, indexing);
     for (const Entry &e : growth_entries()) {
         loop(0, e);
+    }
+    for (const auto &e : usage_entries()) {
+        loop(e.first, e.second);
     }
     for (const auto &e : audit_entries()) {
         loop(e.first, e.second);

@@ -58,6 +58,7 @@ struct Entry {
     bool shared = false;                 /* Alice shares all with account 12, and anyone has a pointer to her */
     bool indexed = false;                /* the directory has its index of referrers */
     uint32_t failover = FAILOVER_NONE;   /* with `restoring`: the shard's part in a failover */
+    std::vector<Entry> before = {};      /* these are applied first, at the same level */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -361,6 +362,11 @@ inline void prepare(Shard &s, const Entry &entry)
         struct entry_head h = s.head_of(METHOD_REFERRERS_INDEX, 0, {});
         h.level = LEVEL_REFERRERS;
         ASSERT_EQ(OK, s.apply_head(h, "").status);
+    }
+    for (const Entry &first : entry.before) {
+        struct entry_head h = s.head_of(first.method, first.account, {});
+        h.level = entry.level;
+        ASSERT_EQ(OK, s.apply_head(h, first.op, first.body).status);
     }
     if (entry.growing) {
         set_up_growth(s);

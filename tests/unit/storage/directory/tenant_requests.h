@@ -9,6 +9,7 @@
 extern "C" {
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
+#include "proto/schema/usage.pb-c.h"
 #include "storage/directory/tenants.h"
 }
 
@@ -193,6 +194,33 @@ inline Request domain_rename(std::string from, std::string to, uint64_t from_ten
     op.to_tenant = to_tenant;
     op.finished = finished;
     return request(METHOD_DOMAIN_RENAME_SET, op);
+}
+
+inline Request usage_measure(uint64_t tenant, uint64_t bytes, bool incomplete = false)
+{
+    Pb__OpUsageMeasure op = PB__OP_USAGE_MEASURE__INIT;
+    Pb__TenantSize size = PB__TENANT_SIZE__INIT, *sizes = &size;
+    size.tenant = tenant;
+    size.bytes = bytes;
+    size.incomplete = incomplete;
+    op.sizes = &sizes;
+    op.n_sizes = 1;
+    return request(METHOD_USAGE_MEASURE, op);
+}
+
+/* One message that shard 1 has just delivered. */
+inline Request mail_count_add(std::string domain)
+{
+    Pb__OpMailCountsAdd op = PB__OP_MAIL_COUNTS_ADD__INIT;
+    Pb__MailCounts row = PB__MAIL_COUNTS__INIT, *rows = &row;
+    Pb__MailCount count = PB__MAIL_COUNT__INIT, *counts = &count;
+    count.domain = domain.data();
+    count.first_ms = UINT64_MAX;
+    count.mail_in = row.shard = 1;
+    row.counts = &counts;
+    op.rows = &rows;
+    op.n_rows = row.n_counts = 1;
+    return request(METHOD_MAIL_COUNTS_ADD, op);
 }
 
 /* The request as a customer sends it whose rights were read at this serial. */

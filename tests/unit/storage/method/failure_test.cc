@@ -507,6 +507,9 @@ class MethodFailure : public ::testing::Test
         static char *domain = const_cast<char *>("example.test");
         tenants.limit = domains.limit = 1;
         domains.counts = true;
+        Pb__ReadUsageRecords records = PB__READ_USAGE_RECORDS__INIT;
+        records.last_day = UINT32_MAX;
+        add(METHOD_USAGE_RECORDS, ask(&directory, METHOD_USAGE_RECORDS, records));
         add(METHOD_TENANTS, ask(&directory, METHOD_TENANTS, tenants));
         add(METHOD_DOMAINS, ask(&directory, METHOD_DOMAINS, domains));
         domains.name = const_cast<char *>("alice@example.test");
