@@ -24,7 +24,7 @@ export function showSignIn(root, signedIn, why) {
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 'totp_required') throw error;
       fill(second, field('code', t('common.code'), {
-        required: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: t('sign_in.code_hint'),
+        required: true, autocomplete: 'one-time-code', hint: t('sign_in.code_hint'),
       }));
       second.querySelector('input')?.focus();
       return;

@@ -5,6 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/job.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/mail/login.h"
 
@@ -13,6 +14,8 @@
 #define PROBES 8
 #define TRIES_MAX 20 /* they outlast an election */
 #define ARENA_BYTES (64 * 1024)
+
+METRIC_COUNTER(metric_writes, "pillarbox_auth_last_login_writes_total", "Requests that store the times of logins");
 
 struct login_note {
     uint64_t account; /* 0: the slot is free */
@@ -76,6 +79,7 @@ static void notes_send(struct auth_last_login *l, const struct login_note *notes
     }
     op.accounts = accounts;
     op.n_accounts = n;
+    metric_inc(&metric_writes);
     const enum err e = backend_query(l->backend, notes[0].shard, METHOD_LAST_LOGIN_SET, &op.base, &arena, NULL);
     for (size_t i = 0; i < n && e != OK && e != ERR_UNSUPPORTED && e != ERR_FULL; i++) {
         if (notes[i].tries < TRIES_MAX) {

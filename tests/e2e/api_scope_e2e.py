@@ -153,6 +153,8 @@ SAMPLES = {
     r"/default-quota": lambda s: {"quota_bytes": 1 << 30},
     r"namespace": lambda s: {"prefix": "INBOX.", "separator": "."},
     r"PUT .*/index": lambda s: {"state": "off"},
+    r"PUT .*/name$": lambda s: {"name": "Ann Smith"},
+    r"/totp/restrict": lambda s: {"app_passwords_only": True},
     r"PUT .*/shares/": lambda s: {"folder": "INBOX", "rights": "lr"},
     r"(PUT|PATCH) .*/vacation": lambda s: {"text": "away"},
     r"POST /queue/(drop|retry)": lambda s: {"id": s.queued},
@@ -166,6 +168,7 @@ FREE = re.compile("|".join([
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
+    r"/users/\{address\}(/name)? name$",
 ]))
 # These read the server's files, or make it connect to a given address. Some are parameters of a verb.
 OPERATORS_ALONE = ["source add", "issuer add", "route add", "node add", "domain login", "domain relay", "dkim import", "account import: source",

@@ -56,7 +56,7 @@ class People(Case):
         for bad in ("Ann\r\nBcc: x@y.test", "a" * 256):
             ann.put(route + "/name", {"name": bad}, 422)
         ann.put(route + "/name", {"name": "Ann <&> Smith"})
-        self.server.ctl("public", "set", "--host", "mail.example.test", "--imaps", "993", "--submissions", "465")
+        self.server.ctl("public", "set", "--hostname", "mail.example.test", "--ports", "smtp,submission,imaps")
         self.assertEqual(plistlib.loads(ann.get(route + "/apple.mobileconfig").encode())["PayloadContent"][0]["EmailAccountName"], "Ann <&> Smith")
         self.assertIsNone(ann.put(route + "/name", {"name": None})["name"])
 
@@ -148,7 +148,7 @@ class People(Case):
 class Slowly(Case):
     def test_further_logins_write_nothing(self):
         def writes():
-            return sum(map(int, re.findall(r'_count\{[^}]*method="last_login_set"[^}]*\} (\d+)', self.server.get("/metrics")[1])))
+            return int(re.search(r"\npillarbox_auth_last_login_writes_total (\d+)", self.server.get("/metrics")[1])[1])
 
         phone = self.app_password(self.ann)
         self.enters("imap", self.ann, PASSWORD)
@@ -185,7 +185,7 @@ class Slowly(Case):
         threading.Thread(target=panel.serve_forever, daemon=True).start()
         self.addCleanup(panel.server_close)
         self.addCleanup(panel.shutdown)
-        self.server.ctl("domain", "login", self.domain, f"http://127.0.0.1:{panel.server_port}/")
+        self.server.ctl("domain", "login", self.domain, "--url", f"http://127.0.0.1:{panel.server_port}/")
         ann, codes = self.two_steps()
         self.assertTrue(self.enters("imap", self.ann, OTHER))
         self.restrict(ann)

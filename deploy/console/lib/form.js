@@ -55,6 +55,9 @@ export function checkbox(name, label, checked, hint) {
   return element;
 }
 
+/** @param {string} name */
+export const currentPassword = (name) => field(name, t('security.current_password'), { type: 'password', required: true, autocomplete: 'current-password' });
+
 /** For a password that an administrator hands on. It begins with a random one, of 80 bits. */
 export function newPasswordField() {
   const letters = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => 'abcdefghijkmnpqrstuvwxyz23456789'[byte % 32]).join('');

@@ -10,6 +10,7 @@ import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/ui.js';
+import { nameButton } from './person.js';
 import { scriptsCard } from './scripts.js';
 
 /**
@@ -18,6 +19,10 @@ import { scriptsCard } from './scripts.js';
  * @property {boolean} disabled
  * @property {number} application_passwords
  * @property {boolean} totp
+ * @property {number} recovery_codes
+ * @property {boolean} app_passwords_only
+ * @property {string | null} name
+ * @property {number | null} last_login
  * @property {number} used_bytes
  * @property {number} used_messages
  * @property {number} quota_bytes
@@ -95,23 +100,24 @@ async function serverSettings(address) {
   ];
 }
 
-/** @param {string} address */
-export function settingsCard(address) {
+/** @param {User} user */
+export function settingsCard({ user: address, app_passwords_only }) {
   return card({
     title: t('mailbox.set_up'),
     lead: t('mailbox.set_up_lead'),
-  }, live(() => serverSettings(address)));
+  }, app_passwords_only && notice('info', t('two_steps.set_up')), live(() => serverSettings(address)));
 }
 
-export default async function () {
+/** @param {import('../screens.js').View} view */
+export default async function (view) {
   const address = myAddress();
   const [user, vacation] = await Promise.all([api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`)]);
-  return page({ title: t('nav.mail'), lead: text(address) },
+  return page({ title: t('nav.mail'), lead: [user.name && [text(user.name), ' · '], text(address)], actions: nameButton(user, view.reload) },
     userNotices(user),
     vacation.active && notice('info',
       vacation.until ? t('mailbox.away_until', { date: date(vacation.until - 1) }) : t('mailbox.away'), ' ', h('a', { href: '#/away' }, t('mailbox.change_away'))),
     userStats(user),
-    settingsCard(address),
+    settingsCard(user),
     columns(foldersCard(user), addressesCard(user)),
     scriptsCard(address));
 }

@@ -1,25 +1,21 @@
 // Security: the password, the second step, application passwords and sessions.
-import { button, copyable } from '../lib/actions.js';
+import { button } from '../lib/actions.js';
 import { api, events, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
-import { h, svg, text } from '../lib/dom.js';
-import { expiryField, field, fieldError } from '../lib/form.js';
+import { h, text } from '../lib/dom.js';
+import { currentPassword, expiryField, field, fieldError } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { live } from '../lib/live.js';
-import { qrCode } from '../lib/qr.js';
-import { loadMe, me, myAddress } from '../lib/session.js';
+import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
-import { badge, card, empty, muted, page, row, setting, when } from '../lib/ui.js';
+import { badge, card, empty, muted, page, setting, when } from '../lib/ui.js';
+import { twoStepSettings } from './two_steps.js';
 
 /** @typedef {{name: string, protocols: string[], created: number, expires: number | null, expired: boolean}} AppPassword */
 
-const QR_MARGIN = 4;
 /** @type {Record<string, string>} */
 const PROTOCOLS = { imap: 'IMAP', pop3: 'POP3', managesieve: 'ManageSieve', submission: 'SMTP' };
-
-/** @param {string} name */
-const currentPassword = (name) => field(name, t('security.current_password'), { type: 'password', required: true, autocomplete: 'current-password' });
 
 function changePassword() {
   const NEW = { type: 'password', required: true, autocomplete: 'new-password' };
@@ -38,53 +34,11 @@ function changePassword() {
   muted(t('security.change_effect')));
 }
 
-/** @param {string} content */
-function qrImage(content) {
-  const grid = qrCode(content);
-  if (!grid) return null;
-  const size = grid.length + 2 * QR_MARGIN;
-  const d = grid.flatMap((line, y) => line.map((dark, x) => (dark ? `M${x + QR_MARGIN} ${y + QR_MARGIN}h1v1h-1z` : ''))).join('');
-  return svg('svg', { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': t('security.qr') }, svg('path', { d }));
-}
-
-/** @param {() => unknown} done */
-function turnOnTotp(done) {
-  /** @param {{secret: string, uri: string}} key */
-  const confirm = ({ secret, uri }) => formDialog({
-    title: t('security.scan'),
-    submit: t('common.turn_on'),
-    save: (values) => api.post('/me/totp/confirm', { code: values.text('code').replaceAll(' ', '') }),
-    message: t('security.totp_is_on'),
-    done,
-  },
-  qrImage(uri),
-  h('div', {}, muted(t('security.enter_key')), copyable(secret, t('security.copy_key'))),
-  field('code', t('common.code'), { required: true, autofocus: true, inputmode: 'numeric', autocomplete: 'one-time-code', hint: t('security.code_hint') }));
-
-  formDialog({ title: t('security.totp_on_title'), submit: t('common.continue'),
-    save: (values) => api.post('/me/totp', { password: values.raw('password') }), done: confirm },
-  currentPassword('password'));
-}
-
-/** @param {() => unknown} done */
-function turnOffTotp(done) {
-  formDialog({
-    title: t('common.totp_off_question'),
-    submit: t('common.turn_off'),
-    danger: true,
-    save: (values) => api.post('/me/totp/remove', { password: values.raw('password') }),
-    message: t('common.totp_is_off'),
-    done,
-  }, currentPassword('password'));
-}
-
-/** @param {() => unknown} changed */
-function signInCard(changed) {
+/** @param {import('./mail.js').User} user @param {() => unknown} changed */
+function signInCard(user, changed) {
   return card({}, h('div', {},
     setting(t('common.password'), t('security.password_hint'), button(t('security.change'), changePassword)),
-    setting(row(t('common.totp'), me.totp ? badge('ok', t('common.on')) : badge('plain', t('common.off'))),
-      t('security.totp_hint'),
-      me.totp ? button(t('common.turn_off'), () => turnOffTotp(changed)) : button(t('common.turn_on'), () => turnOnTotp(changed)))));
+    twoStepSettings(user, changed)));
 }
 
 /** @param {string} route @param {() => unknown} changed */
@@ -161,6 +115,6 @@ export function sessionsCard(address) {
 
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
-  await loadMe();
-  return page({ title: t('nav.security') }, signInCard(view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
+  const user = await api.get(path`/users/${myAddress()}`);
+  return page({ title: t('nav.security') }, signInCard(user, view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
 }

@@ -11,6 +11,7 @@ import { signInAs } from './access.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
+import { lastLogin, nameButton, nameOf } from './person.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
 import { appPasswordsCard, sessionsCard } from './security.js';
@@ -68,10 +69,12 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
 function accountCard(user, changed) {
   const change = changes(user, changed);
   return card({ title: t('common.account') }, h('div', {},
+    setting(t('common.name'), nameOf(user), nameButton(user, changed)),
+    setting(t('person.last_login'), lastLogin(user), null),
     setting(t('common.space'), user.quota_bytes ? bytes(user.quota_bytes) : t('common.no_limit'), button(t('user.change_space'), change.space)),
     setting(t('common.password'), t('user.password_hint'), button(t('user.reset'), change.password)),
     setting(t('user.stolen'), t('user.stolen_hint'), secureButton(user.user, changed)),
-    setting(t('common.totp'), user.totp ? t('user.totp_on') : t('user.totp_off'),
+    setting(t('common.totp'), user.totp ? [t('user.totp_on'), user.app_passwords_only && [' ', t('two_steps.set_up')]] : t('user.totp_off'),
       user.totp && button(t('common.turn_off'), change.totp)),
     setting(t('common.address'), t('user.rename_hint'), button(t('user.rename'), change.rename)),
     setting(t('user.signing_in'), user.disabled ? t('user.refused') : t('user.allowed'), button(user.disabled ? t('user.enable') : t('user.disable'), change.toggle)),
@@ -88,7 +91,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const parts = [
     ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
-    ['programs', t('common.mail_programs'), () => [settingsCard(address), appPasswordsCard(address), sessionsCard(address)]],
+    ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],
     ['deleted', t('nav.deleted'), () => deletedMail(address)],
   ];

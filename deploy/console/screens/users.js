@@ -10,9 +10,10 @@ import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, page, tabs, usage, when } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
 import { importDialog } from './import.js';
+import { lastLogin } from './person.js';
 import { userScreen } from './user.js';
 
-/** @typedef {{user: string, used_bytes: number, quota_bytes: number, used_messages: number, disabled: boolean}} UserRow */
+/** @typedef {{user: string, name: string | null, last_login: number | null, used_bytes: number, quota_bytes: number, used_messages: number, disabled: boolean}} UserRow */
 /** @typedef {{user: string, account: number, removed: number, messages: number, bytes: number}} Removed */
 /** @typedef {ReturnType<typeof domainFilter>} Filter */
 
@@ -42,6 +43,8 @@ function userList(filter) {
     /** @type {import('../lib/table.js').Column<UserRow>[]} */
     columns: [
       { title: t('common.address'), cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), u.disabled && badge('warn', t('common.disabled'))] },
+      { title: t('common.name'), cell: (u) => text(u.name ?? '') },
+      { title: t('person.last_login'), cell: lastLogin },
       { title: t('common.messages'), kind: 'number', cell: (u) => number(u.used_messages ?? 0) },
       { title: t('common.space'), cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
     ],

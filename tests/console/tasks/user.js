@@ -5,7 +5,7 @@ import { PHONE, Tab } from '../browser.js';
 import { require } from '../packages.js';
 
 /** RFC 6238, for the time step so many after this one. */
-function totp(secret, later) {
+export function totp(secret, later) {
   const bits = [...secret].map((c) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'.indexOf(c).toString(2).padStart(5, '0')).join('');
   const counter = Buffer.alloc(8);
   counter.writeUInt32BE(Math.floor(Date.now() / 30000) + later, 4);
@@ -14,7 +14,7 @@ function totp(secret, later) {
 }
 
 /** Reads the QR code from the pixels that the browser has drawn. */
-async function scan(tab) {
+export async function scan(tab) {
   const png = await tab.page.getByRole('img', { name: 'QR code' }).screenshot();
   const { width, height, pixels } = await tab.page.evaluate(async (bytes) => {
     const image = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
@@ -25,7 +25,7 @@ async function scan(tab) {
   return new URL(require('jsqr')(pixels, width, height).data);
 }
 
-async function signedIn(tab, world, tenant) {
+export async function signedIn(tab, world, tenant) {
   const address = `office@${tenant}.example`;
   const password = await world.customer(tenant, ['office']);
   await tab.signIn(address, password);
@@ -124,6 +124,7 @@ export const long = {
     await tab.check('totp');
     await tab.submit('Turn on', { Code: totp(secret, 0) });
     await tab.sees('Two-step sign-in is on.');
+    await tab.press('Done');
     await tab.press('Sign out');
     await tab.expecting(401, async () => {
       await tab.signIn(address, password);
