@@ -141,7 +141,8 @@ class Cluster(NodesCase):
         for tenant, shard in ("far", "1"), ("near", "2"):
             a.ctl("tenant", "set", tenant)
             a.ctl("domain", "set", tenant + ".test", "--tenant", tenant)
-            a.ctl("user", "add", f"ann@{tenant}.test", "--shard", shard, stdin=PASSWORD)
+            a.ctl("user", "add", f"ann@{tenant}.test", stdin=PASSWORD)
+            a.ctl("account", "move", f"ann@{tenant}.test", "--to-shard", shard)
         for node in a, b:
             self.assertEqual(node.process.terminate(), 0)
             node.env = WallClock(self.folder, DAY_S).environment
