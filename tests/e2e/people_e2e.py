@@ -64,9 +64,9 @@ class People(Case):
         route = f"/tenants/{self.tenant}/state"
         state = self.provider.get(route)
         state["users"][0]["name"] = '=Smith, "Ann"'
-        self.provider.put(route, state)
+        self.provider.post("/apply", state)
         del state["users"][0]["name"]
-        self.provider.put(route, state)
+        self.provider.post("/apply", state)
         exported = self.server.ctl("account", "export", "-", "--domain", self.domain).stdout
         self.assertIn("'=Smith", exported)
         self.provider.patch(f"/users/{self.ann}", {"name": None})
@@ -175,8 +175,10 @@ class Slowly(Case):
         class Yes(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 self.rfile.read(int(self.headers["Content-Length"]))
-                self.send_response(204)
+                self.send_response(200)
+                self.send_header("Content-Length", "11")
                 self.end_headers()
+                self.wfile.write(b'{"ok":true}')
 
             def log_message(self, *_):
                 pass

@@ -5,7 +5,8 @@ import { scan, signedIn, totp } from './user.js';
 export const long = {
   async userSetsANameByWhichAnAdministratorFindsHer(tab, world) {
     const address = 'sales@named.example';
-    const password = await world.customer('named', ['office', 'sales'], 'tenant');
+    const password = await world.customer('named', ['office', 'sales']);
+    await world.put('/administrators/office@named.example', { role: 'tenant', scope: 'named' });
     await tab.signIn(address, password);
     await tab.press('Change name');
     await tab.check('name');
