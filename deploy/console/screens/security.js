@@ -37,7 +37,7 @@ function changePassword() {
 /** @param {import('./mail.js').User} user @param {() => unknown} changed */
 function signInCard(user, changed) {
   return card({}, h('div', {},
-    setting(t('common.password'), t('security.password_hint'), button(t('security.change'), changePassword)),
+    setting(t('common.password'), user.app_passwords_only ? t('two_steps.password_hint') : t('security.password_hint'), button(t('security.change'), changePassword)),
     twoStepSettings(user, changed)));
 }
 
