@@ -9,7 +9,7 @@ pb_library(pb_count DIRS deploy/admin/migration/count LINK pb_maildir pb_protoco
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
-pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_connections pb_zone pb_account_files pb_acme pb_smtp pb_sieve_host pb_node)
+pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_console pb_maildir pb_protocols pb_connections pb_zone pb_account_files pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/admin/verbs/cmd verb_def verbs)
 
 pb_library(pb_migration DIRS deploy/admin/migration deploy/admin/migration/import deploy/admin/migration/job

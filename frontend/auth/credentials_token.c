@@ -41,10 +41,15 @@ uint64_t token_secret_id(struct slice text)
     return token_id_parse(slice_sub(text, PREFIX_BYTES, PREFIX_BYTES + TOKEN_ID_DIGITS));
 }
 
+void token_digest_make(struct slice text, uint8_t out[TOKEN_DIGEST_BYTES])
+{
+    (void)SHA256(text.p, text.n, out);
+}
+
 bool token_secret_matches(struct slice text, struct slice digest)
 {
     uint8_t own[TOKEN_DIGEST_BYTES];
-    (void)SHA256(text.p, text.n, own);
+    token_digest_make(text, own);
     return digest.n == sizeof(own) && CRYPTO_memcmp(own, digest.p, sizeof(own)) == 0;
 }
 

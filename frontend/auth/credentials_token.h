@@ -19,6 +19,8 @@ void token_secret_make(struct rng *rng, struct token_secret *out);
 uint64_t token_secret_id(struct slice text);
 /* The same for the digits of an id. */
 uint64_t token_id_parse(struct slice digits);
+/* What is stored of a secret. */
+void token_digest_make(struct slice text, uint8_t out[TOKEN_DIGEST_BYTES]);
 /* Takes constant time. */
 bool token_secret_matches(struct slice text, struct slice digest);
 

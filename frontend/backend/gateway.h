@@ -4,7 +4,8 @@
  * - They wait for the connection, and are repeated every 200 ms. At the deadline the last error is returned as it is.
  * - A call that needs a feature waits up to 10 s if the cluster is new, and is about to get it.
  * - The hooks below see each one.
- * There are no uploads, watches or sessions. Calls to one node need backend_gateway_bypass, and pass no hooks. */
+ * There are no staged uploads, watches or sessions. Calls to one node need backend_gateway_bypass, and pass no hooks.
+ */
 #pragma once
 
 #include "frontend/backend/backend.h"

@@ -18,6 +18,9 @@ static bool encoders_made;
  * cluster. An older program among them would not even refuse the new fields. */
 bool packing_allowed(const struct backend *b)
 {
+    if (b->nodes == NULL) { /* a gateway does not follow the nodes */
+        return false;
+    }
     for (unsigned i = 0; i < WAIT_STEPS_MAX && nodes_level_due(b->nodes); i++) {
         fiber_sleep(WAIT_STEP_MS);
     }

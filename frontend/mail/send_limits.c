@@ -234,6 +234,21 @@ void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum e
     }
 }
 
+enum err send_limits_take_one(struct backend *b, const struct account_ref *user)
+{
+    struct send_ticket t = {.user = *user, .policy.each = PB__QUEUE_LIMITS__INIT};
+    bool held;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(account_is_held(b, *user, &held));
+    TRY(policy_load(b, user->name, &arena, &t.policy));
+    t.policy.count.recipients = 1;
+    TRY(totals_take(b, &t, &arena));
+    if (held || (t.exceeded != NULL && !t.counted)) {
+        return ERR_THROTTLED;
+    }
+    return OK;
+}
+
 /* --- outcomes of scripts --- */
 
 enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct send_ticket **io_list)

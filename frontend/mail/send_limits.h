@@ -35,6 +35,10 @@ MUST_CHECK enum err send_limits_join(struct backend *b, struct send_ticket *tick
 /* As send_limits_end, after the request that has carried the outcomes out. The list may be NULL. */
 void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list, enum err status);
 
+/* For a message that the server sends at a user's or an administrator's request: counts it in the totals, and holds
+ * nobody. ERR_THROTTLED: the user is held, or a total is used up. Also fails as backend_call does. */
+MUST_CHECK enum err send_limits_take_one(struct backend *b, const struct account_ref *user);
+
 /* For relays, once storage has taken the result that recipients of this work have failed: counts them in the totals. */
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients);
 /* Logs and counts that this message has had its account held (QueueReceipt.held). */

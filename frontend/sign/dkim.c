@@ -49,6 +49,15 @@ enum err dkim_signer_open(struct backend *b, struct dkim_signer **out)
     return OK;
 }
 
+enum err dkim_signer_open_blocking(struct backend *b, struct dkim_signer **out)
+{
+    struct dkim_signer *s = mem_zalloc(sizeof(*s));
+    TRY_ALLOC(s);
+    s->backend = b;
+    *out = s;
+    return OK;
+}
+
 void dkim_signer_close(struct dkim_signer *s)
 {
     if (s != NULL) {

@@ -12,6 +12,8 @@ struct dkim_message;
 
 /* Starts the threads that use the private keys. Close it after the event loops have ended; NULL is fine. */
 MUST_CHECK enum err dkim_signer_open(struct backend *b, struct dkim_signer **out);
+/* One without threads, for a caller that is on no event loop: it signs on the calling thread. */
+MUST_CHECK enum err dkim_signer_open_blocking(struct backend *b, struct dkim_signer **out);
 void dkim_signer_close(struct dkim_signer *s);
 
 MUST_CHECK enum err dkim_message_new(struct dkim_signer *s, struct dkim_message **out);

@@ -141,8 +141,21 @@ static bool job_add(struct dkim_pool *p, struct sign_job *j)
     return room;
 }
 
+static enum err sign_here(const struct sign_job *j)
+{
+    struct cache_slot *cache = mem_zalloc(CACHE_SLOTS * sizeof(*cache));
+    TRY_ALLOC(cache);
+    const enum err e = sign_all(j, cache);
+    cache_free(NULL, cache);
+    mem_free(cache);
+    return e;
+}
+
 enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, const Pb__DkimKeys *ring, struct buf *out)
 {
+    if (p == NULL) {
+        return sign_here(&(struct sign_job){.field = field, .ring = ring, .out = out});
+    }
     struct sign_job j = {
         .task.fn = job_done, .field = field, .ring = ring, .out = out, .fiber = fiber_self(), .loop = fiber_loop()};
     ASSERT(j.fiber != NULL);
@@ -181,6 +194,8 @@ enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool *
 
 void dkim_pool_close(struct dkim_pool *p)
 {
-    pool_close(p->threads);
-    mem_free(p);
+    if (p != NULL) {
+        pool_close(p->threads);
+        mem_free(p);
+    }
 }

@@ -18,7 +18,8 @@ APPLY = ["proto/", "replication/", "storage/mailbox/", "storage/directory/", "st
 VERBS = "deploy/admin/verbs/"
 READERS = "deploy/admin/readers/"
 MIGRATION = "deploy/admin/migration/"
-BELOW_VERBS = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/account_files/", "deploy/admin/zone/", READERS]
+BELOW_VERBS = ["proto/", "replication/", "storage/", "frontend/", "deploy/config/", "deploy/admin/account_files/", "deploy/admin/zone/", READERS,
+               "deploy/admin/console_files.h"]
 # What every verb needs: the runner, and the layers below it.
 RUNNER = BELOW_VERBS + [VERBS + name for name in "context/ calls/ json/ directory/ access/ verb.h parallel.h quiet.h".split()]
 BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS, VERBS]
@@ -156,14 +157,14 @@ EDGES = {
     READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
     **layers(VERBS, BELOW_VERBS, "context", "calls json", "directory", "access"),
     VERBS: RUNNER,
-    **layers(VERBS, RUNNER, "accounts aliases sending health", "logins sieve cluster archive", "tokens", "users", "domains", "tenants", "import apply", "cmd"),
+    **layers(VERBS, RUNNER, "accounts aliases sending health", "logins sieve cluster archive", "tokens", "users", "domains recovery", "tenants", "import apply", "cmd"),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",
                            READERS + "maildir/files/tree.h", READERS + "protocols/imap_client.h"],
     MIGRATION + "job/": BELOW_MIGRATION + [MIGRATION + "job/"],
     MIGRATION + "import/": BELOW_MIGRATION + [MIGRATION + "job/", MIGRATION + "import/"],
     MIGRATION: BELOW_MIGRATION + [MIGRATION],
-    "deploy/admin/api/": ["proto/", "frontend/", "deploy/config/", VERBS, "deploy/admin/api/"],
+    "deploy/admin/api/": ["proto/", "frontend/", "deploy/config/", VERBS, "deploy/admin/api/", "deploy/admin/console_files.h"],
     "deploy/admin/zone/": ["proto/", "frontend/", "deploy/config/", "deploy/admin/zone/"],
     "deploy/admin/survey/": ["proto/", "storage/", "deploy/config/", "deploy/admin/survey/"],
     "deploy/admin/backup/": ["proto/", "replication/", "storage/", "frontend/backend/", "deploy/config/", "deploy/admin/survey/",

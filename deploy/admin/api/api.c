@@ -6,6 +6,8 @@
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_openapi.h"
 #include "deploy/admin/api/api_queue.h"
+#include "deploy/admin/api/api_recovery.h"
+#include "deploy/admin/api/api_resets.h"
 #include "deploy/admin/verbs/context/result.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
@@ -31,6 +33,7 @@ static enum err routes_gather(struct api_routes *routes, struct buf *why)
     TRY(api_routes_add(routes, verbs_table, why));
     TRY(api_routes_add(routes, api_brand_verbs, why));
     TRY(api_routes_add(routes, api_auth_verbs, why));
+    TRY(api_routes_add(routes, api_recovery_verbs, why));
     return api_routes_add(routes, own, why);
 }
 
@@ -57,6 +60,7 @@ static enum err api_init(struct api *a, struct buf *why)
     TRY(api_clients_new(c->api_tenant_rate, c->api_stranger_rate, &a->clients));
     TRY(reply_cache_open(API_BRAND_CACHE_BYTES, &a->brands));
     TRY(api_queue_open("pb-api", (uint32_t)c->api_threads, &a->queue));
+    TRY(api_resets_open(a, &a->resets));
     return api_jobs_open(u32_max((uint32_t)c->api_threads / 2, 2), a->cfg.backend, &a->jobs);
 }
 
@@ -81,6 +85,7 @@ void api_close(struct api *a)
         return;
     }
     api_queue_close(a->queue);
+    api_resets_close(a->resets);
     api_jobs_close(a->jobs);
     api_clients_free(a->clients);
     reply_cache_close(a->brands);

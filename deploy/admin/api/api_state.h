@@ -18,4 +18,5 @@ struct api {
     struct reply_cache *brands;
     struct api_queue *queue;
     struct api_jobs *jobs;
+    struct api_resets *resets;
 };

@@ -7,6 +7,7 @@
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
+#include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/pb.h"
 
 #define REQUEST_ARENA_BYTES (4 * RPC_FRAME_BYTES_MAX)
@@ -42,14 +43,30 @@ static const enum method api_methods[] = {
     METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES, METHOD_HEALTH, METHOD_PROCESS_REPORT,
     METHOD_ARCHIVE_STATUS};
 
-/* It may ask about the scrub and the archive's claim, and have a line stored for a command of its own. It may
- * start a cross copy that expunges nothing, and cancel one. */
+/* Mail with a link has the null sender, and waits in the shard's own queue. */
+static bool is_own_mail(const Pb__OpSend *op)
+{
+    for (size_t i = 0; i < op->n_mails; i++) {
+        const Pb__QueueMail *mail = op->mails[i];
+        if (mail->account != 0 || mail->message == NULL || mail->message->reverse_path[0] != '\0') {
+            return false;
+        }
+    }
+    return op->n_mails > 0 && op->n_recipients + op->n_handoffs + op->n_settles == 0 && !op->handoff &&
+           op->body != NULL && op->body->staged_index == 0;
+}
+
+/* It may ask about the scrub and the archive's claim, queue its own mail, and have a line stored for its own command.
+ * It may start a cross copy that expunges nothing, and cancel one. */
 static bool api_may_ask(unsigned method, struct slice request)
 {
     ProtobufCMessage *m;
     SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
     if (pb_unpack(method_info(method)->request, request, &arena, &m) != OK) {
         return false;
+    }
+    if (method == METHOD_SEND) {
+        return is_own_mail((const Pb__OpSend *)(const void *)m);
     }
     if (method == METHOD_SCRUB) {
         return ((const Pb__ReadScrub *)(const void *)m)->action == PB__READ_SCRUB__ACTION__STATUS;
@@ -73,7 +90,7 @@ bool api_may_call(unsigned method, struct slice request)
             return true;
         }
     }
-    return (method == METHOD_SCRUB || method == METHOD_ARCHIVE_ORDER || method == METHOD_AUDIT_ADD ||
-            method == METHOD_CROSS_COPY_START || method == METHOD_CROSS_COPY_END) &&
+    return (method == METHOD_SEND || method == METHOD_SCRUB || method == METHOD_ARCHIVE_ORDER ||
+            method == METHOD_AUDIT_ADD || method == METHOD_CROSS_COPY_START || method == METHOD_CROSS_COPY_END) &&
            api_may_ask(method, request);
 }

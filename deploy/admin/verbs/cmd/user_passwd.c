@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/recovery/recovery.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
@@ -44,6 +45,7 @@ static enum err user_passwd_run(struct verb *v)
         TRY(own_password_take(v, &user, &made));
     } else {
         TRY(verb_credentials(v, &made));
+        TRY(verb_recovery_warn(v, user.name));
     }
     return verb_user_credentials_set(v, &user, &made);
 }

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/recovery/secure.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/sieve/sieve_running.h"
 #include "deploy/admin/verbs/tokens/token.h"
@@ -42,6 +43,8 @@ static const struct verb_cell fields[] = {
     {"tokens", CELL_LIST, "of the user, or made by the user or by such a token, which end", verb_secure_token_cells},
     {"application_passwords", CELL_TEXTS, "the names of those that are removed"},
     {"totp", CELL_BOOL, "whether there is a second factor, which is removed"},
+    {"recovery_address", CELL_TEXT, "the one that is removed, together with all links that set a password",
+     .optional = true},
     {"forward", CELL_TEXTS, "the targets of the forward, which is removed"},
     {"vacation", CELL_TEXT, "the text of an enabled reply, which is switched off and kept"},
     {"scripts", CELL_LIST, "that run; those that can send mail are switched off and kept", verb_running_script_cells},
@@ -52,7 +55,7 @@ static const struct verb_cell fields[] = {
 
 /* The ways in come first, and the password before what a login could set again. */
 static enum err (*const steps[])(struct verb *v, struct verb_secure *s) = {
-    verb_secure_tokens,  verb_secure_passwords, verb_secure_totp,
+    verb_secure_tokens,  verb_secure_passwords, verb_secure_recovery, verb_secure_totp,
     verb_secure_forward, verb_secure_vacation,  verb_secure_scripts,
 };
 

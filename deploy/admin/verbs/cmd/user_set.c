@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/recovery/recovery.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/change.h"
@@ -121,6 +122,7 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
     }
     if (!same_password) {
         TRY(verb_user_credentials_set(v, user, &made));
+        TRY(verb_recovery_warn(v, user->name));
     }
     if (!same_password && user->row->credentials->n_app_passwords > 0) {
         verb_warn(v, "the user's application passwords still work");

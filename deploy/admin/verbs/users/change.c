@@ -19,6 +19,12 @@ enum err verb_user_row_find(struct verb *v, const char *address, struct verb_use
 
 enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u, Pb__Credentials *made)
 {
+    return verb_user_credentials_replace(v, u, 0, made);
+}
+
+enum err verb_user_credentials_replace(struct verb *v, const struct verb_user_row *u, uint64_t version,
+                                       Pb__Credentials *made)
+{
     Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
     const char *change = "new";
     if (made->password_off) {
@@ -26,6 +32,7 @@ enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u
     }
     op.account = u->account.v;
     op.credentials = made;
+    op.unchanged_since = version;
     verb_audit(v, u->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(u->row->credentials).name),
                arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(made).name, change));
     return verb_call(v, u->shard, u->account, METHOD_CREDENTIALS_SET, &op.base, NULL);

@@ -1,0 +1,242 @@
+#include "deploy/admin/api/api_recovery.h"
+
+#include "deploy/admin/api/api_call.h"
+#include "deploy/admin/api/api_resets.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/calls/audit_words.h"
+#include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/admin/verbs/recovery/mail.h"
+#include "deploy/admin/verbs/tokens/totp.h"
+#include "deploy/admin/verbs/users/credentials.h"
+
+#define LINK_PARAM                                                                                                     \
+    {                                                                                                                  \
+        "link", PARAM_SECRET, 0, "what follows #account= in the link"                                                  \
+    }
+
+/* --- POST /v1/recovery --- */
+
+static const struct verb_param request_params[] = {
+    {"address", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the user who has forgotten the password"},
+    VERB_LANGUAGE_PARAM,
+    {NULL},
+};
+
+static enum err request_run(struct verb *v)
+{
+    const struct api_call *call = api_call_of(v);
+    TRY(verb_link_url_require(v, call->api->cfg.config));
+    TRY(verb_require(v, FEATURE_RECOVERY));
+    return api_resets_add(call->api->resets, call->client, verb_text(v, "address"), verb_text(v, "language"));
+}
+
+static const struct verb_def request = {
+    .name = "recovery request",
+    .help =
+        "have a link for a new password mailed to a user's recovery address; the answer is the same for any address",
+    .params = request_params,
+    .errors = {{ERR_THROTTLED, "too many links were asked for; try again in a minute"}},
+    .run = request_run,
+    .route = "POST /v1/recovery",
+    .role = ROLE_ANYONE,
+    .traits = VERB_HARMLESS,
+};
+
+/* --- the link of a request --- */
+
+struct shown_link {
+    struct slice text;
+    struct verb_recovery_user of;
+    const Pb__RecoveryLink *link;
+};
+
+static enum err link_refuse(struct verb *v)
+{
+    verb_code(v, "link_invalid");
+    return verb_fail(v, ERR_AUTH, NULL, "the link has been used, or has expired");
+}
+
+/* The browser may have somebody else's session, whose rights and audit log must play no part. */
+static enum err link_take(struct verb *v, struct shown_link *out)
+{
+    struct api_identity *id = api_identity_of(v);
+    id->bearer.token = NULL;
+    id->principal = (struct verb_principal){.role = ROLE_ANYONE, .token = &id->bearer};
+    TRY(verb_secret(v, "link", &out->text));
+    const enum err e = verb_link_find(v, out->text, &out->of, &out->link);
+    if (e == ERR_AUTH) {
+        return link_refuse(v);
+    }
+    TRY(e);
+    char *login = arena_printf(&v->arena, "link:%s", verb_link_kind_name(out->link->kind));
+    TRY_ALLOC(login);
+    v->audit->words.login = login;
+    return OK;
+}
+
+/* --- POST /v1/recovery/check --- */
+
+static const struct verb_param check_params[] = {LINK_PARAM, {NULL}};
+
+static const struct verb_cell check_cells[] = {
+    {"kind", CELL_TEXT, "invitation, reset or confirmation"},
+    {"user", CELL_TEXT, "whose link it is"},
+    {"recovery_address", CELL_TEXT, "the one that a confirmation is about"},
+    {"totp", CELL_BOOL, "setting the password needs a code"},
+    {NULL},
+};
+
+static enum err check_run(struct verb *v)
+{
+    struct shown_link s;
+    bool totp = false;
+    TRY(link_take(v, &s));
+    if (s.link->kind != LINK_CONFIRMATION) {
+        TRY(verb_totp_is_on(v, s.of.user.name, &totp));
+    }
+    VERB_FIELDS(v, {"kind", .text = verb_link_kind_name(s.link->kind)}, {"user", .text = s.of.user.name},
+                {"recovery_address", .text = s.link->to != NULL ? s.link->to->address : NULL}, {"totp", .flag = totp});
+    return OK;
+}
+
+static const struct verb_def check = {
+    .name = "recovery check",
+    .help = "show what a link is for, without using it up",
+    .params = check_params,
+    .fields = check_cells,
+    .run = check_run,
+    .route = "POST /v1/recovery/check",
+    .role = ROLE_ANYONE,
+    .traits = VERB_HARMLESS,
+};
+
+/* --- POST /v1/recovery/confirm --- */
+
+static const struct verb_param confirm_params[] = {LINK_PARAM, VERB_LANGUAGE_PARAM, {NULL}};
+
+static enum err confirm_edit(struct verb *v, Pb__Recovery *io, void *user)
+{
+    const struct shown_link *s = user;
+    if (s->link->kind != LINK_CONFIRMATION || verb_link_among(io, s->text) == NULL) {
+        return link_refuse(v);
+    }
+    verb_audit(v, s->of.user.name, verb_recovery_words(v, io->confirmed), verb_recovery_words(v, s->link->to));
+    io->confirmed = s->link->to;
+    verb_recovery_links_drop(io, LINK_CONFIRMATION);
+    verb_recovery_links_drop(io, LINK_RESET);
+    return OK;
+}
+
+static enum err confirm_run(struct verb *v)
+{
+    struct shown_link s;
+    TRY(link_take(v, &s));
+    TRY(verb_recovery_change(v, &s.of, confirm_edit, &s));
+    verb_recovery_mail_notice(v, &s.of, "confirmed", s.link->to->address);
+    return OK;
+}
+
+static const struct verb_def confirm = {
+    .name = "recovery confirm",
+    .help = "make the address that has got this link the user's recovery address",
+    .params = confirm_params,
+    .run = confirm_run,
+    .route = "POST /v1/recovery/confirm",
+    .role = ROLE_ANYONE,
+    .traits = VERB_HARMLESS,
+};
+
+/* --- POST /v1/recovery/password --- */
+
+static const struct verb_param password_params[] = {
+    LINK_PARAM,
+    {"password", PARAM_SECRET, 0, "the new one"},
+    {"code", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,
+     "of the user's authenticator, or a recovery code, if there is a second factor"},
+    VERB_LANGUAGE_PARAM,
+    {NULL},
+};
+
+static enum err code_check(struct verb *v, const char *address)
+{
+    bool needed;
+    TRY(verb_totp_is_on(v, address, &needed));
+    if (!needed) {
+        return OK;
+    }
+    return verb_totp_take(v, address, verb_text_or(v, "code", ""));
+}
+
+/* An invitation may give the mailbox to another person, whom the former one must not follow. */
+static enum err address_drop_edit(struct verb *v, Pb__Recovery *io, void *user)
+{
+    const struct shown_link *s = user;
+    if (verb_link_among(io, s->text) == NULL) {
+        return link_refuse(v);
+    }
+    verb_audit(v, s->of.user.name, verb_recovery_words(v, io->confirmed), "");
+    io->confirmed = NULL;
+    verb_recovery_links_drop(io, LINK_CONFIRMATION);
+    return OK;
+}
+
+static enum err ended_links_drop_edit(struct verb *v, Pb__Recovery *io, void *user)
+{
+    (void)v;
+    (void)io;
+    (void)user;
+    return OK;
+}
+
+static enum err ended_links_drop(struct verb *v, const char *address)
+{
+    struct verb_recovery_user now;
+    TRY(verb_recovery_user_find(v, address, &now));
+    return verb_recovery_change(v, &now, ended_links_drop_edit, NULL);
+}
+
+static enum err password_write(struct verb *v, struct shown_link *s, const struct verb_password *password)
+{
+    Pb__Credentials made = PB__CREDENTIALS__INIT;
+    TRY(verb_password_make(v, password, &made));
+    if (s->link->kind == LINK_INVITATION && (s->of.has.confirmed != NULL || s->of.has.n_links > 1)) {
+        TRY(verb_recovery_change(v, &s->of, address_drop_edit, s));
+    }
+    const enum err e = verb_user_credentials_replace(v, &s->of.user, s->link->version, &made);
+    if (e == ERR_STALE || e == ERR_NOTFOUND) {
+        return link_refuse(v);
+    }
+    return e;
+}
+
+/* A password that is refused must not use up a code. */
+static enum err password_run(struct verb *v)
+{
+    struct shown_link s;
+    struct verb_password password;
+    TRY(link_take(v, &s));
+    if (s.link->kind == LINK_CONFIRMATION) {
+        return link_refuse(v);
+    }
+    TRY(verb_password_take(v, "password", &password));
+    TRY(code_check(v, s.of.user.name));
+    TRY(password_write(v, &s, &password));
+    (void)!ended_links_drop(v, s.of.user.name); /* otherwise the next change drops them */
+    const Pb__Credentials *old = s.of.user.row->credentials;
+    if (old->argon2id.len + old->crypt.len > 0) {
+        verb_recovery_mail_notice(v, &s.of, "changed", "");
+    }
+    return OK;
+}
+
+static const struct verb_def password_set = {
+    .name = "recovery password",
+    .help = "set the password with an invitation or a reset link; sessions under the old one end",
+    .params = password_params,
+    .run = password_run,
+    .route = "POST /v1/recovery/password",
+    .role = ROLE_ANYONE,
+    .traits = VERB_HARMLESS,
+};
+
+const struct verb_def *const api_recovery_verbs[] = {&request, &check, &confirm, &password_set, NULL};

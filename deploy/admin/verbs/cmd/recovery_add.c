@@ -1,0 +1,38 @@
+#include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/admin/verbs/recovery/mail.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    VERB_LINK_TO_PARAM(PARAM_ARG, "another address of this person"),
+    {"password", PARAM_SECRET, 0, "the user's; only the API asks for it", .label = "Password"},
+    VERB_LANGUAGE_PARAM,
+    {NULL},
+};
+
+static enum err recovery_add_run(struct verb *v)
+{
+    struct verb_recovery_user u;
+    Pb__RecoveryAddress to;
+    struct verb_link link = {.kind = LINK_CONFIRMATION, .to = &to};
+    TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
+    TRY(verb_administrator_guard(v, "address", u.user.name));
+    TRY(verb_recovery_require_open(v, &u));
+    if (v->caller->principal != NULL) {
+        TRY(verb_password_confirm(v, "password", u.user.name));
+    }
+    TRY(verb_link_recipient_take(v, &u, &to));
+    return verb_link_give(v, &u, &link);
+}
+
+VERB(recovery_add) = {
+    .name = "recovery add",
+    .group = GROUP_USERS,
+    .help =
+        "mail a link to a second address; once confirmed, it is the one through which a forgotten password is reset",
+    .params = params,
+    .missing = VERB_NO_USER,
+    .run = recovery_add_run,
+    .route = "POST /v1/users/{address}/recovery",
+    .role = ROLE_USER,
+};

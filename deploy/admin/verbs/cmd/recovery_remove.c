@@ -1,0 +1,35 @@
+#include "deploy/admin/verbs/recovery/mail.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"password", PARAM_SECRET, 0, "the user's; administrators need none", .label = "Password"},
+    VERB_LANGUAGE_PARAM,
+    {NULL},
+};
+
+static enum err recovery_remove_run(struct verb *v)
+{
+    struct verb_recovery_user u;
+    TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
+    TRY(verb_administrator_guard(v, "address", u.user.name));
+    if (!verb_has_role(v, ROLE_DOMAIN)) {
+        TRY(verb_password_confirm(v, "password", u.user.name));
+    }
+    TRY(verb_missing(v, verb_recovery_remove(v, &u), u.user.name, "the user has no recovery address and no link"));
+    if (u.has.confirmed != NULL) {
+        verb_recovery_mail_notice(v, &u, "removed", u.has.confirmed->address);
+    }
+    return OK;
+}
+
+VERB(recovery_remove) = {
+    .name = "recovery remove",
+    .group = GROUP_USERS,
+    .help = "remove a user's recovery address, and end the invitation and all other links that set the password",
+    .params = params,
+    .missing = VERB_NO_USER,
+    .run = recovery_remove_run,
+    .route = "POST /v1/users/{address}/recovery/remove",
+    .role = ROLE_USER,
+};

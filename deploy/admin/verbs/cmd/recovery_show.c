@@ -1,0 +1,45 @@
+#include "deploy/admin/verbs/recovery/link.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"available", CELL_BOOL, "whether links can set this password; not if it is off, or another server checks it"},
+    {"recovery_address", CELL_TEXT, "the one that was confirmed, if any"},
+    {"lapsed", CELL_BOOL, "it must be added again, since it has another holder, or the user has other rights"},
+    {"unconfirmed", CELL_TEXT, "an address whose link has not been used yet"},
+    {"invited_until", CELL_TIME, "when the open invitation ends, if there is one"},
+    {NULL},
+};
+
+static enum err recovery_show_run(struct verb *v)
+{
+    struct verb_recovery_user u;
+    bool counts;
+    TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
+    TRY(verb_recovery_address_counts(v, &u, u.has.confirmed, &counts));
+    const Pb__RecoveryLink *invitation = verb_recovery_link_of_kind(&u.has, LINK_INVITATION);
+    const Pb__RecoveryLink *waiting = verb_recovery_link_of_kind(&u.has, LINK_CONFIRMATION);
+    VERB_FIELDS(
+        v, {"available", .flag = !u.external},
+        {"recovery_address", .text = u.has.confirmed != NULL ? u.has.confirmed->address : NULL},
+        {"lapsed", .flag = u.has.confirmed != NULL && !counts},
+        {"unconfirmed", .text = waiting != NULL && waiting->to != NULL ? waiting->to->address : NULL},
+        {"invited_until", .seconds = invitation != NULL ? invitation->expires_s : 0, .none = invitation == NULL});
+    return OK;
+}
+
+VERB(recovery_show) = {
+    .name = "recovery show",
+    .group = GROUP_USERS,
+    .help = "show a user's recovery address, and whether an invitation is open",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = recovery_show_run,
+    .route = "GET /v1/users/{address}/recovery",
+    .role = ROLE_USER,
+};

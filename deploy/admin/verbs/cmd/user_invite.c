@@ -1,0 +1,52 @@
+#include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/admin/verbs/recovery/mail.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    VERB_LINK_TO_PARAM(PARAM_OPTION | PARAM_NULLABLE, "another address of this person, to which the link is mailed"),
+    VERB_LANGUAGE_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"url", CELL_TEXT, "where the user chooses a password, once"},
+    {"expires", CELL_TIME, "when it ends unused"},
+    {NULL},
+};
+
+/* The guard comes after the user's rights are read, so the link is bound to none that the guard has not seen. */
+static enum err user_invite_run(struct verb *v)
+{
+    struct verb_recovery_user u;
+    Pb__RecoveryAddress to;
+    struct verb_link link = {.kind = LINK_INVITATION};
+    TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
+    TRY(verb_administrator_guard(v, "address", u.user.name));
+    TRY(verb_recovery_require_open(v, &u));
+    if (verb_given(v, "to")) {
+        TRY(verb_link_recipient_take(v, &u, &to));
+        link.to = &to;
+    }
+    TRY(verb_link_give(v, &u, &link));
+    verb_created(v);
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "%s", link.url);
+        return OK;
+    }
+    VERB_FIELDS(v, {"url", .text = link.url}, {"expires", .seconds = link.expires_s});
+    return OK;
+}
+
+VERB(user_invite) = {
+    .name = "user invite",
+    .group = GROUP_USERS,
+    .help = "make a link with which a user chooses a password; it replaces an earlier invitation",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_invite_run,
+    .route = "POST /v1/users/{address}/invitation",
+    .role = ROLE_DOMAIN,
+};

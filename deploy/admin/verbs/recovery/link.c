@@ -1,0 +1,221 @@
+#include "deploy/admin/verbs/recovery/link.h"
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/recovery/mail.h"
+#include "deploy/admin/verbs/recovery/rate.h"
+#include "deploy/admin/verbs/tokens/console_url.h"
+#include "deploy/admin/verbs/tokens/token.h"
+#include "proto/base/clock.h"
+#include "proto/base/hex.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "storage/mailbox/pb.h"
+
+#define RANDOM_BYTES 20
+#define TEXT_BYTES_MAX 1024
+
+/* The texts mail.link.* name these times. */
+static const int64_t valid_s[] = {
+    [LINK_INVITATION] = 7 * 24 * 3600, [LINK_RESET] = 2 * VERB_LINK_PAUSE_S, [LINK_CONFIRMATION] = 24 * 3600};
+
+const char *verb_link_kind_name(Pb__RecoveryLink__Kind kind)
+{
+    if (kind == LINK_INVITATION) {
+        return "invitation";
+    }
+    return kind == LINK_RESET ? "reset" : "confirmation";
+}
+
+/* --- where it goes, and where it leads --- */
+
+enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_user *u, Pb__RecoveryAddress *out)
+{
+    char *address = NULL;
+    bool own;
+    const enum err e = mail_address_to_ascii(&v->arena, slice_str(verb_text(v, "to")), &address);
+    if (e != ERR_INVAL) {
+        TRY(e);
+    }
+    if (e != OK || !mail_address_valid(slice_str(address), MAIL_ADDRESS_PLAIN) ||
+        mail_address_is_srs(slice_str(address))) {
+        verb_code(v, "bad_recipient");
+        return verb_fail(v, ERR_INVAL, "to", "expected one address, such as name@example.org");
+    }
+    TRY(verb_recovery_address_make(v, u, address, out, &own));
+    if (own) {
+        verb_code(v, "own_mailbox");
+        return verb_fail(v, ERR_INVAL, "to", "that address leads to this same mailbox");
+    }
+    if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
+        verb_code(v, "hosted_recipient");
+        return verb_fail(v, ERR_INVAL, "to", "an administrator needs an address that is not hosted here");
+    }
+    return OK;
+}
+
+enum err verb_link_url_require(struct verb *v, const struct config *c)
+{
+    if (c->api_url[0] != '\0') {
+        return OK;
+    }
+    verb_code(v, "no_api_url");
+    return verb_fail(v, ERR_LOCKED, NULL, "links need the console's public address: the operator has to set api.url");
+}
+
+static enum err page_find(struct verb *v, const struct verb_recovery_user *u, const struct verb_link *link,
+                          const char **out)
+{
+    SCOPED(config_fini) struct config config = {0};
+    const Pb__Brand *brand;
+    const char *base;
+    TRY(verb_config(v, &config));
+    TRY(console_url(&config, &v->arena, &base));
+    if (link->to != NULL || base == NULL) {
+        TRY(verb_link_url_require(v, &config));
+    }
+    TRY(verb_brand_of_tenant(v, u->domain->tenant, &brand));
+    *out = verb_brand_page(v, brand, base);
+    TRY_ALLOC(*out);
+    return OK;
+}
+
+/* --- a new one --- */
+
+struct new_link {
+    const char *user;
+    const Pb__RecoveryAddress *to;
+    Pb__RecoveryLink row;
+    uint8_t digest[TOKEN_DIGEST_BYTES];
+};
+
+/* NULL without memory. */
+static const char *text_make(struct arena *a, struct slice user)
+{
+    uint8_t random[RANDOM_BYTES];
+    char *text = arena_calloc(a, RANDOM_BYTES + user.n + 1, 2);
+    if (text != NULL) {
+        rng_fill(rng_system(), random, sizeof(random));
+        hex_encode(slice_make(random, sizeof(random)), text);
+        hex_encode(user, text + 2 * RANDOM_BYTES);
+    }
+    return text;
+}
+
+/* The strongest role for which verb_administrator_guard lets the caller pass, whatever else the grant says. */
+static enum verb_role role_covered(const struct verb *v)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    const enum verb_role role = verb_principal(v)->role;
+    if (!verb_may_move(v) && role <= ROLE_PROVIDER) {
+        return ROLE_TENANT;
+    }
+    if (own != NULL && (own->until_s != 0 || own->networks[0] != '\0')) {
+        return (enum verb_role)(role + 1);
+    }
+    return role;
+}
+
+static void row_fill(const struct verb *v, const struct verb_recovery_user *u, const struct verb_link *link,
+                     Pb__RecoveryLink *io)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    io->kind = link->kind;
+    io->expires_s = clock_wall_s(clock_system()) + valid_s[link->kind];
+    if (own != NULL && own->until_s != 0 && own->until_s < io->expires_s) {
+        io->expires_s = own->until_s;
+    }
+    io->account = u->user.account.v;
+    io->version = u->user.row->version;
+    io->generation = u->domain->generation;
+    io->rights = u->rights;
+    if (link->kind == LINK_INVITATION && (link->to == NULL || link->to->holder == 0)) {
+        io->covers = role_covered(v);
+    }
+    if (link->kind == LINK_CONFIRMATION) {
+        io->to = link->to;
+    }
+}
+
+/* Anybody can ask for a reset, so a new one ends no other. */
+static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
+{
+    struct new_link *made = user;
+    const char *to = made->to != NULL ? made->to->address : "-";
+    if (made->row.kind != LINK_RESET) {
+        verb_recovery_links_drop(io, made->row.kind);
+    } else if (io->confirmed == NULL || strcmp(io->confirmed->address, to) != 0) {
+        return verb_fail(v, ERR_LOCKED, NULL, "the recovery address has just been changed");
+    }
+    io->links[io->n_links++] = &made->row;
+    verb_audit(v, made->user, "", arena_printf(&v->arena, "link=%s to=%s", verb_link_kind_name(made->row.kind), to));
+    return OK;
+}
+
+enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, struct verb_link *io)
+{
+    struct new_link made = {.user = u->user.name, .to = io->to, .row = PB__RECOVERY_LINK__INIT};
+    const char *page;
+    const char *text = text_make(&v->arena, slice_str(u->user.name));
+    TRY_ALLOC(text);
+    TRY(page_find(v, u, io, &page));
+    if (io->kind == LINK_RESET) {
+        TRY(verb_reset_rate_take(v, u));
+    } else if (io->to != NULL) {
+        TRY(verb_link_rate_take(v, u, io->to->address));
+    }
+    token_digest_make(slice_str(text), made.digest);
+    made.row.digest = pb_bytes(slice_make(made.digest, sizeof(made.digest)));
+    row_fill(v, u, io, &made.row);
+    io->expires_s = made.row.expires_s;
+    io->url = arena_printf(&v->arena, "%s#account=%s", page, text);
+    TRY_ALLOC(io->url);
+    TRY(verb_recovery_change(v, u, link_add_edit, &made));
+    if (io->to == NULL) {
+        return OK;
+    }
+    return verb_recovery_mail_link(v, u, verb_link_kind_name(io->kind), io->to->address, io->url);
+}
+
+/* --- one that is shown --- */
+
+const Pb__RecoveryLink *verb_link_among(const Pb__Recovery *r, struct slice text)
+{
+    for (size_t i = 0; i < r->n_links; i++) {
+        if (token_secret_matches(text, pb_slice(r->links[i]->digest))) {
+            return r->links[i];
+        }
+    }
+    return NULL;
+}
+
+enum err verb_link_find(struct verb *v, struct slice text, struct verb_recovery_user *out_user,
+                        const Pb__RecoveryLink **out)
+{
+    uint8_t bytes[TEXT_BYTES_MAX / 2 + 1] = {0};
+    const char *user = (const char *)bytes + RANDOM_BYTES;
+    Pb__Setting *stored;
+    bool counts = true;
+    if (text.n > TEXT_BYTES_MAX || !hex_decode(text, bytes) ||
+        !mail_address_valid(slice_str(user), MAIL_ADDRESS_STORED)) {
+        return ERR_AUTH;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_RECOVERY, user, &stored));
+    if (stored == NULL || verb_link_among(stored->recovery, text) == NULL) {
+        return ERR_AUTH;
+    }
+    const enum err e = verb_recovery_user_find(v, user, out_user);
+    if (e != OK) {
+        return e == ERR_NOTFOUND ? ERR_AUTH : e;
+    }
+    const Pb__RecoveryLink *link = verb_link_among(&out_user->has, text);
+    if (link != NULL && link->kind != LINK_INVITATION) {
+        TRY(verb_recovery_address_counts(v, out_user, link->kind == LINK_RESET ? out_user->has.confirmed : link->to,
+                                         &counts));
+    }
+    if (link == NULL || !counts || !verb_recovery_is_open(out_user)) {
+        return ERR_AUTH;
+    }
+    *out = link;
+    return OK;
+}

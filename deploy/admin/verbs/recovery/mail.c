@@ -1,0 +1,143 @@
+#include "deploy/admin/verbs/recovery/mail.h"
+
+#include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/recovery/texts.h"
+#include "deploy/config/config.h"
+#include "frontend/mail/brand.h"
+#include "frontend/mail/submit_text.h"
+#include "frontend/sign/dkim.h"
+#include "proto/base/clock.h"
+#include "proto/base/piece.h"
+#include "proto/base/rng.h"
+#include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/message/compose.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
+
+#define MESSAGE_BYTES_MAX (32 * 1024)
+#define SUBJECT_CHARACTERS_MAX 200
+#define ID_DIGITS 16
+
+struct letter {
+    const struct verb_recovery_user *about;
+    const char *name;
+    const char *address; /* the one that gets the link, or that the notice names */
+    const char *url;     /* NULL: a notice */
+
+    const Pb__Brand *brand;
+    char *to;
+    char id[33];
+};
+
+/* --- the message --- */
+
+static enum err header_put(const struct letter *l, const char *from, struct slice subject, struct buf *out)
+{
+    char date[40];
+    const struct mail_address to = mail_address_split_str(l->to);
+    SCOPED_BUF(line, MESSAGE_BYTES_MAX);
+    msg_date_format(clock_wall_s(clock_system()), date);
+    TRY(brand_put_from(out, l->brand, "Mail System"));
+    TRY(buf_printf(out, " <%s>\r\nTo: <", from));
+    TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
+    TRY(buf_append_str(out, ">\r\nSubject:"));
+    TRY(msg_compose_line(&line, subject, SUBJECT_CHARACTERS_MAX));
+    TRY(msg_compose_text(out, buf_slice(&line)));
+    return buf_printf(
+        out,
+        "\r\nDate: %s\r\nMessage-ID: <%s@%s>\r\nAuto-Submitted: auto-generated\r\n"
+        "X-Auto-Response-Suppress: All\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
+        "Content-Transfer-Encoding: quoted-printable\r\n\r\n",
+        date, l->id, mail_address_domain(from));
+}
+
+static enum err message_write(struct verb *v, const struct letter *l, const char *from, struct buf *out)
+{
+    const struct verb_placeholder values[] = {
+        {"{user}", l->about->user.name}, {"{address}", l->address}, {"{url}", l->url}, {NULL}};
+    const char *key = arena_printf(&v->arena, "mail.link.%s", l->name);
+    SCOPED_BUF(text, MESSAGE_BYTES_MAX);
+    TRY_ALLOC(key);
+    TRY(verb_texts_put(&text, verb_text(v, "language"), key, values));
+    TRY(buf_append_str(&text, "\r\n"));
+    TRY(brand_put_signature(&text, l->brand));
+    struct slice body = buf_slice(&text);
+    TRY(header_put(l, from, piece_take(&body, '\n'), out));
+    return msg_compose_quoted_printable(out, body);
+}
+
+/* --- the queue --- */
+
+/* ERR_AUTH: there is a signer, and the domain has no key that signs. */
+static enum err letter_queue(struct verb *v, const struct letter *l, const struct submit_config *cfg,
+                             const char *domain)
+{
+    const char *to = l->to;
+    const char *typed = arena_printf(&v->arena, "no-reply@%s", domain);
+    char *from;
+    SCOPED_BUF(message, MESSAGE_BYTES_MAX);
+    TRY_ALLOC(typed);
+    TRY(mail_address_to_ascii(&v->arena, slice_str(typed), &from));
+    TRY(message_write(v, l, from, &message));
+    const struct submit_text t = {.kind = SUBMIT_NOTICE,
+                                  .id = l->id,
+                                  .reverse_path = "",
+                                  .originator = l->about->user.name,
+                                  .author = cfg->signer != NULL ? from : NULL,
+                                  .to = &to,
+                                  .n_to = 1,
+                                  .stays = l->url == NULL,
+                                  .text = buf_slice(&message),
+                                  .flags = QUEUE_FLAG_ELSEWHERE,
+                                  .commit_shard = {.shard = l->about->user.shard, .stays = true}};
+    return submit_text(cfg, &t, &v->arena);
+}
+
+/* As a DSN does, it comes from the user's domain if that signs. Otherwise SPF can vouch for the host's name. */
+static enum err letter_send(struct verb *v, struct letter *l, const char *to)
+{
+    SCOPED(config_fini) struct config config = {0};
+    const struct u128 random = rng_u128(rng_system());
+    u128_hex(&random, l->id);
+    l->id[ID_DIGITS] = '\0';
+    TRY(mail_address_to_ascii(&v->arena, slice_str(to), &l->to));
+    TRY(verb_brand_of_tenant(v, l->about->domain->tenant, &l->brand));
+    TRY(verb_config(v, &config));
+    struct submit_config cfg = {.hold = config.relay_hold, .lifetime_ms = config.relay_lifetime_ms};
+    TRY(verb_backend(v, &cfg.backend));
+    TRY(dkim_signer_open_blocking(cfg.backend, &cfg.signer));
+    const enum err e = letter_queue(v, l, &cfg, l->about->domain->name);
+    dkim_signer_close(cfg.signer);
+    cfg.signer = NULL;
+    if (e == ERR_AUTH) {
+        return letter_queue(v, l, &cfg, config.hostname);
+    }
+    return e;
+}
+
+enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name, const char *to,
+                                 const char *url)
+{
+    bool may_know;
+    const enum err e = letter_send(v, &(struct letter){.about = u, .name = name, .address = to, .url = url}, to);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(verb_in_scope(v, to, &may_know));
+    if (!may_know) {
+        return OK;
+    }
+    verb_code(v, "bad_recipient");
+    return verb_fail(v, ERR_INVAL, NULL, "nobody has the address %s", to);
+}
+
+void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
+                               const char *recovery_address)
+{
+    const enum err e =
+        letter_send(v, &(struct letter){.about = u, .name = name, .address = recovery_address}, u->user.name);
+    if (e != OK) {
+        verb_warn(v, "the user's mailbox could not be told: %s", err_text(e));
+    }
+}

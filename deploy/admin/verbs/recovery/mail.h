@@ -1,0 +1,18 @@
+/* Writes and queues the mail about a user's password. `name` selects the text mail.link.NAME, whose first line is the
+ * subject. The verb has VERB_LANGUAGE_PARAM. */
+#pragma once
+
+#include "deploy/admin/verbs/recovery/recovery.h"
+
+#define VERB_LANGUAGE_PARAM                                                                                            \
+    {                                                                                                                  \
+        "language", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,                                                         \
+            "of the mail, such as de; one without texts gives English", .otherwise = "en"                              \
+    }
+
+/* It has the null sender, so no bounce brings the link to somebody else. */
+MUST_CHECK enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
+                                            const char *to, const char *url);
+/* Tells the user's own mailbox of a change. That is made already, so a failure is only a warning. */
+void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
+                               const char *recovery_address);

@@ -1,0 +1,342 @@
+#!/usr/bin/env python3
+"""Invitations, recovery addresses and forgotten passwords."""
+# Covers: deploy/admin/api deploy/admin/verbs/recovery deploy/admin/verbs/cmd frontend/mail frontend/route
+
+import concurrent.futures
+import email
+import email.policy
+import imaplib
+import itertools
+import re
+import tempfile
+
+import api
+import dkim_verify
+import dns_lab
+import ports
+import routing_case
+from queue_case import eventually
+from remote import Remote, Rule
+from tenants_e2e import HASH, PASSWORD
+from tokens_e2e import code_of
+from wall_clock import WallClock
+
+HOST = "mail.example.test"
+URL = "https://panel.example.test/mail"
+NEW = "seven green herons"
+NUMBERS = itertools.count(1)
+
+
+def parsed(data: bytes):
+    return email.message_from_bytes(data, policy=email.policy.default)
+
+
+def link_in(text: str) -> str:
+    return re.search(re.escape(URL) + r"/\S*#account=([0-9a-f]+)", text)[1]
+
+
+class Case(api.ApiCase):
+    """Each test has a tenant with the user ann, whose private address `home` is at the server `remote`."""
+
+    api_settings = {"api.trusted_proxies": "127.0.0.1"}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.dns = dns_lab.DnsLab(f"{HOST} A 127.0.0.1\nother-name.test A 127.0.0.1\nmx.home.test A 127.0.1.1\nhome.test MX 10 mx.home.test")
+        cls.addClassCleanup(cls.dns.close)
+        port = ports.block()[0]
+        cls.remote = Remote([Rule("RCPT", "550 5.1.1 unknown", match="gone@"), Rule("RCPT", "451 4.7.1 later", match="busy@")], host="127.0.1.1", port=port)
+        cls.addClassCleanup(cls.remote.close)
+        cls.settings = {**cls.dns.settings(), "relay.enabled": "true", "relay.port": port, "smtp.listen": f"127.0.0.1:{port}", "api.url": URL}
+        super().setUpClass()
+
+    def setUp(self):
+        super().setUp()
+        self.tenant, self.domain, self.ann = self.customer()
+        self.at, self.home = f"/users/{self.ann}", f"{self.tenant}@home.test"
+        self.admin = self.token("domain", self.domain)
+        self.stranger = self.api.client(headers={"X-Forwarded-For": f"192.0.2.{next(NUMBERS)}", "Host": "other.test"})
+
+    def customer(self, **members):
+        name = f"t{next(NUMBERS)}"
+        self.provider.put(f"/tenants/{name}", {})
+        self.provider.put(f"/domains/{name}.test", {"tenant": name, "no_dkim": True, **members})
+        return name, f"{name}.test", self.user(f"ann@{name}.test")
+
+    def user(self, address):
+        self.provider.put(f"/users/{address}", {"password_hash": HASH})
+        return address
+
+    def token(self, role, scope):
+        return self.api.client(self.provider.post("/tokens", {"name": role, "role": role, "scope": scope})["token"])
+
+    def invite(self, by=None, user=None, **members):
+        return link_in((by or self.admin).post(f"/users/{user or self.ann}/invitation", members, 201)["url"])
+
+    def mailed(self, to, action):
+        """The link that the action sends to the other server."""
+        n = len(self.remote.messages_to(to))
+        action()
+        return link_in(parsed(self.remote.wait_messages(n + 1, to=to)[n].data).get_content())
+
+    def add(self, to, want=204):
+        return self.provider.post(f"{self.at}/recovery", {"to": to, "password": PASSWORD}, want)
+
+    def confirm(self, to):
+        self.stranger.post("/recovery/confirm", {"link": self.mailed(to, lambda: self.add(to))}, 204)
+
+    def ask(self, address=None):
+        self.stranger.post("/recovery", {"address": address or self.ann}, 204)
+
+    def reset_link(self):
+        return self.mailed(self.home, self.ask)
+
+    def unsent(self, why, address=None):
+        before = self.api.log().count(why)
+        self.ask(address)
+        eventually(lambda: self.api.log().count(why) > before, why)
+
+    def works(self, *links):
+        return [{200: True, 401: False}[self.stranger.call("POST", "/recovery/check", {"link": link}).status] for link in links]
+
+    def choose(self, link, password=NEW, want=204, **more):
+        return self.stranger.post("/recovery/password", {"link": link, "password": password, **more}, want)
+
+    def shown(self):
+        return self.provider.get(f"{self.at}/recovery")
+
+    def promote(self):
+        self.server.ctl("admin", "set", self.ann, "--role", "tenant", "--scope", self.tenant)
+
+    def inbox(self, user, count, password=PASSWORD):
+        eventually(lambda: self.provider.get(f"/users/{user}")["used_messages"] == count, f"{count} messages for {user}")
+        with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as c:
+            c.login(user, password)
+            c.select("INBOX")
+            return [parsed(self.body_of(c, uid)) for uid in self.uids(c)]
+
+    def await_failure(self, to):
+        eventually(lambda: "failed" in str(self.provider.items(f"/trace?to={to}")), f"the mail to {to} to fail")
+
+
+class Links(Case):
+    def test_a_user_without_a_password_is_invited_and_the_link_works_once(self):
+        bob = f"bob@{self.domain}"
+        self.admin.put(f"/users/{bob}", {})
+        replaced = self.invite(user=bob)
+        link = self.mailed(self.home, lambda: self.invite(user=bob, to=self.home, language="de-AT"))
+        self.assertEqual(parsed(self.remote.messages_to(self.home)[0].data)["Subject"], f"Ihr Postfach {bob} ist bereit")
+        self.assertEqual(self.works(replaced, link, link), [False, True, True])
+        for weak in "password", bob:
+            self.assertEqual(self.provider.post("/recovery/password", {"link": link, "password": weak}, 422)["code"], "common_password")
+        self.stranger.post("/recovery/confirm", {"link": link}, 401)
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            ends = list(pool.map(lambda n: self.stranger.call("POST", "/recovery/password", {"link": link, "password": f"{NEW} {n}"}).status, range(3)))
+        self.assertEqual(sorted(ends), [204, 401, 401])
+        self.assertEqual(self.inbox(bob, 0, f"{NEW} {ends.index(204)}"), [])
+        self.assertIn("link:invitation", str(self.admin.items("/audit")))
+
+    def test_a_forgotten_password_is_set_through_the_confirmed_address(self):
+        own = self.token("user", self.ann)
+        own.post(f"{self.at}/recovery", {"to": self.home}, 422)
+        self.assertEqual(own.post(f"{self.at}/recovery", {"to": self.home, "password": "wrong"}, 403)["code"], "wrong_password")
+        link = self.mailed(self.home, lambda: self.add(self.home))
+        self.choose(link, want=401)
+        self.unsent("no confirmed recovery address")
+        for want in 204, 401:
+            self.stranger.post("/recovery/confirm", {"link": link}, want)
+        first, second = self.reset_link(), self.reset_link()
+        self.choose(first)
+        self.assertEqual(self.works(first, second), [False, False])
+        self.assertCountEqual([m["Subject"] for m in self.inbox(self.ann, 2, NEW)], ["Your recovery address has changed", "Your password has changed"])
+        own.post(f"{self.at}/recovery/remove", {"password": PASSWORD}, 403)
+        own.post(f"{self.at}/recovery/remove", {"password": NEW}, 204)
+        self.assertIsNone(self.shown()["recovery_address"])
+
+    def test_strangers_learn_nothing_and_end_no_link(self):
+        self.confirm(self.home)
+        links = [self.reset_link() for _ in range(3)]
+        self.unsent("too many links")
+        self.assertEqual(self.works(*links), [True] * 3)
+        for address in f"nobody@{self.domain}", "a@unknown.test", "no address", "x" * 5000:
+            self.ask(address)
+        self.assertNotIn(True, self.works("0", "zz" * 30, links[0][:40], links[0] + "00", "0" * 40 + links[0][40:], "61" * 600))
+        ends = [self.stranger.call("POST", "/recovery", {"address": "a@unknown.test"}).status for _ in range(26)]
+        self.assertEqual((ends[21], ends[-1]), (204, 429))
+
+    def test_a_reset_needs_the_second_factor(self):
+        self.confirm(self.home)
+        own = self.token("user", self.ann)
+        secret = own.post("/me/totp", {"password": PASSWORD})["secret"]
+        own.post("/me/totp/confirm", {"code": code_of(secret)}, 204)
+        code = own.post("/me/totp/recovery-codes", {"password": PASSWORD})["recovery_codes"][0]
+        link = self.reset_link()
+        self.assertEqual([self.choose(link, want=401, code=c)["code"] for c in (None, "1")], ["totp_required", "totp_wrong"])
+        self.choose(link, "short", 422, code=code)
+        self.choose(link, code=code)
+        link = self.reset_link()
+        for _ in range(5):
+            self.choose(link, want=401, code="1")
+        self.choose(link, want=429, code=code_of(secret, 1))
+
+    def test_links_end_with_what_they_were_made_for(self):
+        other = self.customer()[0]
+        changes = {
+            "password": lambda: self.provider.patch(self.at, {"password": NEW}),
+            "disabled": lambda: [self.provider.patch(self.at, {"disabled": d}) for d in (True, False)],
+            "owner": lambda: [self.provider.patch(f"/domains/{self.domain}", {"tenant": t}) for t in (other, self.tenant)],
+            "renamed": lambda: (self.provider.post(f"{self.at}/rename", {"to": f"anna@{self.domain}", "no_alias": True}), self.user(self.ann)),
+            "removed": lambda: (self.provider.delete(self.at, (200, 204)), self.user(self.ann)),
+            "withdrawn": lambda: self.provider.post(f"{self.at}/recovery/remove", {}, 204),
+            "suspended": lambda: self.provider.patch(f"/tenants/{self.tenant}", {"suspended": True}),
+        }
+        for name, change in changes.items():
+            link = self.invite(self.provider)
+            before = self.works(link)
+            change()
+            self.assertEqual(before + self.works(link), [True, False], name)
+
+    def test_a_weaker_administrator_takes_over_no_stronger_one(self):
+        self.confirm(self.home)
+        links = self.invite(), self.reset_link()
+        self.promote()
+        self.assertEqual((self.works(*links), self.shown()["lapsed"]), ([False, False], True))
+        self.unsent("no confirmed recovery address")
+        for route, body in ("invitation", {}), ("recovery", {"to": self.home, "password": PASSWORD}), ("recovery/remove", {}):
+            self.assertEqual(self.admin.post(f"{self.at}/{route}", body, 403)["code"], "stronger_administrator")
+        self.assertEqual(self.add(self.user(f"bob@{self.domain}"), 422)["code"], "hosted_recipient")
+        self.ann = self.user(f"boss@{self.domain}")
+        link = self.invite(self.provider)
+        self.promote()
+        self.assertEqual(self.works(link), [True])
+
+    def test_no_link_reaches_another_tenants_pending_domain(self):
+        for mx in "mx.home.test", HOST, "other-name.test":
+            _, domain, squatter = self.customer(pending=True)
+            self.provider.put(f"/domains/{domain}", {"tenant": self.tenant, "pending": True}, 409)  # now no MX record proves it
+            self.dns.publish(f"{domain} MX 10 {mx}")
+            self.invite(to=squatter)
+            if mx == "mx.home.test":
+                self.remote.wait_messages(1, to=squatter)
+            else:
+                self.await_failure(squatter)
+            self.assertEqual(self.provider.get(f"/users/{squatter}")["used_messages"], 0)
+
+
+class More(Case):
+    def test_the_mail_of_ctl_is_signed_and_has_the_brand(self):
+        tenant, domain, user = self.customer(no_dkim=False)
+        self.provider.put(f"/tenants/{tenant}/brand", {"name": "Müller Mail"})
+        url = self.server.ctl("user", "invite", user, "--to", self.home, "--set", f"api.url={URL}").stdout.strip()
+        sent, = self.remote.wait_messages(1, to=self.home)
+        self.assertEqual((sent.sender, parsed(sent.data)["From"]), ("", f"Müller Mail <no-reply@{domain}>"))
+        self.assertIn(url, parsed(sent.data).get_content())
+        self.assertIn("?brand=", url)
+        self.assertEqual(len(dkim_verify.verify([sent.data], dkim_verify.keys_of(self.server.ctl("domain", "dns", domain).stdout))[0]), 2)
+
+    def test_no_log_queue_or_bounce_has_the_link(self):
+        self.admin.put(f"/aliases/@{self.domain}", {"targets": [self.ann]})
+        links = [self.invite(to=to) for to in ("gone@home.test", "busy@home.test")]
+        self.await_failure("gone@home.test")
+        waiting, = self.operator.items("/queue")
+        seen = str([self.operator.get(path) for path in ("/audit", f"/queue/{waiting['id']}", "/trace?to=gone@home.test")]) + self.server.log()
+        self.assertEqual([link for link in links if link[:16] in seen], [])
+        self.assertEqual(self.inbox(self.ann, 0), [])
+
+    def test_a_hosted_address_lapses_with_its_holder(self):
+        _, domain, second = self.customer()
+        self.add(f"nobody@{self.domain}", 422)
+        self.invite(to=f"nobody@{domain}")  # another customer's users are not told apart
+        self.add(second)
+        self.stranger.post("/recovery/confirm", {"link": link_in(self.inbox(second, 1)[0].get_content())}, 204)
+        self.assertFalse(self.shown()["lapsed"])
+        self.provider.delete(f"/users/{second}", (200, 204))
+        self.user(second)
+        self.unsent("no confirmed recovery address")
+
+    def test_the_address_ends_with_a_new_one_a_new_owner_or_a_new_person(self):
+        self.confirm(self.home)
+        link = self.reset_link()
+        self.confirm("new-" + self.home)
+        self.assertEqual(self.works(link), [False])
+        self.provider.patch(f"/domains/{self.domain}", {"tenant": self.customer()[0]})
+        self.assertIsNone(self.shown()["recovery_address"])
+        self.confirm(self.home)
+        self.assertIn("recovery address", str(self.provider.patch(self.at, {"password": NEW})["warnings"]))
+        self.choose(self.invite(self.provider))
+        self.assertIsNone(self.shown()["recovery_address"])
+
+    def test_securing_clears_the_address_and_all_links(self):
+        self.confirm(self.home)
+        links = self.invite(), self.reset_link(), self.mailed(self.home, lambda: self.add(self.home))
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"password": NEW})["recovery_address"], self.home)
+        self.assertEqual((self.works(*links), self.shown()["recovery_address"]), ([False] * 3, None))
+
+    def test_a_password_that_is_checked_elsewhere_has_no_links(self):
+        for words in ("domain login {domain} --url http://127.0.0.1:9", "user passwd {ann} --none",
+                      "issuer add sso --issuer http://127.0.0.1:9 --audience mail --domains {domain}"):
+            self.setUp()
+            self.confirm(self.home)
+            link = self.reset_link()
+            self.server.ctl(*words.format(**vars(self)).split())
+            self.assertEqual((self.works(link), self.shown()["available"]), ([False], False))
+            self.unsent("another server signs this user in")
+            self.assertEqual(self.admin.post(f"{self.at}/invitation", {}, 403)["code"], "external_password")
+
+    def test_bad_recipients_are_refused(self):
+        for to in "nobody", "a@home.test\r\nBcc: b@home.test", "a@home.test, b@home.test", "a@[127.0.0.1]", "a" * 999 + "@home.test", self.ann:
+            self.assertEqual(self.admin.post(f"{self.at}/invitation", {"to": to}, 422)["field"], "to")
+
+    def test_mail_is_limited_for_each_user_and_recipient(self):
+        users = [self.user(f"u{n}@{self.domain}") for n in range(5)]
+        links = [self.invite(user=user, to=f"Many+{n}@home.test") for user in users for n in range(5)]
+        self.assertIn("this user", self.admin.post(f"/users/{users[-1]}/invitation", {"to": self.home}, 429)["detail"])
+        self.assertIn("this address", self.admin.post(f"{self.at}/invitation", {"to": "many@home.test"}, 429)["detail"])
+        self.assertEqual(self.works(links[-1]), [True])
+        self.invite(self.provider, self.customer()[2], to="many@home.test")
+
+    def test_invitations_count_against_sending_limits_and_resets_hold_nobody(self):
+        self.confirm(self.home)
+        self.server.ctl("limit", "set", self.domain, "--total", "--messages-hour", "1")
+        self.reset_link()
+        self.mailed(self.home, lambda: self.invite(to=self.home))
+        self.assertEqual(self.add(self.home, 429)["code"], "sending_limit")
+        self.reset_link()
+        self.assertNotIn(self.ann, self.server.ctl("queue", "status").stdout)
+
+    def test_links_expire(self):
+        self.confirm(self.home)
+        links = self.reset_link(), self.mailed(self.home, lambda: self.add(self.home)), self.invite()
+        clock = WallClock(self.enterContext(tempfile.TemporaryDirectory()))
+        later, usual = api.Api(self.server), self.server.environment
+        self.server.environment = {**usual, **clock.environment}
+        self.stranger = later.start().client()
+        self.server.environment = usual
+        self.addCleanup(later.stop)
+        for ended, hours in enumerate((1, 3, 25, 169)):
+            clock.move(hours * 3600)
+            eventually(lambda n=ended: self.works(*links) == [False] * n + [True] * (3 - n), f"{ended} links to end")
+
+    def test_nothing_is_mailed_without_api_url(self):
+        bare = api.Api(self.server, {"api.url": ""}).start()
+        self.addCleanup(bare.stop)
+        admin = bare.client(self.admin.token, {"Host": "other.test"})
+        self.assertEqual(admin.post(f"{self.at}/invitation", {"to": self.home}, 409)["code"], "no_api_url")
+        self.assertEqual(bare.client().post("/recovery", {"address": self.ann}, 409)["code"], "no_api_url")
+        self.assertIn(bare.url, admin.post(f"{self.at}/invitation", {})["url"])
+
+
+class Level9(api.ApiCase):
+    settings = {"cluster.level_max": "9", "api.url": URL}
+
+    def test_only_the_links_are_refused(self):
+        at = "/users/ann@early.test"
+        self.provider.put("/domains/early.test", {"no_dkim": True})
+        self.provider.put(at, {})
+        self.assertIsNone(self.provider.get(f"{at}/recovery")["recovery_address"])
+        self.assertEqual(self.provider.post(f"{at}/invitation", {}, 409)["code"], "unsupported")
+        self.provider.post(f"{at}/secure", {"password": NEW})
+
+
+if __name__ == "__main__":
+    routing_case.main()
