@@ -7,6 +7,7 @@ import { said } from './lib/server_texts.js';
 import { loadMe, me } from './lib/session.js';
 import { t } from './lib/texts.js';
 import { showOutage } from './outage.js';
+import { showForgotten, showLink } from './recovery.js';
 import { showShell, titleOf } from './shell.js';
 import { showSignIn } from './sign_in.js';
 
@@ -26,11 +27,11 @@ function closeDialogs() {
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
 }
 
-/** @param {string} [why] */
-function leave(why) {
+/** @param {string} [why] @param {string} [address] */
+function leave(why, address) {
   showScreen = null;
   closeDialogs();
-  showSignIn(root, () => untilAnswered(signedIn), why);
+  showSignIn(root, () => untilAnswered(signedIn), why, address);
 }
 
 /** Takes the screen and its dialog out of the page with what was typed, and returns the function that puts them back. */
@@ -69,7 +70,7 @@ async function untilAnswered(step, why) {
   const once = () => step().catch((error) => {
     if (!(error instanceof ApiError) || error.status === 0 || error.status === 429 || error.status >= 500) throw error;
     if (error.status !== 401) leave(messageOf(error));
-    else if (why || !document.querySelector('.sign-in form')) leave(why);
+    else if (why || !document.querySelector('.sign-in [type=password]')) leave(why);
   });
   await once().catch(() => {
     keepForm();
@@ -122,9 +123,18 @@ async function redeem(secret) {
   }, t('session.link_used'));
 }
 
+/** An invitation, a reset link or a confirmation. @param {string} secret */
+async function openLink(secret) {
+  history.replaceState(null, '', location.pathname + location.search);
+  showScreen = null;
+  await untilAnswered(() => showLink(root, secret, { signIn: leave, enter: follow }), t('recovery.link_ended'));
+}
+
 async function follow() {
   closeDialogs();
   if (location.hash.startsWith('#link=')) await redeem(location.hash.slice('#link='.length));
+  else if (location.hash.startsWith('#account=')) await openLink(location.hash.slice('#account='.length));
+  else if (location.hash === '#forgot' && !showScreen) showForgotten(root);
   else if (showScreen) await showScreen();
   else await untilAnswered(enter);
 }

@@ -12,8 +12,8 @@ export function plainPage(...children) {
     h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 })));
 }
 
-/** @param {HTMLElement} root @param {() => Promise<void>} signedIn @param {string} [why] the form is shown */
-export function showSignIn(root, signedIn, why) {
+/** @param {HTMLElement} root @param {() => Promise<void>} signedIn @param {string} [why] the form is shown @param {string} [address] */
+export function showSignIn(root, signedIn, why, address) {
   const second = h('div', { class: 'optional' });
 
   /** @param {import('./lib/form.js').Values} values */
@@ -37,8 +37,9 @@ export function showSignIn(root, signedIn, why) {
     h('div', {}, h('h1', {}, t('sign_in.title')), muted(t('sign_in.lead'))),
     why && notice('info', why),
     form({ submit: t('sign_in.title'), save, reads: true },
-      addressField('address', t('common.address'), { autocomplete: 'username', oninput: () => fill(second) }),
+      addressField('address', t('common.address'), { autocomplete: 'username', value: address, oninput: () => fill(second) }),
       field('password', t('common.password'), { type: 'password', required: true, autocomplete: 'current-password' }),
-      second)));
-  root.querySelector('input')?.focus();
+      second),
+    h('p', {}, h('a', { href: '#forgot' }, t('recovery.forgot')))));
+  root.querySelectorAll('input')[address ? 1 : 0].focus();
 }

@@ -4,6 +4,8 @@ import contextlib
 import imaplib
 import json
 import os
+import quopri
+import re
 import smtplib
 import socket
 from email.message import EmailMessage
@@ -40,7 +42,9 @@ class World:
             self.server = pillarbox.Server({**SETTINGS, **self.dns.settings(), **self.remote.settings()}).start()
             stack.callback(self.server.stop)
             # The default rates, which Api would turn off: the console must keep within them.
-            self.api = api.Api(self.server, {"api.tenant_rate": 200, "api.stranger_rate": 5}).start()
+            self.api = api.Api(self.server, {"api.tenant_rate": 200, "api.stranger_rate": 5})
+            self.api.settings["api.url"] = self.api.url
+            self.api.start()
             self.operator = self.api.token("operator", name="setup")
             self.stack = stack.pop_all()
         return self
@@ -172,6 +176,11 @@ class World:
     def received(self, address: str) -> str:
         """The first message that the other site got for this address."""
         return self.remote.wait_messages(1, to=address)[0].data.decode()
+
+    def mailed_link(self, address: str, number: int) -> str:
+        """The end of the link in the other site's message with this number, from 1, for this address."""
+        text = quopri.decodestring(self.remote.wait_messages(number, to=address)[number - 1].data).decode(errors="replace")
+        return re.search(r"[^/]*#account=\w+", text)[0]
 
     def empty_inbox(self, user: str) -> None:
         with self.imap(user) as client:

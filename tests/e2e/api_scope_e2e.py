@@ -47,6 +47,11 @@ class Site:
     def post(self, path, body=None):
         return self.test.operator.post(path, body)
 
+    @cached_property
+    def invited(self):
+        self.post(f"{self.at}/invitation")
+        return self.user
+
     def scope(self, role):
         return {"tenant": self.tenant, "domain": self.domain, "user": self.user}.get(role)
 
@@ -146,6 +151,8 @@ SAMPLES = {
     r"GET /certificates": lambda s: {"domain": s.domain},
     r"/domains/.*/rename": lambda s: {"to": s.second_domain},
     r"/secure": lambda s: {"dry_run": True},
+    r"POST /users/.*/recovery$": lambda s: {"to": "home@elsewhere.example"},
+    r"/recovery/remove": lambda s: {"address": s.invited, "password": PASSWORD},
     r"/restore": lambda s: {"address": s.removed},
     r"/dkim/activate": lambda s: {"selector": s.selector, "force": True},
     r"DELETE .*/dkim/": lambda s: {"force": True},
@@ -160,13 +167,15 @@ SAMPLES = {
     r"POST /queue/(drop|retry)": lambda s: {"id": s.queued},
     r"POST /apply": lambda s: {".": {"tenant": s.tenant, "users": [{"user": f"applied@{s.domain}"}]}},
 }
-# Routes whose sample ends with this code instead: the site has no ACME and no TOTP, and a token is neither a session nor a mailbox.
-ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid"}
+# Routes whose sample ends with this code instead: the site has no ACME, TOTP or api.url, and a token is neither a session nor a mailbox.
+ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
+        r"POST \S*/recovery ": "no_api_url", r"POST /recovery/": "link_invalid"}
 # Parameters that may name anybody, or hold any text, by a pattern of "METHOD path parameter".
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
+    r"/(invitation|recovery\S*) language$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",
 ]))
@@ -290,7 +299,7 @@ class Scopes(api.ApiCase):
         trap = "to-rival" in json.dumps(values)  # the name itself is the caller's
         if status < 300 and not trap and answer != {"items": [], "next": None} and not FREE.search(f"{route.name} {name}"):
             self.faults.append(f"{what}: {status} {answer}")
-        if name in ("after", "password", "reason"):  # names sort differently, and the first call has changed what the second needs
+        if name in ("after", "password", "reason", "language"):  # names sort differently, and the first call has changed what the second needs
             return
         other_status, other = route.call(client, others)
         if status < 300 and route.method != "GET":
@@ -348,7 +357,7 @@ class Scopes(api.ApiCase):
         self.provider.patch(f"/tenants/{unpaid.tenant}", {"suspended": True})
         for route, sample, unpaids in samples:
             calls = [(role, own.client(role), sample) for role in ROLES[1:] if not route.is_open_to(role)]
-            if route.method != "GET" and route.path not in ("/login", "/logout"):
+            if route.method != "GET" and route.role != "anyone" and route.path != "/logout":
                 calls += [("a reader", own.client("operator", True), sample), ("a suspended tenant", unpaid.client("tenant"), unpaids)]
             for who, client, values in calls:
                 status, answer = route.call(client, values)

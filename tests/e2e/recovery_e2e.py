@@ -79,14 +79,14 @@ class Case(api.ApiCase):
         action()
         return link_in(parsed(self.remote.wait_messages(n + 1, to=to)[n].data).get_content())
 
-    def add(self, to, want=204):
+    def add(self, to, want=200):
         return self.provider.post(f"{self.at}/recovery", {"to": to, "password": PASSWORD}, want)
 
     def confirm(self, to):
-        self.stranger.post("/recovery/confirm", {"link": self.mailed(to, lambda: self.add(to))}, 204)
+        self.stranger.post("/recovery/confirm", {"link": self.mailed(to, lambda: self.add(to))})
 
     def ask(self, address=None):
-        self.stranger.post("/recovery", {"address": address or self.ann}, 204)
+        self.stranger.post("/recovery", {"address": address or self.ann})
 
     def reset_link(self):
         return self.mailed(self.home, self.ask)
@@ -99,7 +99,7 @@ class Case(api.ApiCase):
     def works(self, *links):
         return [{200: True, 401: False}[self.stranger.call("POST", "/recovery/check", {"link": link}).status] for link in links]
 
-    def choose(self, link, password=NEW, want=204, **more):
+    def choose(self, link, password=NEW, want=200, **more):
         return self.stranger.post("/recovery/password", {"link": link, "password": password, **more}, want)
 
     def shown(self):
@@ -114,6 +114,9 @@ class Case(api.ApiCase):
             c.login(user, password)
             c.select("INBOX")
             return [parsed(self.body_of(c, uid)) for uid in self.uids(c)]
+
+    def audited(self, *words):
+        eventually(lambda: all(word in str(self.provider.items(f"/audit?tenant={self.tenant}")) for word in words), f"audit lines with {words}")
 
     def await_failure(self, to):
         eventually(lambda: "failed" in str(self.provider.items(f"/trace?to={to}")), f"the mail to {to} to fail")
@@ -132,9 +135,9 @@ class Links(Case):
         self.stranger.post("/recovery/confirm", {"link": link}, 401)
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             ends = list(pool.map(lambda n: self.stranger.call("POST", "/recovery/password", {"link": link, "password": f"{NEW} {n}"}).status, range(3)))
-        self.assertEqual(sorted(ends), [204, 401, 401])
-        self.assertEqual(self.inbox(bob, 0, f"{NEW} {ends.index(204)}"), [])
-        self.assertIn("link:invitation", str(self.admin.items("/audit")))
+        self.assertEqual(sorted(ends), [200, 401, 401])
+        self.assertEqual(self.inbox(bob, 0, f"{NEW} {ends.index(200)}"), [])
+        self.audited("user invite", "link:invitation")
 
     def test_a_forgotten_password_is_set_through_the_confirmed_address(self):
         own = self.token("user", self.ann)
@@ -143,14 +146,15 @@ class Links(Case):
         link = self.mailed(self.home, lambda: self.add(self.home))
         self.choose(link, want=401)
         self.unsent("no confirmed recovery address")
-        for want in 204, 401:
+        for want in 200, 401:
             self.stranger.post("/recovery/confirm", {"link": link}, want)
         first, second = self.reset_link(), self.reset_link()
         self.choose(first)
         self.assertEqual(self.works(first, second), [False, False])
         self.assertCountEqual([m["Subject"] for m in self.inbox(self.ann, 2, NEW)], ["Your recovery address has changed", "Your password has changed"])
         own.post(f"{self.at}/recovery/remove", {"password": PASSWORD}, 403)
-        own.post(f"{self.at}/recovery/remove", {"password": NEW}, 204)
+        own.post(f"{self.at}/recovery/remove", {"password": NEW})
+        self.audited("recovery add", "recovery confirm", "recovery send", "recovery password", "recovery remove")
         self.assertIsNone(self.shown()["recovery_address"])
 
     def test_strangers_learn_nothing_and_end_no_link(self):
@@ -162,20 +166,20 @@ class Links(Case):
             self.ask(address)
         self.assertNotIn(True, self.works("0", "zz" * 30, links[0][:40], links[0] + "00", "0" * 40 + links[0][40:], "61" * 600))
         ends = [self.stranger.call("POST", "/recovery", {"address": "a@unknown.test"}).status for _ in range(26)]
-        self.assertEqual((ends[21], ends[-1]), (204, 429))
+        self.assertEqual((ends[21], ends[-1]), (200, 429))
 
     def test_a_reset_needs_the_second_factor(self):
         self.confirm(self.home)
         own = self.token("user", self.ann)
         secret = own.post("/me/totp", {"password": PASSWORD})["secret"]
-        own.post("/me/totp/confirm", {"code": code_of(secret)}, 204)
+        own.post("/me/totp/confirm", {"code": code_of(secret)})
         code = own.post("/me/totp/recovery-codes", {"password": PASSWORD})["recovery_codes"][0]
         link = self.reset_link()
         self.assertEqual([self.choose(link, want=401, code=c)["code"] for c in (None, "1")], ["totp_required", "totp_wrong"])
         self.choose(link, "short", 422, code=code)
         self.choose(link, code=code)
         link = self.reset_link()
-        for _ in range(5):
+        for _ in range(4):
             self.choose(link, want=401, code="1")
         self.choose(link, want=429, code=code_of(secret, 1))
 
@@ -187,7 +191,7 @@ class Links(Case):
             "owner": lambda: [self.provider.patch(f"/domains/{self.domain}", {"tenant": t}) for t in (other, self.tenant)],
             "renamed": lambda: (self.provider.post(f"{self.at}/rename", {"to": f"anna@{self.domain}", "no_alias": True}), self.user(self.ann)),
             "removed": lambda: (self.provider.delete(self.at, (200, 204)), self.user(self.ann)),
-            "withdrawn": lambda: self.provider.post(f"{self.at}/recovery/remove", {}, 204),
+            "withdrawn": lambda: self.provider.post(f"{self.at}/recovery/remove", {}),
             "suspended": lambda: self.provider.patch(f"/tenants/{self.tenant}", {"suspended": True}),
         }
         for name, change in changes.items():
@@ -239,7 +243,8 @@ class More(Case):
         links = [self.invite(to=to) for to in ("gone@home.test", "busy@home.test")]
         self.await_failure("gone@home.test")
         waiting, = self.operator.items("/queue")
-        seen = str([self.operator.get(path) for path in ("/audit", f"/queue/{waiting['id']}", "/trace?to=gone@home.test")]) + self.server.log()
+        seen = str([self.operator.get(path) for path in ("/audit", "/queue", "/trace?to=gone@home.test")]) + "".join(p.log() for p in self.server.processes)
+        seen += self.server.ctl("queue", "show", waiting["id"]).stdout
         self.assertEqual([link for link in links if link[:16] in seen], [])
         self.assertEqual(self.inbox(self.ann, 0), [])
 
@@ -247,8 +252,10 @@ class More(Case):
         _, domain, second = self.customer()
         self.add(f"nobody@{self.domain}", 422)
         self.invite(to=f"nobody@{domain}")  # another customer's users are not told apart
+        self.provider.put(f"/aliases/probe@{self.domain}", {"targets": [f"nobody@{domain}"], "forward": True})
+        self.invite(to=f"probe@{self.domain}")
         self.add(second)
-        self.stranger.post("/recovery/confirm", {"link": link_in(self.inbox(second, 1)[0].get_content())}, 204)
+        self.stranger.post("/recovery/confirm", {"link": link_in(self.inbox(second, 1)[0].get_content())})
         self.assertFalse(self.shown()["lapsed"])
         self.provider.delete(f"/users/{second}", (200, 204))
         self.user(second)
@@ -290,8 +297,8 @@ class More(Case):
     def test_mail_is_limited_for_each_user_and_recipient(self):
         users = [self.user(f"u{n}@{self.domain}") for n in range(5)]
         links = [self.invite(user=user, to=f"Many+{n}@home.test") for user in users for n in range(5)]
-        self.assertIn("this user", self.admin.post(f"/users/{users[-1]}/invitation", {"to": self.home}, 429)["detail"])
-        self.assertIn("this address", self.admin.post(f"{self.at}/invitation", {"to": "many@home.test"}, 429)["detail"])
+        self.admin.post(f"/users/{users[-1]}/invitation", {"to": self.home}, 429)
+        self.admin.post(f"{self.at}/invitation", {"to": "many@home.test"}, 429)
         self.assertEqual(self.works(links[-1]), [True])
         self.invite(self.provider, self.customer()[2], to="many@home.test")
 

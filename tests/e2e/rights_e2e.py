@@ -61,7 +61,7 @@ SAMPLES = {
     "setting_set": [{"setting": setting("SRS_SENDER", "")}, {"setting": setting("DKIM", "")}],
     "search": [search_for("Pillarbox-Delivery-Id"), search_for("Subject")],
     "deliver": [{"handoff": True}],
-    "send": [{"handoff": True}],
+    "send": [{"handoff": True}, {"body": {}, "mails": [{"message": {}}]}],
     "directory_list": [{"what": 0}, {"what": 1}],
     "scrub": [{"action": 9}],
     "archive_order": [{"kind": kind} for kind in range(6)],

@@ -164,7 +164,7 @@ static enum err code_check(struct verb *v, const char *address)
     if (!needed) {
         return OK;
     }
-    return verb_totp_take(v, address, verb_text_or(v, "code", ""));
+    return verb_totp_take(v, address, verb_text(v, "code"));
 }
 
 /* An invitation may give the mailbox to another person, whom the former one must not follow. */
@@ -218,7 +218,7 @@ static enum err password_run(struct verb *v)
     if (s.link->kind == LINK_CONFIRMATION) {
         return link_refuse(v);
     }
-    TRY(verb_password_take(v, "password", &password));
+    TRY(verb_password_take_for(v, "password", s.of.user.name, &password));
     TRY(code_check(v, s.of.user.name));
     TRY(password_write(v, &s, &password));
     (void)!ended_links_drop(v, s.of.user.name); /* otherwise the next change drops them */

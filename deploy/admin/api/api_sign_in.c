@@ -166,15 +166,6 @@ static enum err login_by_link(struct verb *v)
     return session_begin(v, &op);
 }
 
-static enum err login_code_check(struct verb *v, const char *address)
-{
-    if (verb_text(v, "code") == NULL) {
-        verb_code(v, "totp_required");
-        return verb_fail(v, ERR_AUTH, "code", "enter the code that your authenticator shows");
-    }
-    return verb_totp_take(v, address, verb_text(v, "code"));
-}
-
 static enum err session_begin_as(struct verb *v, struct account_ref *user)
 {
     const Pb__TokenState *grant;
@@ -224,7 +215,7 @@ static enum err login_by_password(struct verb *v)
     bool needs_code;
     TRY(verb_totp_is_on(v, user.name, &needs_code));
     if (needs_code) {
-        TRY(login_code_check(v, user.name));
+        TRY(verb_totp_take(v, user.name, verb_text(v, "code")));
     }
     TRY(session_begin_as(v, &user));
     if (!needs_code) {

@@ -55,7 +55,7 @@ async function send(method, route, body, headers, waitMs) {
     throw new ApiError(0, { detail: t('api.no_answer') });
   });
   const answer = await response.json().catch(() => null);
-  if (response.status === 401 && route !== '/login') {
+  if (response.status === 401 && route !== '/login' && !route.startsWith('/recovery/')) {
     events.dispatchEvent(new CustomEvent('signed-out', { detail: t('session.ended') }));
     throw new ApiError(401, { detail: t('session.had_ended') });
   }

@@ -20,6 +20,7 @@ import { scriptSummary, sendsMail } from './scripts.js';
  * @property {{kind: string, name: string | null, client: string | null}[]} tokens
  * @property {string[]} application_passwords
  * @property {boolean} totp
+ * @property {string} [recovery_address]
  * @property {string[]} forward
  * @property {string | null} vacation
  * @property {import('./scripts.js').Script[]} scripts
@@ -50,6 +51,7 @@ function ending(found) {
     tokens.length > 0 && [t('common.tokens'), texts(tokens.map((token) => token.name ?? ''))],
     links.length > 0 && [t('secure.links'), t('secure.link_count', { count: links.length })],
     found.totp && [t('common.totp'), t('common.on')],
+    found.recovery_address !== undefined && [t('recovery.address'), text(found.recovery_address)],
     found.forward.length > 0 && [t('common.forward'), texts(found.forward)],
     found.vacation !== null && [t('common.away_message'), text(found.vacation.slice(0, VACATION_SHOWN))],
     scripts.length > 0 && [t('secure.scripts'), scripts.map((s) => [h('strong', {}, text(s.name)), scriptSummary(s)])],

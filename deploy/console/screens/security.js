@@ -10,6 +10,7 @@ import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, setting, when } from '../lib/ui.js';
+import { recoveryCard } from './recovery.js';
 import { twoStepSettings } from './two_steps.js';
 
 /** @typedef {{name: string, protocols: string[], created: number, expires: number | null, expired: boolean}} AppPassword */
@@ -116,5 +117,5 @@ export function sessionsCard(address) {
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   const user = await api.get(path`/users/${myAddress()}`);
-  return page({ title: t('nav.security') }, signInCard(user, view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
+  return page({ title: t('nav.security') }, signInCard(user, view.reload), recoveryCard(myAddress()), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
 }

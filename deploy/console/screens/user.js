@@ -11,6 +11,7 @@ import { signInAs } from './access.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
+import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
@@ -89,7 +90,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const address = user.user;
   /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
-    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user)),
+    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address), columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
     ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],

@@ -3,7 +3,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"password", PARAM_SECRET, 0, "the user's; administrators need none", .label = "Password"},
+    {"password", PARAM_SECRET, 0, "the user's; administrators need it only for their own mailbox", .label = "Password"},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
@@ -13,7 +13,8 @@ static enum err recovery_remove_run(struct verb *v)
     struct verb_recovery_user u;
     TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
     TRY(verb_administrator_guard(v, "address", u.user.name));
-    if (!verb_has_role(v, ROLE_DOMAIN)) {
+    const Pb__Token *own = verb_bearer_token(v);
+    if (!verb_has_role(v, ROLE_DOMAIN) || (own != NULL && !own->by_link && strcmp(own->mailbox, u.user.name) == 0)) {
         TRY(verb_password_confirm(v, "password", u.user.name));
     }
     TRY(verb_missing(v, verb_recovery_remove(v, &u), u.user.name, "the user has no recovery address and no link"));

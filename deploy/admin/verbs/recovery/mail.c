@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 
 #include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/recovery/texts.h"
 #include "deploy/config/config.h"
 #include "frontend/mail/brand.h"
@@ -119,13 +120,15 @@ static enum err letter_send(struct verb *v, struct letter *l, const char *to)
 enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name, const char *to,
                                  const char *url)
 {
+    const Pb__ReadResolveResult *resolved;
     bool may_know;
     const enum err e = letter_send(v, &(struct letter){.about = u, .name = name, .address = to, .url = url}, to);
     if (e != ERR_NOTFOUND) {
         return e;
     }
     TRY(verb_in_scope(v, to, &may_know));
-    if (!may_know) {
+    TRY(verb_resolve(v, to, &resolved));
+    if (!may_know || resolved->n_aliases > 0) { /* an alias may name another customer's user */
         return OK;
     }
     verb_code(v, "bad_recipient");

@@ -15,13 +15,12 @@
 struct rate {
     int64_t burst;
     int64_t pause_s;
-    const char *whose;
 };
 
-static const struct rate of_resets = {3, VERB_LINK_PAUSE_S, "for this user"};
-static const struct rate of_user = {5, VERB_LINK_PAUSE_S, "for this user"};
-static const struct rate of_recipient = {25, VERB_LINK_PAUSE_S, "to this address"};
-static const struct rate of_customer = {500, 180, "for this customer"};
+static const struct rate of_resets = {3, VERB_LINK_PAUSE_S};
+static const struct rate of_user = {5, VERB_LINK_PAUSE_S};
+static const struct rate of_recipient = {25, VERB_LINK_PAUSE_S};
+static const struct rate of_customer = {500, 180};
 
 struct rate_change {
     const struct rate *rate;
@@ -36,7 +35,7 @@ static enum err rate_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     const int64_t from_s = stored != NULL && stored->until_s > now_s ? stored->until_s : now_s;
     if (from_s - now_s > (c->rate->burst - 1) * c->rate->pause_s) {
         verb_code(v, "too_many_links");
-        return verb_fail(v, ERR_THROTTLED, NULL, "too many links were mailed %s; try again in an hour", c->rate->whose);
+        return verb_fail(v, ERR_THROTTLED, NULL, "too many links were mailed; try again in an hour");
     }
     c->value.until_s = from_s + c->rate->pause_s;
     op->setting->link_rate = &c->value;

@@ -115,6 +115,7 @@ enum err verb_recovery_address_make(struct verb *v, const struct verb_recovery_u
 {
     const Pb__ReadResolveResult *r;
     struct backend *backend;
+    bool own = false;
     SCOPED_BUF(facts, FACTS_BYTES_MAX);
     TRY(verb_backend(v, &backend));
     TRY(verb_resolve(v, address, &r));
@@ -122,6 +123,7 @@ enum err verb_recovery_address_make(struct verb *v, const struct verb_recovery_u
     TRY(buf_printf(&facts, "%" PRIu64, r->tenant));
     for (size_t i = 0; i < r->n_targets; i++) {
         const Pb__ResolvedTarget *t = r->targets[i];
+        own = own || t->account == u->user.account.v;
         TRY(buf_printf(&facts, "\n%" PRIu64 " %" PRIu64 " %s", t->tenant, t->account, t->remote_address));
     }
     pb__recovery_address__init(out);
@@ -129,7 +131,7 @@ enum err verb_recovery_address_make(struct verb *v, const struct verb_recovery_u
     out->tenant = u->domain->tenant;
     out->rights = u->rights;
     out->holder = r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? 0 : facts_digest(&facts);
-    *out_own = r->n_targets == 1 && r->targets[0]->account == u->user.account.v;
+    *out_own = own;
     return OK;
 }
 

@@ -181,6 +181,10 @@ static enum err totp_take_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 enum err verb_totp_take(struct verb *v, const char *address, const char *code)
 {
     struct totp_change c = {.code = code};
+    if (code == NULL) {
+        verb_code(v, "totp_required");
+        return verb_fail(v, ERR_AUTH, "code", "enter the code that your authenticator shows");
+    }
     TRY(verb_setting_change(v, KIND, address, totp_take_edit, &c));
     if (!c.taken) {
         verb_code(v, "totp_wrong");

@@ -17,8 +17,8 @@ MUST_CHECK enum err verb_totp_begin(struct verb *v, const char *address, char ou
 /* Ends the user's sessions and sign-in links, but for the caller's. ERR_INVAL: the code is wrong. ERR_NOTFOUND: no
  * secret waits. */
 MUST_CHECK enum err verb_totp_confirm(struct verb *v, const char *address, const char *code);
-/* Uses up a code of the authenticator, or a recovery code. ERR_AUTH: it is wrong, or was used. ERR_THROTTLED: too many
- * were. */
+/* Uses up a code of the authenticator, or a recovery code. ERR_AUTH: it is NULL, wrong, or used. ERR_THROTTLED: too
+ * many were. */
 MUST_CHECK enum err verb_totp_take(struct verb *v, const char *address, const char *code);
 /* Replaces all recovery codes. The new ones lie in the arena. ERR_NOTFOUND: the user has no second factor. */
 MUST_CHECK enum err verb_totp_recovery_codes_make(struct verb *v, const char *address, char *out[VERB_RECOVERY_CODES]);

@@ -222,6 +222,17 @@ TEST_F(Settings, a_new_srs_sender_takes_expired_ones_away)
     EXPECT_EQ((Names{"a", "b"}), read(kind));
 }
 
+TEST_F(Settings, a_new_rate_of_links_takes_those_away_that_have_passed)
+{
+    const auto kind = PB__SETTING_KIND__SETTING_LINK_RATE;
+    SettingOp fresh(kind, "b");
+    fresh.link_rate.until_s = static_cast<int64_t>(s.now_ms / 1000) + 1000;
+    ASSERT_EQ(OK, set(fresh));
+    ASSERT_EQ(OK, set({kind, "c"}));
+    ASSERT_EQ(OK, set({kind, "a"}));
+    EXPECT_EQ((Names{"a", "b"}), read(kind));
+}
+
 TEST_F(Settings, jobs_share_no_limit_and_each_write_takes_expired_ones_of_any_owner_away)
 {
     const auto kind = PB__SETTING_KIND__SETTING_API_JOB;

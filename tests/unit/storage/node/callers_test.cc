@@ -130,6 +130,8 @@ TEST_F(Callers, AFrontendNeitherReadsNorWritesTokensOrTotpSecrets)
     secret.name = totp.setting.name;
     read.id = write.remove = 1;
     EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTINGS, &secret.base).e());
+    secret.kind = PB__SETTING_KIND__SETTING_RECOVERY;
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTINGS, &secret.base).e());
     EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTING_SET, &totp.op.base).e());
     EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_TOKENS, &read.base).e());
     EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_TOKEN_SET, &write.base).e());
