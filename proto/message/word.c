@@ -1,6 +1,7 @@
 #include "proto/base/hex.h"
 #include "proto/base/scope.h"
 #include "proto/message/charset.h"
+#include "proto/message/cut.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 #include "proto/message/transfer.h"
@@ -158,6 +159,22 @@ static size_t plain_bytes(struct slice s)
         at++;
     }
     return s.n;
+}
+
+struct slice msg_cut_header(struct slice value, size_t bytes_max)
+{
+    for (size_t at = 0; at < bytes_max && value.n > bytes_max;) {
+        struct word w;
+        const struct slice rest = slice_sub(value, at, value.n);
+        if (!read_word(rest, &w)) {
+            at += plain_bytes(rest);
+        } else if (w.bytes <= bytes_max - at) {
+            at += w.bytes;
+        } else {
+            return slice_sub(value, 0, at);
+        }
+    }
+    return msg_cut_text(value, bytes_max);
 }
 
 static enum err decode_next(struct run *r, struct slice *io_s, struct buf *out)

@@ -13,6 +13,7 @@ extern "C" {
 #include "proto/message/binary.h"
 #include "proto/message/canon.h"
 #include "proto/message/charset.h"
+#include "proto/message/cut.h"
 #include "proto/message/message.h"
 #include "proto/message/preview.h"
 #include "proto/message/section_decoder.h"
@@ -190,6 +191,7 @@ void decode_parts(slice message, slice record, size_t piece)
         buf_init(&out, size_t{1} << 26);
         slice header = slice_sub(message, part.header_off, size_t{part.header_off} + part.header_bytes);
         must(msg_header_decode(header, &out) == OK);
+        must(msg_cut_header(header, header.n / 2).n <= header.n / 2);
         must(msg_param_text(header, "filename", &out) == OK);
         buf_fini(&out);
     }

@@ -53,7 +53,7 @@ function ending(found) {
     found.totp && [t('common.totp'), t('common.on')],
     found.recovery_address !== undefined && [t('recovery.address'), text(found.recovery_address)],
     found.forward.length > 0 && [t('common.forward'), texts(found.forward)],
-    found.vacation !== null && [t('common.away_message'), text(found.vacation.slice(0, VACATION_SHOWN))],
+    found.vacation !== null && [t('common.away_message'), text([...found.vacation].slice(0, VACATION_SHOWN).join(''))],
     scripts.length > 0 && [t('secure.scripts'), scripts.map((s) => [h('strong', {}, text(s.name)), scriptSummary(s)])],
     found.held_recipients > 0 && [t('secure.waiting'), t('secure.will_hold', { count: found.held_recipients })],
   ]);

@@ -3,6 +3,7 @@
 #include "frontend/mail/brand.h"
 #include "proto/base/hex.h"
 #include "proto/mail/queue.h"
+#include "proto/message/cut.h"
 #include "proto/message/field.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -92,7 +93,7 @@ static bool is_outdated(const struct dsn_writer *w, const Pb__QueueWork *notice)
 static enum err put_line(struct buf *out, const char *label, struct slice text, bool utf8)
 {
     enum utf8_stop stop;
-    text = slice_trim(slice_sub(text, 0, VALUE_BYTES_MAX));
+    text = slice_trim(msg_cut_text(text, VALUE_BYTES_MAX));
     size_t valid = utf8_valid_bytes(text, &stop);
     size_t line_start = out->len;
     TRY(buf_append_str(out, label));
@@ -305,9 +306,9 @@ static enum err put_brief_original(const struct dsn_writer *w)
     TRY(begin_part(w, w->global ? "message" : "text", w->global ? "global-headers" : "rfc822-headers", w->global));
     for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
         uint8_t unfolded[VALUE_BYTES_MAX];
-        struct slice value = original.value[shown[i].field];
+        const struct slice value = msg_cut_header(original.value[shown[i].field], sizeof(unfolded));
         size_t n = 0;
-        for (size_t k = 0; k < value.n && n < sizeof(unfolded); k++) {
+        for (size_t k = 0; k < value.n; k++) {
             unfolded[n] = value.p[k] == '\t' ? ' ' : value.p[k];
             n += value.p[k] != '\r' && value.p[k] != '\n';
         }

@@ -5,6 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/compose.h"
+#include "proto/message/cut.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -32,7 +33,7 @@ struct slice generated_field_find(struct slice header, const char *name)
 enum err generated_put_decoded(struct buf *out, struct slice value)
 {
     SCOPED_BUF(decoded, DECODED_BYTES_MAX);
-    TRY(msg_header_decode(slice_sub(value, 0, ENCODED_BYTES_MAX), &decoded));
+    TRY(msg_header_decode(msg_cut_header(value, ENCODED_BYTES_MAX), &decoded));
     return msg_compose_line(out, buf_slice(&decoded), GENERATED_LINE_CHARACTERS_MAX);
 }
 

@@ -1,6 +1,7 @@
 /* ReadKept: what was expunged and can be brought back, as columns, a page at a time. ERR_NOTFOUND (account), ERR_INVAL
  * and ERR_LIMIT (the mailbox's name). */
 #include "proto/base/scope.h"
+#include "proto/message/cut.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/tree.h"
@@ -9,7 +10,7 @@
 
 #define ROWS_MAX 1000
 #define LOOK_MAX 4000 /* rows read in one call, of which few may be wanted */
-#define TEXT_BYTES_MAX 200
+#define TEXT_BYTES_MAX 4096 /* encoded, a character takes up to 15 */
 #define ROW_BYTES 48 /* of the columns, with the lengths */
 
 struct page {
@@ -80,7 +81,7 @@ static struct slice header_field(struct slice headers, const char *name)
     struct slice line;
     while (msg_header_next(&headers, &field_name, &value, &line)) {
         if (slice_ieq_str(field_name, name)) {
-            return slice_sub(value, 0, TEXT_BYTES_MAX);
+            return msg_cut_header(value, TEXT_BYTES_MAX);
         }
     }
     return slice_make(NULL, 0);

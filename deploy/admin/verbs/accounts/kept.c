@@ -8,6 +8,8 @@
 #include "proto/base/piece.h"
 #include "proto/message/message.h"
 
+#define HEADER_CHARACTERS_MAX 200
+
 enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out)
 {
     const char *user = verb_text(v, "address");
@@ -81,7 +83,12 @@ static enum err header_describe(const void *of, struct buf *out)
     const struct slice *raw = of;
     TRY(msg_header_decode(*raw, out));
     uint8_t *p = (uint8_t *)(uintptr_t)buf_slice(out).p;
-    for (size_t i = 0; i < out->len; i++) {
+    for (size_t i = 0, characters = 0; i < out->len; i++) {
+        characters += (p[i] & 0xc0) != 0x80;
+        if (characters > HEADER_CHARACTERS_MAX) {
+            buf_truncate(out, i);
+            return buf_append_str(out, "\xe2\x80\xa6");
+        }
         if (p[i] == '\0') { /* would end the text */
             p[i] = '?';
         }

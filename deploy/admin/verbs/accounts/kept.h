@@ -46,7 +46,7 @@ MUST_CHECK enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out);
 MUST_CHECK enum err verb_kept_page(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user);
 /* The same for all pages. */
 MUST_CHECK enum err verb_kept_all(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user);
-/* From or Subject, decoded; NULL without memory. */
+/* From or Subject, decoded, with an ellipsis in place of all behind 200 characters; NULL without memory. */
 const char *verb_kept_header(struct verb *v, struct slice raw);
 
 /* A key as callers see it. The second fails with ERR_INVAL. */
