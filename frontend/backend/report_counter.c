@@ -109,7 +109,8 @@ static enum err store_batch(const struct report_counter_config *cfg, struct sum 
     return backend_call(cfg->backend, &request, &arena, &reply);
 }
 
-/* A batch that failed may have been added all the same, so it is not sent again. */
+/* A batch that failed may have been added all the same, so it is not sent again, but after ERR_FULL. A sum that is
+ * stored has the number 0. */
 static enum err store_sums(const struct report_counter_config *cfg, struct sums *sums)
 {
     struct hmap_iter it = hmap_iter_make(&sums->by_bytes);
@@ -123,8 +124,29 @@ static enum err store_sums(const struct report_counter_config *cfg, struct sums 
         }
         TRY(store_batch(cfg, batch, n));
         sums->unstored -= events;
+        for (size_t i = 0; i < n; i++) {
+            batch[i]->number = 0;
+        }
     }
     return OK;
+}
+
+/* Puts the sums that are not stored back, as far as there is room. */
+static void sums_return(struct report_counter *t, struct sums *from)
+{
+    struct hmap_iter it = hmap_iter_make(&from->by_bytes);
+    for (struct hmap_node *node = hmap_iter_next(&it); node != NULL; node = hmap_iter_next(&it)) {
+        const struct sum *old = HMAP_ENTRY(node, struct sum, node);
+        const struct slice packed = slice_make(old->packed, old->packed_bytes);
+        pthread_mutex_lock(&t->lock);
+        struct sum *sum = old->number > 0 ? sum_for(&t->sums, packed, hash_table_key(packed.p, packed.n)) : NULL;
+        if (sum != NULL) {
+            sum->number += old->number;
+            t->sums.unstored += old->number;
+            from->unstored -= old->number;
+        }
+        pthread_mutex_unlock(&t->lock);
+    }
 }
 
 static void store_all(struct report_counter *t)
@@ -133,8 +155,9 @@ static void store_all(struct report_counter *t)
     SCOPED(sums_fini) struct sums sums = t->sums;
     sums_init(&t->sums, t->cfg.bytes_max);
     pthread_mutex_unlock(&t->lock);
-    enum err e = store_sums(&t->cfg, &sums);
-    (void)e; /* the metric tells of it */
+    if (store_sums(&t->cfg, &sums) == ERR_FULL) { /* the metric tells of other errors */
+        sums_return(t, &sums);
+    }
     metric_add(t->cfg.dropped, (int64_t)sums.unstored);
 }
 

@@ -1,6 +1,6 @@
 /* Counts events for reports in memory, and adds the sums to the directory now and then, on a thread of its own. These
  * are DMARC and TLS reports. An event is a protobuf message without its number; equal messages share a sum. A process
- * that crashes loses what it has not stored. */
+ * that crashes loses what it has not stored. Sums that are refused for a full disk wait for the next time. */
 #pragma once
 
 #include "frontend/backend/backend.h"

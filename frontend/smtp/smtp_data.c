@@ -115,8 +115,10 @@ static enum smtp_metric metric_of(const struct smtp_status *st)
 /* r: whose reply it is; NULL: everybody's. */
 static void record_outcome(struct smtp_data *d, const struct smtp_rcpt *r, const struct smtp_status *st)
 {
-    struct smtp_log_message m = {
-        .message_id = smtp_head_id(&d->content.head), .size = d->content.bytes, .begin_ms = d->begin_ms};
+    struct smtp_log_message m = {.message_id = smtp_head_id(&d->content.head),
+                                 .head = &d->content.head,
+                                 .size = d->content.bytes,
+                                 .begin_ms = d->begin_ms};
     smtp_metric_add(d->s->role, metric_of(st), 1);
     smtp_log_reply(d->s, &m, r, st);
 }

@@ -1,7 +1,9 @@
-/* The form in which the trace keeps a Message-ID, and in which it is asked for one. */
+/* The form in which the trace keeps a Message-ID and a From, and in which it is asked for them. */
 #pragma once
 
 #include "proto/base/slice.h"
+
+#define TRACE_FROM_BYTES_MAX 254 /* of TraceAuthor.header_from */
 
 /* What lies between the first "<" and the next ">". A value without them stays as it is. */
 static inline struct slice trace_id_bare(struct slice value)

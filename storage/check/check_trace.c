@@ -24,6 +24,14 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
     return trace_row_event(&row, &arena, &event);
 }
 
+static enum err dropped_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    if (rest.n != 0 || value.n != sizeof(uint64_t)) {
+        check_problem_row(ctx, prefix, rest, "a time of dropped traces of a bad size");
+    }
+    return OK;
+}
+
 static enum err send_total_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_run *r = ctx;
@@ -43,6 +51,8 @@ enum err check_traces(struct check_run *r)
     struct key prefix;
     key_shard(&prefix, &r->store, SHARD_TRACES);
     TRY(check_walk(r, &prefix, &w, trace_row_check));
+    key_shard(&prefix, &r->store, SHARD_TRACE_DROPPED);
+    TRY(check_walk(r, &prefix, r, dropped_check));
     dir_key(&prefix, &r->store, DIRECTORY_SEND_COUNTS);
     return check_walk(r, &prefix, r, send_total_check);
 }

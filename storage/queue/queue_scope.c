@@ -108,12 +108,9 @@ static const char *event_user(const Pb__TraceEvent *event)
     return event->account[0] == '\0' && event->n_recipients > 0 ? event->recipients[0] : event->account;
 }
 
-/* What another's user does with a message is not the sender's business. A frontend's DISCARDED has a reason. */
-static void mailbox_hide(struct scope_then s, Pb__TraceEvent *event)
+/* A frontend's DISCARDED has a reason. */
+void queue_scope_hide_mailbox(Pb__TraceEvent *event)
 {
-    if (scope_has(s, event_user(event))) {
-        return;
-    }
     text_forget(&event->account);
     text_forget(&event->folder);
     if (event->kind == EVENT_KIND(JUNK) || event->kind == EVENT_KIND(FORWARDED) ||
@@ -124,7 +121,9 @@ static void mailbox_hide(struct scope_then s, Pb__TraceEvent *event)
 
 static void others_hide(struct scope_then s, Pb__TraceEvent *event)
 {
-    mailbox_hide(s, event);
+    if (!scope_has(s, event_user(event))) {
+        queue_scope_hide_mailbox(event);
+    }
     if (!scope_has(s, queue_scope_responsible(event))) {
         text_forget(&event->originator);
         event->role = PB__TRACE_EVENT__ROLE__NONE;

@@ -14,6 +14,8 @@ bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage 
                             uint64_t accepted_ms);
 /* Whether the customer sees the event. If so, others' names, folders and decisions are taken out of it. */
 bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event);
+/* Takes out who has got the message and what that user has done with it, which is not the sender's business. */
+void queue_scope_hide_mailbox(Pb__TraceEvent *event);
 
 /* The login or the alias that is responsible for the mail, or the account that the event is about. */
 char *queue_scope_responsible(const Pb__TraceEvent *event);

@@ -1,7 +1,9 @@
 #include "storage/queue/trace.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/utf8.h"
 #include "storage/mailbox/pb.h"
 #include "storage/queue/queue_filter.h"
@@ -21,6 +23,12 @@ _Static_assert(TIME_BYTES + HEADS_BYTES_MAX + 3 * WORD_BYTES_MAX + 4 * ADDRESS_B
                        2 * QUEUE_REPLY_BYTES_MAX + MESSAGE_ID_BYTES_MAX <=
                    KV_CHUNK_BYTES,
                "a row has room for an event with one recipient");
+
+#define USER_HEADS_BYTES_MAX 64 /* the fields of LEVEL_TRACE_USERS with one account, but for the From */
+#define ACCOUNT_BYTES_MAX 10    /* packed */
+
+_Static_assert(USER_HEADS_BYTES_MAX + TRACE_FROM_BYTES_MAX <= QUEUE_REPLY_BYTES_MAX,
+               "those fields fit into what reply_bytes_max saves");
 
 /* --- rows --- */
 
@@ -128,11 +136,49 @@ static void draft_scope(struct draft *d, const struct trace *t)
     }
 }
 
-static void draft_reply(struct draft *d, const Pb__QueueReply *reply)
+static Pb__TraceEvent__Addressed addressed_of(const struct trace *t)
+{
+    const Pb__QueueMessage *m = t->message;
+    if (t->local || (m->flags & QUEUE_FLAG_REMOTE) != 0) {
+        return PB__TRACE_EVENT__ADDRESSED__LOCAL;
+    }
+    if ((m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) != 0 || m->forwarder[0] != '\0' ||
+        m->named[0] != '\0') {
+        return PB__TRACE_EVENT__ADDRESSED__PASSED_ON;
+    }
+    return PB__TRACE_EVENT__ADDRESSED__REMOTE;
+}
+
+/* What storage/queue/trace_user.c goes by. It comes last, since further accounts get the room that is left. */
+static void draft_users(struct draft *d, const struct trace *t)
+{
+    const Pb__TraceAuthor *author = t->message != NULL ? t->message->author : NULL;
+    d->event.addressed = t->message != NULL ? addressed_of(t) : PB__TRACE_EVENT__ADDRESSED__LOCAL;
+    if (author != NULL) {
+        d->event.header_from = draft_text(d, author->header_from, TRACE_FROM_BYTES_MAX);
+        d->event.author_account = author->account;
+    }
+    d->event.accounts = (uint64_t *)(uintptr_t)t->accounts;
+    d->event.n_accounts = size_min(t->n_accounts, 1);
+    if (t->n_accounts > 1) {
+        const size_t taken =
+            TIME_BYTES + pb__trace_event__get_packed_size(&d->event) + 2 * FIELD_HEAD_BYTES + ADDRESS_BYTES_MAX;
+        d->event.n_accounts = size_min(t->n_accounts, 1 + u64_minus(KV_CHUNK_BYTES, taken) / ACCOUNT_BYTES_MAX);
+    }
+}
+
+/* Of a reply's text, and of a reason. From LEVEL_TRACE_USERS on they share the room of one. */
+static size_t reply_bytes_max(const struct trace *t)
+{
+    const bool both = t->reply != NULL && t->reason != NULL && t->reason[0] != '\0';
+    return t->for_users && both ? QUEUE_REPLY_BYTES_MAX / 2 : QUEUE_REPLY_BYTES_MAX;
+}
+
+static void draft_reply(struct draft *d, const Pb__QueueReply *reply, size_t text_bytes_max)
 {
     pb__queue_reply__init(&d->reply);
     d->reply.status = draft_text(d, reply->status, WORD_BYTES_MAX);
-    d->reply.text = draft_text(d, reply->text, QUEUE_REPLY_BYTES_MAX);
+    d->reply.text = draft_text(d, reply->text, text_bytes_max);
     d->reply.host = draft_text(d, reply->host, ADDRESS_BYTES_MAX);
     d->reply.remote = reply->remote;
     d->event.reply = &d->reply;
@@ -145,7 +191,7 @@ static void draft_init(struct draft *d, const struct trace *t)
     d->event.kind = t->kind;
     d->event.recipients = d->recipients;
     d->event.tls = draft_text(d, t->tls, WORD_BYTES_MAX);
-    d->event.reason = draft_text(d, t->reason, QUEUE_REPLY_BYTES_MAX);
+    d->event.reason = draft_text(d, t->reason, reply_bytes_max(t));
     d->event.due_ms = t->due_ms;
     if (t->message != NULL) {
         draft_message(d, t->message);
@@ -156,7 +202,10 @@ static void draft_init(struct draft *d, const struct trace *t)
         draft_scope(d, t);
     }
     if (t->reply != NULL) {
-        draft_reply(d, t->reply);
+        draft_reply(d, t->reply, reply_bytes_max(t));
+    }
+    if (t->for_users) {
+        draft_users(d, t);
     }
 }
 
@@ -235,7 +284,7 @@ enum err trace_extent_get(const struct store *s, struct trace_extent *out)
     return OK;
 }
 
-static enum err drop_oldest(const struct store *s, uint64_t before_ms, uint64_t keep_bytes)
+static enum err drop_oldest(const struct store *s, uint64_t before_ms, uint64_t keep_bytes, uint64_t *io_dropped_ms)
 {
     struct trace_row last;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
@@ -248,11 +297,15 @@ static enum err drop_oldest(const struct store *s, uint64_t before_ms, uint64_t 
             break;
         }
         TRY(scan_del(&sc));
+        *io_dropped_ms = u64_max(*io_dropped_ms, row.ms);
     }
     return OK;
 }
 
-enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes)
+enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes, uint64_t *out_dropped_ms)
 {
-    return store_optional(drop_oldest(s, before_ms, keep_bytes));
+    uint64_t dropped_ms = 0;
+    TRY(store_optional(drop_oldest(s, before_ms, keep_bytes, &dropped_ms)));
+    *out_dropped_ms = dropped_ms;
+    return OK;
 }

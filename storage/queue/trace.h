@@ -25,6 +25,10 @@ struct trace {
     uint64_t accepted_ms; /* of the message; 0: now */
     const char *account;  /* that the recipient has led to, if that has another name */
     const char *folder;
+
+    bool for_users; /* the entry has LEVEL_TRACE_USERS, so the event has the message's author and `accounts` */
+    const uint64_t *accounts; /* as TraceEvent.accounts. A row takes as many as it has room for */
+    size_t n_accounts;
 };
 
 /* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */
@@ -44,8 +48,10 @@ MUST_CHECK enum err trace_extent_get(const struct store *s, struct trace_extent 
 
 #define TRACE_DROP_ROWS_MAX 2000
 
-/* Drops the oldest rows while they are older than before_ms or the history is larger than keep_bytes. */
-MUST_CHECK enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes);
+/* Drops the oldest rows while they are older than before_ms or the history is larger than keep_bytes.
+ * *out_dropped_ms: the latest time among them, or 0. */
+MUST_CHECK enum err trace_drop(const struct store *s, uint64_t before_ms, uint64_t keep_bytes,
+                               uint64_t *out_dropped_ms);
 
 struct trace_row {
     uint64_t start; /* its key */

@@ -58,6 +58,7 @@ def api_must_show_the_handoff(c: Cluster, token: str) -> None:
         server = api.Api(node).launch()
         try:
             page = server.wait_ready().client(token).get("/queue")
+            assert server.client(token).get("/trace")["incomplete"] and server.client(token).get("/trace/period")["incomplete"]
         finally:
             server.stop()
     assert page["incomplete"] and [(p["to"], p["state"]) for p in page["items"]] == [([FAR], "handoff")], page

@@ -218,7 +218,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
                    "recovery show", "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
-                   "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
+                   "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines
 NEEDS_THE_CONSOLE |= {"user invite", "recovery add", "recovery send", "recovery remove"}  # and recovery_e2e.py for these

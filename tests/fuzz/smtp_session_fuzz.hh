@@ -110,6 +110,9 @@ inline void fuzz_head(slice in, size_t piece)
     }
     must(smtp_head_finish(&h, &out) == OK);
     must(slice_eq(buf_slice(&out), in));
+    char from[TRACE_FROM_BYTES_MAX + 1];
+    smtp_head_from(&h, from);
+    must(from[0] == '\0' || (strchr(from, '@') != nullptr && strpbrk(from, "\r\n") == nullptr));
     smtp_head_fini(&h);
     buf_fini(&out);
 }

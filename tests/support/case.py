@@ -24,12 +24,13 @@ class ServerCase(unittest.TestCase):
     settings = {}
     wrapper = ()  # as pillarbox.Server has it
     environment = {}  # likewise
+    split = None  # likewise
     users = ("alice", "bob", "carol")
     maxDiff = 4000
 
     @classmethod
     def setUpClass(cls):
-        cls.server = pillarbox.Server(cls.settings)
+        cls.server = pillarbox.Server(cls.settings, split=cls.split)
         cls.server.wrapper = list(cls.wrapper)
         cls.server.environment = dict(cls.environment)
         cls.server.start()

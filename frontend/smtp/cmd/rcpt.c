@@ -120,7 +120,8 @@ static bool has_unchecked_accounts(const struct smtp_session *s, const Pb__ReadR
 
 /* *out_doubtful: the recipient was not added, and a newer answer of the directory may change that. */
 static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_path *to,
-                                   struct smtp_rcpt_options *options, enum resolve_mode mode, bool *out_doubtful)
+                                   struct smtp_rcpt_options *options, enum resolve_mode mode,
+                                   struct smtp_log_accounts *out_refused, bool *out_doubtful)
 {
     SCOPED_ARENA(arena, 1024 * 1024);
     const Pb__ReadResolveResult *r = NULL;
@@ -146,12 +147,16 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
     if (st.code == 250) {
         s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;
     }
+    out_refused->n = 0;
+    for (size_t i = 0; i < r->n_targets && st.code != 250; i++) {
+        smtp_log_accounts_add(out_refused, r->targets[i]->account);
+    }
     *out_doubtful = gone || (st.code >= 500 && r->n_targets > 0);
     return st;
 }
 
 static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to,
-                                   struct smtp_rcpt_options *options)
+                                   struct smtp_rcpt_options *options, struct smtp_log_accounts *out_refused)
 {
     if (to->utf8 && !s->envelope.options.utf8) {
         return (struct smtp_status){553, "5.6.7", "this address needs SMTPUTF8"};
@@ -163,9 +168,9 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
         return too_many;
     }
     bool doubtful = false;
-    struct smtp_status st = rcpt_try(s, to, options, RESOLVE_KNOWN, &doubtful);
+    struct smtp_status st = rcpt_try(s, to, options, RESOLVE_KNOWN, out_refused, &doubtful);
     if (doubtful) {
-        st = rcpt_try(s, to, options, RESOLVE_FRESH, &doubtful);
+        st = rcpt_try(s, to, options, RESOLVE_FRESH, out_refused, &doubtful);
     }
     return st;
 }
@@ -174,6 +179,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
 {
     struct smtp_path to;
     struct slice rest;
+    struct smtp_log_accounts refused = {.n = 0};
     struct smtp_status st = {501, "5.1.3", "syntax: RCPT TO:<address>"};
     bool named = slice_istarts_with(args, "TO:");
     struct slice address = named ? slice_trim(slice_sub(args, 3, args.n)) : args;
@@ -186,12 +192,12 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
             st = refusal_confirm(s, smtp_abuse_dnsbl(s, to.mailbox));
         }
         if (st.code == 250) {
-            st = rcpt_add(s, &to, &options);
+            st = rcpt_add(s, &to, &options, &refused);
         }
     }
     if (st.code != 250) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_REFUSED, 1);
-        smtp_log_refused(s, address, &st);
+        smtp_log_refused(s, address, &refused, &st);
         smtp_abuse_rcpt_refused(s, &st);
         return smtp_reply_status(s, st);
     }

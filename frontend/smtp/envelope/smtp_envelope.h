@@ -129,10 +129,11 @@ struct smtp_envelope {
     bool submitted;
     bool sender_proven; /* without a login: the sender may be told what becomes of the message (smtp_notify.h) */
     bool sent_copy;
-    struct slice sent_bcc; /* the fields that only that copy has */
-    size_t hold_bytes;     /* of the configured reason for holding mails */
-    char *message_id;      /* at delivery: for the trace. NULL: the cluster has no FEATURE_TRACE */
-    char *held;            /* after delivery: why the mails do not leave, or NULL */
+    struct slice sent_bcc;   /* the fields that only that copy has */
+    size_t hold_bytes;       /* of the configured reason for holding mails */
+    char *message_id;        /* at delivery: for the trace. NULL: the cluster has no FEATURE_TRACE */
+    Pb__TraceAuthor *author; /* likewise, with FEATURE_TRACE_USERS */
+    char *held;              /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
     bool per_rcpt;      /* LMTP */
     bool copies_wait;   /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */

@@ -148,6 +148,7 @@ enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t commit_shard
     if (e->message_id != NULL) {
         out->id = (char *)(uintptr_t)e->id;
         out->message_id = e->message_id;
+        out->author = e->author;
         out->traced = true;
     }
     return OK;

@@ -357,6 +357,16 @@ static enum err finish_binary(struct smtp_content *c)
     return write_converted(c, smtp_binary_finish(&c->binary, &lines), &lines);
 }
 
+static void author_note(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    smtp_head_from(&c->head, c->header_from);
+    pb__trace_author__init(&c->author);
+    c->author.header_from = c->header_from;
+    c->author.account = s->authenticated ? s->account.id.v : 0;
+    s->envelope.author = &c->author;
+}
+
 static enum err sign_and_commit(struct smtp_content *c)
 {
     const struct smtp_mail_options *o = &c->session->envelope.options;
@@ -370,6 +380,9 @@ static enum err sign_and_commit(struct smtp_content *c)
     if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */
         c->session->envelope.message_id =
             arena_slice_str(c->session->envelope.arena, trace_id_bare(smtp_head_id(&c->head)));
+    }
+    if (c->session->envelope.message_id != NULL && backend_has(c->session->cfg->backend, FEATURE_TRACE_USERS)) {
+        author_note(c);
     }
     smtp_body_deliver(&c->body, &c->outgoing);
     return OK;

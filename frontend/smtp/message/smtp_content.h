@@ -23,6 +23,8 @@ struct smtp_content {
     struct submit_content outgoing;
     struct buf date; /* the fields that may be added */
     struct buf message_id;
+    Pb__TraceAuthor author; /* the envelope points to it */
+    char header_from[TRACE_FROM_BYTES_MAX + 1];
 };
 
 void smtp_content_init(struct smtp_content *c, struct smtp_session *s);

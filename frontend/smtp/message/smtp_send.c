@@ -94,7 +94,8 @@ static void rows_set_forwarder(const struct submit *m, size_t first, const struc
     char *forwarder = forwarder_of(e, index);
     for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
         Pb__QueueMessage *row = m->mails[i]->message;
-        if (strcmp(forwarder, from->originator) != 0) {
+        /* A user's own forward may lead on to others' forwards, which that user must not see. */
+        if (strcmp(forwarder, from->originator) != 0 || (e->user != NULL && e->author != NULL)) {
             row->forwarder = forwarder;
         }
         if (from->delivered_to != NULL && strcmp(from->delivered_to, from->originator) != 0) {
@@ -171,6 +172,7 @@ static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
     op->wait = local->wait;
     op->n_wait = local->n_wait;
     op->message_id = local->message_id;
+    op->author = local->author;
 }
 
 static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb__OpSend *op,

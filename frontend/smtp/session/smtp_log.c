@@ -134,20 +134,31 @@ static void log_rcpt(struct smtp_session *s, const struct smtp_log_message *m, c
     }
 }
 
-/* A stranger who asks for relaying concerns none of our domains. */
-static void refusal_trace(const struct smtp_session *s, struct slice to, struct slice message_id,
-                          const struct smtp_status *st)
+void smtp_log_accounts_add(struct smtp_log_accounts *io, uint64_t id)
+{
+    if (id != 0 && io->n < SMTP_LOG_ACCOUNTS_MAX) {
+        io->ids[io->n++] = id;
+    }
+}
+
+/* A stranger who asks for relaying concerns none of our domains. head: NULL before DATA. */
+static void refusal_trace(const struct smtp_session *s, struct slice to, const struct smtp_log_accounts *accounts,
+                          const struct smtp_head *head, const struct smtp_status *st)
 {
     Pb__TraceEvent event = PB__TRACE_EVENT__INIT;
     Pb__QueueReply reply = PB__QUEUE_REPLY__INIT;
     char address[TRACED_TEXT_BYTES];
     char id[TRACED_TEXT_BYTES];
+    char from[TRACE_FROM_BYTES_MAX + 1] = "";
     char *recipient = address;
     if (s->cfg->refusals == NULL || !mail_address_has_at(to) || to.n >= sizeof(address) ||
         (!s->authenticated && strcmp(st->text, SMTP_NO_RELAY_TEXT) == 0)) {
         return;
     }
-    message_id = trace_id_bare(message_id);
+    const struct slice message_id = head != NULL ? trace_id_bare(smtp_head_id(head)) : slice_str("");
+    if (head != NULL) {
+        smtp_head_from(head, from);
+    }
     snprintf(address, sizeof(address), "%.*s", (int)to.n, (const char *)to.p);
     snprintf(id, sizeof(id), "%.*s", (int)message_id.n, (const char *)message_id.p);
     event.id = (char *)(uintptr_t)s->envelope.id;
@@ -156,6 +167,11 @@ static void refusal_trace(const struct smtp_session *s, struct slice to, struct 
     event.recipients = &recipient;
     event.n_recipients = 1;
     event.message_id = id;
+    event.ms = (uint64_t)smtp_session_wall_s(s) * 1000;
+    event.header_from = from;
+    event.author_account = s->authenticated ? s->account.id.v : 0;
+    event.accounts = (uint64_t *)(uintptr_t)accounts->ids;
+    event.n_accounts = accounts->n;
     if (st->code < 400) {
         event.kind = PB__TRACE_EVENT__KIND__DISCARDED;
         event.reason = (char *)(uintptr_t) "a filter has asked for that";
@@ -168,6 +184,28 @@ static void refusal_trace(const struct smtp_session *s, struct slice to, struct 
     smtp_refusals_add(s->cfg->refusals, &event);
 }
 
+/* Whether the reply may be the text of one recipient's script, which the others must not read. */
+static bool may_be_anothers_text(const struct smtp_envelope *e, const struct smtp_status *st)
+{
+    for (uint32_t i = 0; i < e->n_targets && e->n_targets > 1 && st->code == 550; i++) {
+        if (e->targets[i].sieve != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void message_refusal_trace(const struct smtp_session *s, const struct smtp_log_message *m,
+                                  const struct smtp_rcpt *r, const struct smtp_status *st)
+{
+    struct smtp_log_accounts accounts = {.n = 0};
+    const uint32_t n = may_be_anothers_text(&s->envelope, st) ? 0 : r->n;
+    for (uint32_t i = 0; i < n; i++) {
+        smtp_log_accounts_add(&accounts, s->envelope.targets[r->targets[i]].account.v);
+    }
+    refusal_trace(s, slice_str(r->address), &accounts, m->head, st);
+}
+
 void smtp_log_reply(struct smtp_session *s, const struct smtp_log_message *m, const struct smtp_rcpt *r,
                     const struct smtp_status *st)
 {
@@ -178,12 +216,13 @@ void smtp_log_reply(struct smtp_session *s, const struct smtp_log_message *m, co
         }
         log_rcpt(s, m, &e->rcpts[i], st);
         if (st->code >= 400 || e->discarded) {
-            refusal_trace(s, slice_str(e->rcpts[i].address), m->message_id, st);
+            message_refusal_trace(s, m, &e->rcpts[i], st);
         }
     }
 }
 
-void smtp_log_refused(const struct smtp_session *s, struct slice to, const struct smtp_status *st)
+void smtp_log_refused(const struct smtp_session *s, struct slice to, const struct smtp_log_accounts *accounts,
+                      const struct smtp_status *st)
 {
     struct line l = {.event = "smtp.rcpt_refused",
                      .text = "recipient refused",
@@ -195,5 +234,5 @@ void smtp_log_refused(const struct smtp_session *s, struct slice to, const struc
                      .begin_ms = s->envelope.begin_ms,
                      .st = st};
     write_line(s, &l);
-    refusal_trace(s, to, l.message_id, st);
+    refusal_trace(s, to, accounts, NULL, st);
 }

@@ -1,6 +1,6 @@
 /* Tells the trace of mail that was refused or discarded, which storage would never hear of. Events wait in memory, and
  * a thread sends them together every two seconds. Spam makes very many, so each recipient domain has a share of 60 a
- * minute, and the mail log has the rest. */
+ * minute, and the mail log has the rest. While the directory's disk is full, up to 1 MiB of them go on waiting. */
 #pragma once
 
 #include "frontend/backend/backend.h"

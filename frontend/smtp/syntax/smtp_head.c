@@ -2,6 +2,7 @@
 
 #include "frontend/sieve/calls/generated_call.h"
 #include "proto/base/minmax.h"
+#include "proto/message/address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
@@ -145,6 +146,7 @@ static void field_begin(struct smtp_head *h)
     struct slice name = slice_trim(buf_slice(&h->field));
     h->has_field = true;
     h->kind = SMTP_HEAD_PLAIN;
+    h->in_from = h->first_from_bytes == 0 && slice_ieq_str(name, "From");
     if (slice_ieq_str(name, "Received")) {
         h->received++;
     } else if (slice_ieq_str(name, "Date")) {
@@ -251,6 +253,7 @@ static enum err line_start(struct smtp_head *h, uint8_t c, struct buf *out)
         return end_header(h, false, out);
     }
     h->in_id = false;
+    h->in_from = false;
     h->state = SMTP_HEAD_NAME;
     return OK;
 }
@@ -371,6 +374,57 @@ struct slice smtp_head_id(const struct smtp_head *h)
     return slice_trim(slice_sub(h->add_message_id, sizeof(name) - 1, h->add_message_id.n));
 }
 
+static void keep_from(struct smtp_head *h, struct slice value)
+{
+    const size_t n = size_min(value.n, sizeof(h->first_from) - h->first_from_bytes);
+    memcpy(h->first_from + h->first_from_bytes, value.p, n);
+    h->first_from_bytes = (uint16_t)(h->first_from_bytes + n);
+}
+
+static bool is_printable(struct slice text)
+{
+    enum utf8_stop stop;
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] < ' ' || text.p[i] == 0x7f) {
+            return false;
+        }
+    }
+    return text.n > 0 && utf8_valid_bytes(text, &stop) == text.n;
+}
+
+/* A value that was cut ends at its last ">", since half an address would be another's. */
+static struct slice from_value(const struct smtp_head *h)
+{
+    struct slice value = slice_make(h->first_from, h->first_from_bytes);
+    const bool cut = value.n > 0 && value.p[value.n - 1] != '\n';
+    while (cut && value.n > 0 && value.p[value.n - 1] != '>') {
+        value.n--;
+    }
+    return value;
+}
+
+void smtp_head_from(const struct smtp_head *h, char out[TRACE_FROM_BYTES_MAX + 1])
+{
+    uint8_t memory[MSG_ADDRESS_TEXTS * TRACE_FROM_BYTES_MAX];
+    struct msg_address a;
+    struct msg_lex lex = msg_lex_make(from_value(h));
+    msg_address_init(&a, memory, TRACE_FROM_BYTES_MAX);
+    out[0] = '\0';
+    do { /* a name with a comma and without quotes reads as an address without a domain */
+        if (!msg_address_next(&lex, &a)) {
+            return;
+        }
+    } while (!a.has_at);
+    const struct slice local = msg_text_slice(&a.mailbox);
+    const struct slice domain = msg_text_slice(&a.host);
+    if (local.n + domain.n < TRACE_FROM_BYTES_MAX && is_printable(local) && is_printable(domain)) {
+        memcpy(out, local.p, local.n);
+        out[local.n] = '@';
+        memcpy(out + local.n + 1, domain.p, domain.n);
+        out[local.n + 1 + domain.n] = '\0';
+    }
+}
+
 struct slice smtp_head_bcc(const struct smtp_head *h)
 {
     struct slice lines = buf_slice(&h->bcc);
@@ -400,6 +454,8 @@ enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct buf *out)
             TRY(line_feed(h, slice_sub(in, at, in.n), &n, out));
             if (h->in_id) {
                 keep_id(h, slice_make(in.p + at, n));
+            } else if (h->in_from) {
+                keep_from(h, slice_make(in.p + at, n));
             }
             break;
         case SMTP_HEAD_BODY:

@@ -1,8 +1,8 @@
-/* The header of a message while it streams by (RFC 5322, 2.2). Counts Received: fields, keeps the Message-ID for the
- * log, takes out what claims to be our own Authentication-Results (RFC 8601, 5), and for submission adds what is
- * missing at the end of the header (RFC 6409, 8): Date, Message-ID, and a Sender when the author is not who logged in.
- * There it also takes out Bcc and Resent-Bcc. Everything else passes as it is. A filter, resumable at every byte; pure
- * but for its callbacks. */
+/* The header of a message while it streams by (RFC 5322, 2.2). Counts Received: fields, keeps the Message-ID and the
+ * From for the log and the trace, takes out what claims to be our own Authentication-Results (RFC 8601, 5), and for
+ * submission adds what is missing at the end of the header (RFC 6409, 8): Date, Message-ID, and a Sender when the
+ * author is not who logged in. There it also takes out Bcc and Resent-Bcc. Everything else passes as it is. A filter,
+ * resumable at every byte; pure but for its callbacks. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,6 +10,7 @@
 
 #include "proto/message/authres.h"
 #include "proto/base/buf.h"
+#include "proto/mail/trace_id.h"
 
 /* This much of a field is buffered until its name, or the owner of an Authentication-Results field, is known. A name is
  * never longer; an Authentication-Results field that begins with longer comments is dropped. */
@@ -72,6 +73,9 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool in_id; /* of the first Message-ID: its value goes on */
     uint8_t id_bytes;
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
+    bool in_from;                   /* of the first From: its value goes on */
+    uint16_t first_from_bytes;
+    uint8_t first_from[SMTP_HEAD_VALUE_BYTES];
     struct msg_authres authres;
     struct buf field;        /* of the field that is being read: not written yet */
     struct buf copy;         /* of the field that is being read, if its value is looked at */
@@ -92,6 +96,9 @@ MUST_CHECK enum err smtp_head_feed(struct smtp_head *h, struct slice in, struct 
 struct smtp_head_people smtp_head_people_of(const struct smtp_head *h);
 /* "<...>" as the message has it or gets it; empty without. */
 struct slice smtp_head_id(const struct smtp_head *h);
+/* The first address of the first From field, read as IMAP reads it. Empty if it is not within SMTP_HEAD_VALUE_BYTES, is
+ * too long, or is not printable UTF-8. */
+void smtp_head_from(const struct smtp_head *h, char out[TRACE_FROM_BYTES_MAX + 1]);
 /* The whole lines of `bcc`. */
 struct slice smtp_head_bcc(const struct smtp_head *h);
 /* End of the message: a header without a body gets its fields too. */

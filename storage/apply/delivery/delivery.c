@@ -2,6 +2,7 @@
 
 #include "proto/base/plant.h"
 #include "proto/mail/flags.h"
+#include "proto/mail/trace_id.h"
 #include "storage/apply/account/special_folder.h"
 #include "storage/apply/context/quota.h"
 #include "storage/apply/delivery/handoff.h"
@@ -126,6 +127,18 @@ static enum err prepare_scripted(struct op_context *ox, const Pb__OpDeliver *req
     return OK;
 }
 
+static enum err take_author(const struct op_context *ox, Pb__TraceAuthor *author, struct op_mail *mail)
+{
+    if (author == NULL || ox->head.level < LEVEL_TRACE_USERS) {
+        return OK;
+    }
+    if (author->base.n_unknown_fields > 0 || strlen(author->header_from) > TRACE_FROM_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    mail->author = author;
+    return OK;
+}
+
 enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
 {
     size_t n = req->n_recipients;
@@ -151,6 +164,7 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     if (req->message_id[0] != '\0' && ox->head.level >= LEVEL_TRACE) {
         d->mail.message_id = req->message_id;
     }
+    TRY(take_author(ox, req->author, &d->mail));
     return prepare_scripted(ox, req, d);
 }
 

@@ -95,6 +95,7 @@ static enum err grant_recipients(struct grant_context *g, Pb__Recipient *const *
 
 static enum err grant_delivery(struct grant_context *g, const Pb__OpDeliver *req)
 {
+    TRY(grant_if(req->author == NULL || req->author->account == 0));
     for (size_t i = 0; i < req->n_handoffs; i++) {
         TRY(grant_recipients(g, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
     }

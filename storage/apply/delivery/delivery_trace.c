@@ -39,6 +39,8 @@ enum err delivery_trace_describe(struct op_context *ox, const struct delivery *d
     const Pb__DeliverStatus *status = d->statuses[recipient];
     struct op_account *a;
     struct secret secret;
+    io->accounts = &r->account;
+    io->n_accounts = r->account != 0;
     if (ox->head.level < LEVEL_TRACE || status->err != OK) {
         return OK;
     }
@@ -63,14 +65,16 @@ static enum err recipient_trace(struct op_context *ox, const struct delivery *d,
     const char *address = req->recipients[recipient]->address;
     Pb__QueueReply *full;
     char *login = req->origin != NULL ? req->origin->login : (char *)(uintptr_t)protobuf_c_empty_string;
-    const Pb__QueueMessage message = trace_message(req->id, req->reverse_path, login, req->message_id);
+    Pb__QueueMessage message = trace_message(req->id, req->reverse_path, login, req->message_id);
+    message.author = d->mail.author;
     struct trace event = {.kind = PB__TRACE_EVENT__KIND__DELIVERED,
                           .ms = ox->head.entry_ms,
                           .message = &message,
                           .recipients = &address,
                           .n_recipients = 1,
                           .scoped = true,
-                          .local = true};
+                          .local = true,
+                          .for_users = ox->head.level >= LEVEL_TRACE_USERS};
     if (d->statuses[recipient]->skipped) {
         event.kind = PB__TRACE_EVENT__KIND__SKIPPED;
         event.reason = ALIAS_MEMBER_SKIPPED_REASON;

@@ -93,6 +93,7 @@ static enum err handoff_put_at(struct op_context *ox, const struct key *k, const
     op.packed = mail->packed;
     op.threading = pb_bytes(mail->threading);
     op.reverse_path = req->reverse_path;
+    op.author = mail->author;
     op.handoff = true;
     op.outcomes = delivery_has_outcomes(ox, req);
     if (ox->head.level >= LEVEL_NOTICES) {

@@ -77,6 +77,7 @@ static enum err scheduled_tell(const struct change *c, const struct row *r, Pb__
         c->answer->recipients += sending_recipients(r->send->mails[i]);
     }
     message.message_id = r->send->message_id;
+    message.author = r->send->author;
     mail.message = &message;
     return event.n_recipients > 0 ? queue_mail_trace(&mail, event) : OK;
 }

@@ -20,6 +20,7 @@ struct sending {
     uint64_t release_ms;             /* local recipients get the message then; 0: at once */
     struct shard_id copies_shard;    /* that has stored or refused the local copies */
     Pb__OpSendResult answer;
+    bool of_script; /* the mails are a recipient's, and not the sender's */
 };
 
 /* Checks that what the request wants queued fits into rows and into SMTP commands. ERR_INVAL, ERR_LIMIT. */

@@ -341,6 +341,17 @@ static enum err take_locals(struct intake *in)
 
 /* --- a mail --- */
 
+/* Whoever has submitted a message does not see what its recipients' scripts send. A redirect keeps the From. */
+static Pb__TraceAuthor *author_of(const struct intake *in, Pb__TraceAuthor *scratch)
+{
+    Pb__TraceAuthor *author = in->s->delivery.mail.author;
+    if (author == NULL || !in->s->of_script) {
+        return author;
+    }
+    scratch->header_from = author->header_from;
+    return (in->from->message->flags & QUEUE_FLAG_REDIRECTED) != 0 ? scratch : NULL;
+}
+
 static enum err take_mail(struct queue_work *q, struct sending *s, size_t position)
 {
     struct intake in = {
@@ -356,6 +367,12 @@ static enum err take_mail(struct queue_work *q, struct sending *s, size_t positi
     };
     if (s->delivery.mail.message_id != NULL) {
         in.mail.message->message_id = s->delivery.mail.message_id;
+    }
+    Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
+    Pb__QueueMessage message = *in.mail.message; /* the request's own may travel in a handoff, which must not grow */
+    if (q->ox->head.level >= LEVEL_TRACE_USERS) {
+        message.author = author_of(&in, &author);
+        in.mail.message = &message;
     }
     if (in.location->away == 0 && in.from->n_parcels > 0) {
         TRY(take_remotes(&in));
@@ -403,8 +420,11 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
         return OK;
     }
     ASSERT(n_mails <= OUTCOME_MAILS_MAX);
-    struct sending s = {
-        .req = &req, .delivery.mail = *mail, .locations = locations, .answer = PB__OP_SEND_RESULT__INIT};
+    struct sending s = {.req = &req,
+                        .delivery.mail = *mail,
+                        .locations = locations,
+                        .of_script = true,
+                        .answer = PB__OP_SEND_RESULT__INIT};
     req.mails = mails;
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {

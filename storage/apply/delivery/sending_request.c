@@ -141,5 +141,6 @@ Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req)
     op.id = req->id;
     op.outcomes = req->outcomes;
     op.message_id = req->message_id;
+    op.author = req->author;
     return op;
 }

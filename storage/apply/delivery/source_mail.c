@@ -16,6 +16,7 @@ static enum err message_make(struct op_context *ox, const struct delivery *d, co
     char *field = arena_printf(ox->arena, QUEUE_DELIVERY_ID_FIELD ": %s\r\n", digits);
     TRY_ALLOC(field);
     TRY(sending_copy_message(ox, d, r->address, out));
+    out->author = d->mail.author;
     out->prefix = pb_bytes(slice_str(field));
     out->flags |= QUEUE_FLAG_LOCAL | QUEUE_FLAG_REMOTE;
     if (r->expendable) {

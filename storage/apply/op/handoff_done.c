@@ -102,7 +102,8 @@ static enum err notify_refused(struct op_context *ox, const Pb__OpHandoffDone *r
 {
     struct op_mail mail = {.body = {.ref = handoff_body(&p->head), .uses = 1}, /* the row's */
                            .packed = (uint16_t)p->refused->packed,
-                           .record = pb_slice(p->refused->record)};
+                           .record = pb_slice(p->refused->record),
+                           .author = p->refused->author};
     return sending_give_up(ox, &mail, p->refused, req->statuses, target_of(req, p));
 }
 

@@ -33,6 +33,7 @@ static enum err trace_account(struct op_context *ox, const struct plan *p, Pb__T
     TRY(store_required(secret_get(&ox->store, p->account->id, &secret)));
     event.account_name = arena_slice_str(ox->arena, secret.name);
     TRY_ALLOC(event.account_name);
+    event.for_users = ox->head.level >= LEVEL_TRACE_USERS;
     return trace_append(&ox->store, &ox->trace_end, &event);
 }
 

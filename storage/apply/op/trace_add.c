@@ -1,9 +1,11 @@
 /* OpTraceAdd: the directory's history takes what frontends have refused or discarded. It has no other events, so a
  * flood of spam cannot push out those of accepted mail. ERR_INVAL, ERR_LIMIT. */
+#include "proto/base/minmax.h"
 #include "storage/apply/context/op.h"
 #include "storage/queue/trace.h"
 
 #define ADD_EVENTS_MAX 500
+#define LATE_MS 10000 /* an event that has waited longer in its frontend keeps that frontend's time */
 
 static enum err trace_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -34,6 +36,12 @@ static enum err trace_add_commit(struct op_context *ox, const void *request, voi
         const Pb__TraceEvent *e = req->events[i];
         const char *recipient = e->recipients[0];
         Pb__QueueMessage message = trace_message(e->id, e->sender, e->originator, e->message_id);
+        Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
+        const bool for_users = ox->head.level >= LEVEL_TRACE_USERS;
+        const bool late = for_users && u64_minus(ox->head.entry_ms, e->ms) > LATE_MS;
+        author.header_from = e->header_from;
+        author.account = e->author_account;
+        message.author = &author;
         const struct trace event = {.kind = e->kind,
                                     .ms = ox->head.entry_ms,
                                     .message = &message,
@@ -42,7 +50,11 @@ static enum err trace_add_commit(struct op_context *ox, const void *request, voi
                                     .reply = e->reply,
                                     .reason = e->reason,
                                     .scoped = true,
-                                    .local = true};
+                                    .local = true,
+                                    .accepted_ms = late ? e->ms : 0,
+                                    .for_users = for_users,
+                                    .accounts = e->accounts,
+                                    .n_accounts = e->n_accounts};
         TRY(trace_append(&ox->store, &ox->trace_end, &event));
     }
     return OK;

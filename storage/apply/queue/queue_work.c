@@ -130,6 +130,12 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
     event.message = m->message;
     event.scoped = m->q->ox->head.level >= LEVEL_TRACE;
     event.accepted_ms = m->row.accepted_ms;
+    event.for_users = m->q->ox->head.level >= LEVEL_TRACE_USERS;
+    if (!event.local && m->account.v != 0 &&
+        (m->row.flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED | QUEUE_FLAG_REMOTE)) != 0) {
+        event.accounts = &m->account.v; /* the mail has come for this account */
+        event.n_accounts = 1;
+    }
     return trace_append(m->q->store, &m->q->ox->trace_end, &event);
 }
 

@@ -1,9 +1,12 @@
 /* ReadTrace: the events that fit a filter, a page at a time. ERR_INVAL (`after`). */
 #include "storage/queue/trace.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/method/read.h"
 #include "storage/queue/queue_filter.h"
 #include "storage/queue/queue_scope.h"
+#include "storage/queue/trace_period.h"
+#include "storage/queue/trace_user.h"
 
 #define CHECK_BYTES (2 * 1024 * 1024) /* of the history, in one call */
 #define PAGE_BYTES (32 * 1024)        /* the caller merges a page of each shard */
@@ -30,20 +33,45 @@ static bool narrow_to_recipient(struct arena *scratch, const char *to, Pb__Trace
 static bool narrow_to_address(struct arena *scratch, const char *address, Pb__TraceEvent *event)
 {
     return queue_filter_address(scratch, address, event->sender) ||
+           queue_filter_address(scratch, address, event->header_from) ||
            queue_filter_address(scratch, address, event->originator) || narrow_to_recipient(scratch, address, event);
+}
+
+/* A domain also finds the names below it: people know shop.example, and its mail is from news.shop.example. */
+static bool header_is_from(struct arena *scratch, const char *from, const char *header_from)
+{
+    char *ascii;
+    if (mail_address_has_at(slice_str(from))) {
+        return queue_filter_address(scratch, from, header_from);
+    }
+    if (mail_address_to_ascii(scratch, slice_str(header_from), &ascii) != OK) {
+        return false;
+    }
+    const struct slice address = slice_str(ascii);
+    const size_t n = strlen(from);
+    return address.n > n && slice_ieq_str(slice_sub(address, address.n - n, address.n), from) &&
+           (address.p[address.n - n - 1] == '@' || address.p[address.n - n - 1] == '.');
 }
 
 /* An alias that forwards is responsible for the mail, but has not sent it. */
 static bool event_is_from(struct arena *scratch, const char *from, const Pb__TraceEvent *event)
 {
-    return queue_filter_from(scratch, from, event->sender) ||
+    return queue_filter_from(scratch, from, event->sender) || header_is_from(scratch, from, event->header_from) ||
            (strcmp(event->originator, event->forwarder) != 0 && queue_filter_from(scratch, from, event->originator));
+}
+
+static bool narrow_to_scope(const Pb__QueueScope *scope, Pb__TraceEvent *event)
+{
+    if (scope != NULL && scope->account != 0) {
+        return trace_user_narrow_event(scope, event);
+    }
+    return queue_scope_narrow_event(scope, event);
 }
 
 /* The scope comes first, so that no filter can test for what is hidden. */
 static bool narrow_to_request(struct arena *scratch, const Pb__ReadTrace *req, Pb__TraceEvent *event)
 {
-    return queue_scope_narrow_event(req->scope, event) && (req->id[0] == '\0' || strcmp(req->id, event->id) == 0) &&
+    return narrow_to_scope(req->scope, event) && (req->id[0] == '\0' || strcmp(req->id, event->id) == 0) &&
            (req->message_id[0] == '\0' || strcmp(req->message_id, event->message_id) == 0) &&
            (req->from[0] == '\0' || event_is_from(scratch, req->from, event)) &&
            (req->address[0] == '\0' || narrow_to_address(scratch, req->address, event)) &&
@@ -125,6 +153,11 @@ static enum err trace_run(struct read_context *rc, const ProtobufCMessage *reque
     (void)attach;
     if (req->after.len != 0 && req->after.len != sizeof(uint64_t)) {
         return ERR_INVAL;
+    }
+    if (req->period) {
+        Pb__ReadTraceResult result = PB__READ_TRACE_RESULT__INIT;
+        TRY(trace_period_get(&s, &result));
+        return pb_pack(&result.base, meta);
     }
     return store_optional(check_history(&s, req, meta));
 }

@@ -17,14 +17,15 @@ static enum err subject_check(struct verb *v, const struct verb_param *p, const 
 static const struct verb_param params[] = {
     {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED, "a message's id, or a sender or recipient",
      .label = "ID|ADDRESS", .check = subject_check},
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender", .label = "ADDRESS|DOMAIN",
-     .check = verb_queue_from_check},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender, in the envelope or in the From field",
+     .label = "ADDRESS|DOMAIN", .check = verb_queue_from_check},
     {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "a recipient", .label = "ADDRESS|DOMAIN",
      .check = verb_queue_from_check},
     {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the value of its Message-ID field", .label = "TEXT"},
     {"since", PARAM_TIME, PARAM_OPTION, "only events from this time on", .label = "TIME"},
     {"until", PARAM_TIME, PARAM_OPTION, "only events up to this time", .label = "TIME"},
-    {"plain", PARAM_FLAG, PARAM_OPTION, "print the events in plain words; JSON always has them"},
+    {"plain", PARAM_FLAG, PARAM_OPTION, "print the events in plain words; JSON always has them",
+     .summary = "has no effect: each event has its `sentence`"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -77,7 +78,7 @@ static enum err trace_run(struct verb *v)
         return verb_trace_page(v, &req);
     }
     TRY(verb_trace_all(v, &req, &n));
-    if (n == 0) {
+    if (n == 0 && !v->incomplete) {
         return verb_missing(
             v, ERR_NOTFOUND, verb_subject(v),
             "the history has no such mail within relay.history and relay.history_size; the log has all mail");
@@ -94,5 +95,7 @@ VERB(trace) = {
     .forms = FORM_TABLE | FORM_JSON,
     .run = trace_run,
     .route = "GET /v1/trace",
-    .role = ROLE_DOMAIN,
+    .role = ROLE_USER,
+    .traits = VERB_PARTIAL,
+    .summary = "say what became of a message, or of all mail from and to an address; the newest events come first",
 };

@@ -142,6 +142,9 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
     time_take(v, "older", out);
     time_take(v, "accepted_before", out);
     TRY(verb_queue_scope(v, &out->scope));
+    if (out->scope != NULL && out->scope->account != 0) {
+        out->scope->n_domains = 0; /* only the trace can be narrowed to one user */
+    }
     return domains_spell(v, out);
 }
 

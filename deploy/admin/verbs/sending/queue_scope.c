@@ -2,8 +2,10 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 #define SCOPE_NAMES_MAX 8000
@@ -29,25 +31,57 @@ static enum err scope_add(struct verb *v, const Pb__HostedDomain *domain, Pb__Qu
     return OK;
 }
 
-static enum err scope_fill(struct verb *v, Pb__QueueScope *scope)
+static enum err scope_add_named(struct verb *v, const char *name, Pb__QueueScope *scope)
 {
-    const struct verb_principal *who = verb_principal(v);
     const Pb__HostedDomain *domain;
+    TRY(verb_domain_owner(v, name, &domain));
+    return scope_add(v, domain, scope);
+}
+
+static enum err scope_add_tenant(struct verb *v, uint64_t tenant, Pb__QueueScope *scope)
+{
     const char *after = "";
-    if (who->role == ROLE_DOMAIN) {
-        TRY(verb_domain_owner(v, who->scope, &domain));
-        return scope_add(v, domain, scope);
-    }
-    while (who->role == ROLE_TENANT) {
+    do {
         const Pb__ReadDomainsResult *page;
-        TRY(verb_tenant_domains(v, who->tenant_id, after, 0, &page));
+        TRY(verb_tenant_domains(v, tenant, after, 0, &page));
         for (size_t i = 0; i < page->n_domains; i++) {
             TRY(scope_add(v, page->domains[i], scope));
         }
         after = page->next;
-        if (after[0] == '\0') {
-            break;
+    } while (after[0] != '\0');
+    return pb__queue_scope__get_packed_size(scope) > SCOPE_BYTES_MAX ? ERR_LIMIT : OK;
+}
+
+/* The domains say only which aliases the user sees by their names, so the user's own will do. */
+static enum err scope_add_user(struct verb *v, const struct verb_principal *who, Pb__QueueScope *scope)
+{
+    struct shard_id shard;
+    struct account_id account;
+    TRY(verb_require(v, FEATURE_TRACE_USERS)); /* an older node would give the mail of all these domains */
+    TRY(verb_account(v, who->scope, &shard, &account));
+    scope->account = account.v;
+    scope->user = (char *)(uintptr_t)who->scope;
+    if (who->tenant_id != 0) {
+        const enum err e = scope_add_tenant(v, who->tenant_id, scope);
+        if (e != ERR_LIMIT) {
+            return e;
         }
+    }
+    scope->n_domains = 0;
+    return scope_add_named(v, mail_address_domain(who->scope), scope);
+}
+
+static enum err scope_fill(struct verb *v, Pb__QueueScope *scope)
+{
+    const struct verb_principal *who = verb_principal(v);
+    if (who->role == ROLE_USER) {
+        return scope_add_user(v, who, scope);
+    }
+    if (who->role == ROLE_DOMAIN) {
+        return scope_add_named(v, who->scope, scope);
+    }
+    if (who->role == ROLE_TENANT) {
+        return scope_add_tenant(v, who->tenant_id, scope);
     }
     return OK;
 }
@@ -72,7 +106,7 @@ enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
     pb__queue_scope__init(scope);
     scope->domains = domains;
     enum err e = scope_fill(v, scope);
-    if (e == ERR_LIMIT || (e == OK && pb__queue_scope__get_packed_size(scope) > SCOPE_BYTES_MAX)) {
+    if (e == ERR_LIMIT) {
         return verb_fail(v, ERR_LIMIT, NULL,
                          "the tenant has too many domains for this; ask with a token of one domain");
     }

@@ -11,7 +11,7 @@ const struct verb_cell verb_trace_cells[] = {
     {"event", CELL_TEXT, "accepted, delivered, junk, forwarded, deferred, failed, refused and so on"},
     {"details", CELL_TEXT, "the other cells, as a sentence", .only = FORM_TABLE},
     {"shard", CELL_NUMBER, "whose history has it; 0 for a customer", .only = FORM_JSON},
-    {"from", CELL_TEXT, "the sender", .only = FORM_JSON},
+    {"from", CELL_TEXT, "the sender in the envelope", .only = FORM_JSON},
     {"user", CELL_TEXT, "the login that has sent it, or the alias that forwards it; may be empty", .only = FORM_JSON},
     {"to", CELL_TEXTS, "the recipients that it concerns", .only = FORM_JSON},
     {"host", CELL_TEXT, "of an attempt", .only = FORM_JSON},
@@ -24,6 +24,10 @@ const struct verb_cell verb_trace_cells[] = {
     {"account", CELL_TEXT, "the user to whom the recipient has led, if that has another name", .only = FORM_JSON},
     {"folder", CELL_TEXT, "where it was stored", .only = FORM_JSON},
     {"sentence", CELL_TEXT, "the event in plain words", .only = FORM_JSON},
+    {"header_from", CELL_TEXT, "the address in its From field, which anybody can forge; left out if it is not known",
+     .only = FORM_JSON, .optional = true},
+    {"via", CELL_TEXT, "our address that has forwarded it to the recipients", .only = FORM_JSON, .optional = true},
+    {"remote", CELL_BOOL, "whether `host` has written the reply", .only = FORM_DATA},
     {NULL},
 };
 
@@ -65,7 +69,8 @@ static enum err event_describe(const void *of, struct buf *out)
     TRY(text_append(out, "; ", verb_queue_reply(event->reply, reply)));
     TRY(text_append(out, "; ", event->reason));
     TRY(text_append(out, "; tls: ", event->tls));
-    return text_append(out, "; next attempt ", due);
+    TRY(text_append(out, "; next attempt ", due));
+    return text_append(out, "; From: ", verb_trace_other_from(event));
 }
 
 /* The sender of mail from another server is no user of ours. */
@@ -83,6 +88,8 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
 {
     SCOPED_ARENA(arena, DETAILS_BYTES_MAX);
     char time[32];
+    /* A refusal may have waited in its frontend for room on the disk. */
+    const uint64_t ms = shard.v == 0 && event->accepted_ms != 0 ? event->accepted_ms : event->ms;
     const Pb__QueueReply *reply = verb_queue_reply_or_empty(event->reply);
     const char *user = event_user(v, event);
     const char *details = verb_text_of(&arena, event_describe, event);
@@ -94,16 +101,18 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
         details = sentence;
     }
     if (verb_form(v) == FORM_LINES) {
-        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(event->ms, time), verb_safe(&arena, event->id),
+        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(ms, time), verb_safe(&arena, event->id),
                  kind_name(event->kind), verb_safe(&arena, details));
     }
-    VERB_ROW(v, {"time", .number = event->ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
+    VERB_ROW(v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
              {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
              {"from", .text = event->sender}, {"user", .text = user},
              {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
              {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
              {"reason", .text = event->reason}, {"due", .number = event->due_ms},
              {"message_id", .text = event->message_id}, {"account", .text = event->account},
-             {"folder", .text = event->folder}, {"sentence", .text = sentence});
+             {"folder", .text = event->folder}, {"sentence", .text = sentence},
+             {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
+             {"remote", .flag = reply->remote});
     return OK;
 }

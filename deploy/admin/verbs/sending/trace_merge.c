@@ -78,15 +78,14 @@ static void merge_fini(struct merge *m)
     }
 }
 
-enum err verb_trace_shards(struct verb *v, verb_shard_visit visit, void *user)
+enum err verb_trace_shards(struct verb *v, struct verb_queue_read *read)
 {
-    uint32_t shards;
     enum err first = OK;
-    TRY(verb_report(v, verb_shards(v, &shards), NULL));
+    TRY(verb_report(v, verb_queue_read_begin(v, read), NULL));
     if (verb_require(v, FEATURE_TRACE) == OK) {
-        first = verb_report(v, visit(v, (struct shard_id){0}, user), "in the directory");
+        first = verb_report(v, read->visit(v, (struct shard_id){0}, read->user), "in the directory");
     }
-    TRY(verb_queue_shards(v, visit, user));
+    TRY(verb_queue_shards(v, verb_queue_read_shard, read));
     return verb_fail_quietly(v, first);
 }
 
@@ -94,12 +93,14 @@ enum err verb_trace_all(struct verb *v, const Pb__ReadTrace *req, size_t *out_n)
 {
     SCOPED(merge_fini) struct merge m = {.req = *req};
     size_t n = 0;
-    const enum err opened = verb_trace_shards(v, source_open, &m);
+    struct verb_queue_read read = {.visit = source_open, .user = &m};
+    const enum err opened = verb_trace_shards(v, &read);
     for (struct source *s = earliest_source(&m); s != NULL; s = earliest_source(&m), n++) {
         TRY(verb_trace_give(v, s->page->events[s->at++], s->shard));
         TRY(source_refill(v, &m, s));
     }
     verb_end(v);
     *out_n = n;
-    return opened;
+    TRY(opened);
+    return verb_queue_read_end(v, &read);
 }

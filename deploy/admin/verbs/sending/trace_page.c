@@ -118,6 +118,8 @@ enum err verb_trace_page(struct verb *v, const Pb__ReadTrace *req)
     }
     p.events = mem_zalloc(p.room * sizeof(*p.events));
     TRY_ALLOC(p.events);
-    TRY(verb_trace_shards(v, newest_take_shard, &p));
-    return newest_give(v, &p);
+    struct verb_queue_read read = {.visit = newest_take_shard, .user = &p};
+    TRY(verb_trace_shards(v, &read));
+    TRY(newest_give(v, &p));
+    return verb_queue_read_end(v, &read);
 }

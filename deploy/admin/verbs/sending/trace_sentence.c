@@ -44,10 +44,22 @@ static const struct {
     {".7.26", "The message has failed the checks that prove its sender."},
 };
 
+const char *verb_trace_via(const Pb__TraceEvent *event)
+{
+    const char *first = event->named[0] != '\0' ? event->named : event->forwarder;
+    return event->masked || first[0] == '*' || first[0] == '@' ? "" : first;
+}
+
+const char *verb_trace_other_from(const Pb__TraceEvent *event)
+{
+    return slice_ieq_str(slice_str(event->sender), event->header_from) ? "" : event->header_from;
+}
+
 static enum err recipients_write(const Pb__TraceEvent *event, struct buf *out)
 {
     if (event->n_recipients == 0) {
-        return buf_append_str(out, "an address that forwards it");
+        return buf_append_str(out,
+                              verb_trace_via(event)[0] != '\0' ? "another address" : "an address that forwards it");
     }
     for (size_t i = 0; i < event->n_recipients && i < NAMED_RECIPIENTS_MAX; i++) {
         TRY(buf_printf(out, "%s%s", i == 0 ? "" : ", ", event->recipients[i]));
@@ -61,8 +73,8 @@ static enum err recipients_write(const Pb__TraceEvent *event, struct buf *out)
 /* "The message from a to b, forwarded to c," */
 static enum err message_write(const Pb__TraceEvent *event, struct buf *out)
 {
-    const char *first = event->named[0] != '\0' ? event->named : event->forwarder;
-    const bool forwarded = !event->masked && first[0] != '\0' && first[0] != '*' && first[0] != '@';
+    const char *first = verb_trace_via(event);
+    const bool forwarded = first[0] != '\0';
     if (event->sender[0] == '\0') {
         TRY(buf_append_str(out, "The automatic message to "));
     } else {
@@ -151,8 +163,11 @@ enum err verb_trace_sentence(const void *of, struct buf *out)
     if (event->reply != NULL) {
         TRY(reply_write(event->reply, out));
     }
-    if (event->reason[0] == '\0') {
+    if (event->reason[0] != '\0') {
+        TRY(buf_printf(out, event->kind == EVENT(NOTIFIED) ? " It says: %s." : " The reason: %s.", event->reason));
+    }
+    if (verb_trace_other_from(event)[0] == '\0' || event->kind == EVENT(ACCOUNT_HELD)) {
         return OK;
     }
-    return buf_printf(out, event->kind == EVENT(NOTIFIED) ? " It says: %s." : " The reason: %s.", event->reason);
+    return buf_printf(out, " Its From field says %s.", event->header_from);
 }

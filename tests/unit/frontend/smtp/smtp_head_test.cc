@@ -190,3 +190,31 @@ TEST(SmtpHead, AHeaderOfAnyLengthGetsThrough)
     EXPECT_EQ("From: me\r\nSender: boss\r\n" + many + "\r\nc",
               filter("From: me\r\nSender: boss\r\n" + many + "\r\nc", 100000, AUTHORS, &n));
 }
+
+TEST(SmtpHead, the_first_from_address_is_kept_whole_or_not_at_all_at_every_split)
+{
+    const std::pair<std::string, const char *> cases[] = {
+        {"FROM : \"x@y\" (c)\r\n\t<a@b.test>, c@d\r\nFrom: e@f\r\n", "a@b.test"},
+        {"From: Shop, Inc. <a@b.test>\r\n", "a@b.test"},
+        {"From: a@b.test\r\nTo: c@d\r\n", "a@b.test"},
+        {"Resent-From: a@b\r\n\r\nFrom: c@d\r\n", ""},
+        {"From: \"a\x1b\"@b\r\n", ""},
+        {"From: a\xff@b\r\n", ""},
+        {"From: " + std::string(253, 'a') + "@b\r\n", ""},
+        {"From: " + std::string(1010, 'n') + " <a@bank.test.other.test>\r\n", ""}};
+    for (const auto &[in, want] : cases) {
+        for (size_t split = 0; split <= in.size(); split++) {
+            char from[TRACE_FROM_BYTES_MAX + 1];
+            smtp_head h;
+            buf out;
+            smtp_head_init(&h);
+            buf_init(&out, 1 << 20);
+            EXPECT_EQ(smtp_head_feed(&h, slice_make(in.data(), split), &out), OK);
+            EXPECT_EQ(smtp_head_feed(&h, slice_make(in.data() + split, in.size() - split), &out), OK);
+            smtp_head_from(&h, from);
+            buf_fini(&out);
+            smtp_head_fini(&h);
+            ASSERT_STREQ(want, from) << in;
+        }
+    }
+}

@@ -617,6 +617,9 @@ class MethodFailure : public ::testing::Test
         add(METHOD_PROCESS_REPORT, ask(&s, METHOD_PROCESS_REPORT, running));
         add(METHOD_HEALTH, ask(&s, METHOD_HEALTH, Pb__ReadHealth(PB__READ_HEALTH__INIT)));
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
+        Pb__ReadTrace period = PB__READ_TRACE__INIT;
+        period.period = true;
+        add(METHOD_TRACE, ask(&s, METHOD_TRACE, period));
         add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
         add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));
         Pb__ReadTokens tokens = PB__READ_TOKENS__INIT;

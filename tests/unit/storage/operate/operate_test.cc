@@ -221,7 +221,7 @@ class Traces : public Operate
 {
   protected:
     /* Events at the times 1 to n, each of a message that has its time as id. */
-    void append(uint64_t n)
+    void append(uint64_t n, uint64_t for_users_from = UINT64_MAX)
     {
         std::string reason(400, 'r');
         write([&](const struct store *st) {
@@ -232,6 +232,7 @@ class Traces : public Operate
             t.reason = reason.c_str();
             for (t.ms = 1; t.ms <= n; t.ms++) {
                 std::string id = std::to_string(t.ms);
+                t.for_users = t.ms >= for_users_from;
                 message.id = id.data();
                 ASSERT_EQ(OK, trace_append(st, &end, &t));
             }
@@ -279,6 +280,62 @@ TEST_F(Traces, the_oldest_go_by_age_and_by_size_in_bounded_steps)
     EXPECT_EQ("", s.check());
     EXPECT_EQ(UINT64_MAX, drop(UINT64_MAX, UINT64_MAX).oldest_ms);
     EXPECT_EQ(0u, drop(0, 0).bytes);
+}
+
+TEST_F(Traces, the_period_says_what_was_dropped_and_what_an_earlier_level_has_written)
+{
+    using Times = std::vector<uint64_t>;
+    auto period = [&] {
+        Times times;
+        Pb__ReadTrace q = PB__READ_TRACE__INIT;
+        q.period = true;
+        pages<Pb__ReadTraceResult>(METHOD_TRACE, q, [&](const Pb__ReadTraceResult &r) {
+            times = {r.oldest_ms, r.dropped_ms, r.older_ms};
+        });
+        return times;
+    };
+    EXPECT_EQ((Times{0, 0, 0}), period());
+    append(300, 124);
+    EXPECT_EQ((Times{1, 0, 123}), period());
+    s.level = LEVEL_TRACE;
+    drop(50, UINT64_MAX);
+    EXPECT_EQ((Times{50, 50, 123}), period());
+    s.level = LEVEL_TRACE_USERS;
+    drop(200, UINT64_MAX);
+    EXPECT_EQ((Times{200, 199, 0}), period());
+    drop(0, 0);
+    EXPECT_EQ((Times{0, 300, 0}), period());
+    EXPECT_EQ("", s.check());
+}
+
+TEST_F(Traces, a_row_has_room_for_the_longest_author_and_takes_the_accounts_that_fit)
+{
+    std::string huge(5000, 'x');
+    const std::vector<uint64_t> accounts(1000, UINT64_MAX);
+    const char *recipient = huge.c_str();
+    Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
+    Pb__QueueReply reply = PB__QUEUE_REPLY__INIT;
+    Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
+    struct trace t = {};
+    t.tls = t.reason = message.id = message.sender = reply.host = reply.status = reply.text = huge.data();
+    t.account = t.folder = message.originator = message.message_id = author.header_from = huge.data() + 1;
+    t.due_ms = author.account = UINT64_MAX;
+    t.scoped = t.for_users = true;
+    message.author = &author;
+    t.message = &message;
+    t.reply = &reply;
+    t.recipients = &recipient;
+    t.n_recipients = 1;
+    t.accounts = accounts.data();
+    t.n_accounts = accounts.size();
+    uint64_t end = 0;
+    size_t taken = 0;
+    write([&](const struct store *st) { EXPECT_EQ(OK, trace_append(st, &end, &t)); });
+    each_event("", [&](const Pb__TraceEvent *e) {
+        taken = e->n_accounts;
+        EXPECT_LE(8 + pb__trace_event__get_packed_size(e), size_t{KV_CHUNK_BYTES});
+    });
+    EXPECT_GT(taken, 1u);
 }
 
 TEST_F(Traces, the_longest_texts_are_cut_between_characters_and_no_recipient_is_lost)
