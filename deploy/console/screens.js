@@ -34,6 +34,7 @@ const GROUPS = [
     { name: 'mail', title: t('nav.mail'), icon: 'mail', role: 'user' },
     { name: 'security', title: t('nav.security'), icon: 'shield', role: 'user' },
     { name: 'away', title: t('nav.away'), icon: 'away', role: 'user' },
+    { name: 'missing', title: t('nav.missing'), icon: 'search', role: 'user' },
     { name: 'deleted', title: t('nav.deleted'), icon: 'restore', role: 'user' },
   ] },
 ];

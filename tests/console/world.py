@@ -159,6 +159,13 @@ class World:
             except smtplib.SMTPRecipientsRefused:
                 return False
 
+    def deliver_by(self, envelope: str, sender: str, recipients: list[str]) -> None:
+        """As a shop sends: the envelope names its mailing service."""
+        with smtplib.LMTP("127.0.0.1", self.server.ports["lmtp"], local_hostname="client.example.net", timeout=60) as client:
+            for to in recipients:
+                client.sendmail(envelope, [to], letter(sender, to, "Your order", 0))
+                eventually(lambda: self.get(f"/trace?from={sender}&to={to}")["items"], f"the delivery to {to}")
+
     def send(self, user: str, recipients: list[str]) -> None:
         """A message to each, and waits until the other site was asked to take them."""
         with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:

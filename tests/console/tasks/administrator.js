@@ -257,7 +257,7 @@ export const long = {
     await tab.submit('Find', { To: '', From: 'orders@example.com', When: { choose: '1h' } });
     await tab.sees('Delivered');
     await tab.submit('Find', { From: 'stranger@example.com' });
-    await tab.sees('No such message is known');
+    await tab.sees('No such message was found');
   },
 
   async tenantGivesAccessAndReadsTheAuditLog(tab, world) {

@@ -1,0 +1,120 @@
+// A search of the trace: its form, the messages found, and what the trace does not know.
+import { button } from '../lib/actions.js';
+import { api } from '../lib/api.js';
+import { h, text, texts } from '../lib/dom.js';
+import { field, fieldRow, form, select } from '../lib/form.js';
+import { dateTime } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { may } from '../lib/session.js';
+import { t } from '../lib/texts.js';
+import { badge, card, empty, facts, muted, notice, row, stack, when } from '../lib/ui.js';
+import { inFull, inShort, OUTCOMES } from './trace_words.js';
+
+/** @typedef {import('./trace_words.js').TraceEvent} TraceEvent */
+/** @typedef {{since: number | null, refusals_since: number, header_from_since: number, incomplete?: boolean}} Period */
+
+const PAGE_EVENTS = 100;
+
+/** The messages, newest first, each with its events from the oldest. @param {TraceEvent[]} events newest first */
+function byMessage(events) {
+  /** @type {Map<string | number, TraceEvent[]>} */
+  const messages = new Map();
+  events.forEach((e, i) => messages.set(e.id || i, [e, ...messages.get(e.id || i) ?? []]));
+  return [...messages.values()];
+}
+
+/** A badge for each state in which some recipient is now. @param {TraceEvent[]} events */
+function outcomes(events) {
+  const last = new Map(events.filter((e) => e.event in OUTCOMES && e.event !== 'account-held')
+    .flatMap((e) => (e.to.length > 0 ? e.to : ['']).map((to) => [to, OUTCOMES[e.event]])));
+  return [...new Map([...last.values()].map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
+}
+
+/** @param {TraceEvent[]} events @param {string} [own] */
+function messageItem(events, own) {
+  const { from, id, time } = events[0];
+  const shownFrom = events.find((e) => e.header_from)?.header_from ?? from;
+  const messageId = events.find((e) => e.message_id)?.message_id;
+  const to = [...new Set(events.filter((e) => e.event !== 'dsn').flatMap((e) => (e.to.length === 0 && e.via ? [e.via] : e.to)))];
+  const latest = events.filter((e) => own && e.folder).at(-1)
+    ?? events.filter((e) => e.event !== 'dsn' && e.event !== 'skipped').at(-1) ?? events[0];
+  return h('li', {}, h('details', { class: 'message' },
+    h('summary', {},
+      h('span', { class: 'message-title' },
+        h('strong', {}, shownFrom ? text(shownFrom) : t('find.mail_system')),
+        to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), h('strong', {}, texts(to))],
+        h('span', { class: 'message-last muted' }, inShort(latest))),
+      h('span', { class: 'row' }, outcomes(events), h('span', { class: 'muted' }, when(time)))),
+    h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
+      muted(dateTime(e.time), ...(to.length > 1 && e.to.length > 0 ? [' · ', texts(e.to)] : [])), h('p', {}, inFull(e, own))))),
+    facts([
+      shownFrom !== from && [t('find.envelope'), from ? text(from) : t('find.mail_system')],
+      Boolean(id) && [t('find.queue_id'), h('code', {}, id)],
+      Boolean(messageId) && [t('find.message_id'), h('code', {}, text(messageId ?? ''))]])));
+}
+
+/** @param {Period | null} period null: the server cannot tell */
+function periodText(period) {
+  if (!period?.since || period.incomplete) return t('find.period_unknown');
+  return [
+    t('find.period', { time: dateTime(period.since) }),
+    period.refusals_since > period.since && t('find.period_refusals', { time: dateTime(period.refusals_since) }),
+    period.header_from_since > period.since && t('find.period_header', { time: dateTime(period.header_from_since) }),
+  ].filter(Boolean).join(' ');
+}
+
+/** Why a message may be missing although it was sent. @param {string} [own] */
+function gaps(own) {
+  const reasons = [t('find.gap_envelope'), t('find.gap_early'), t('find.gap_bounds'), own ? t('find.gap_own') : t('find.gap_owner')];
+  return card({ title: t('find.gaps') }, h('ul', { class: 'gaps' }, reasons.map((words) => h('li', {}, words))));
+}
+
+/** @param {import('../screens.js').View} view @param {string} [own] the reader's address, to search only that mailbox's mail */
+export function traceSearch(view, own) {
+  /** @type {import('../lib/api.js').Query} */
+  let query = { from: view.query.get('from'), to: view.query.get('to') };
+  /** @type {{events: TraceEvent[], incomplete: boolean, next: string} | null} the pages before this one */
+  let earlier = null;
+  const status = h('span', { class: 'hidden', role: 'status' });
+  // The server narrows a user's search by itself, but would give an administrator everybody's mail.
+  const mailbox = own && may('domain') ? { subject: own } : {};
+
+  const results = live(async () => {
+    status.textContent = '';
+    const [found, period] = await Promise.all([
+      api.get('/trace', { ...query, ...mailbox, after: earlier?.next, limit: PAGE_EVENTS }), api.get('/trace/period').catch(() => null)]);
+    const events = [...earlier?.events ?? [], ...found.items];
+    const incomplete = Boolean(found.incomplete || earlier?.incomplete);
+    const messages = byMessage(events);
+    const searched = Object.values(query).some(Boolean);
+    status.textContent = t('find.found', { count: messages.length });
+    const more = () => {
+      earlier = { events, incomplete, next: found.next };
+      return results.reload();
+    };
+    const list = messages.length === 0 && !found.next
+      ? card({}, empty('search', searched ? t('find.unknown') : t('find.none'), searched && h('p', {}, t('find.unknown_hint')), h('p', {}, periodText(period))))
+      : card({ title: searched ? t('find.results') : t('find.latest'), lead: periodText(period) },
+        h('ul', { class: 'messages' }, messages.map((message) => messageItem(message, own))),
+        found.next && row(button(t('find.older'), more, { reads: true })));
+    return stack(incomplete && notice('warn', t('find.incomplete')), list, searched && gaps(own));
+  });
+
+  /** @param {import('../lib/form.js').Values} values */
+  function save(values) {
+    const id = own ? '' : values.text('message_id');
+    /** People paste "Shop <orders@shop.example>", or the address of a web site. @param {string} name */
+    const side = (name) => values.text(name).replace(/^.*<(.+)>$/, '$1').replace(/^(?:https?:\/\/)?(?:www\.)?([^@/]+)(?:\/[^@]*)?$/i, '$1');
+    query = { from: side('from'), to: side('to'), since: values.text('since'), [id.includes('@') ? 'message_id' : 'subject']: id };
+    earlier = null;
+    return results.reload();
+  }
+
+  return [
+    card({}, h('div', { class: 'find' }, form({ submit: t('find.submit'), save, reads: true }, fieldRow(
+      field('from', t('common.from'), { value: query.from, inputmode: 'email', placeholder: t('find.address_or_domain') }),
+      field('to', t('common.to'), { value: query.to, inputmode: 'email', placeholder: t('find.address_or_domain') }),
+      !own && field('message_id', t('find.id'), { placeholder: t('find.id_hint') }),
+      select('since', t('find.when'), [['', t('find.any_time')], ['1h', t('find.last_hour')], ['24h', t('find.last_day')], ['7d', t('find.last_week')]]))))),
+    status, results];
+}

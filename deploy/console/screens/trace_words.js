@@ -1,0 +1,121 @@
+// An event of the trace in the browser's language. The API's `sentence` is English, so this goes by the other members.
+import { text } from '../lib/dom.js';
+import { folderName } from '../lib/format.js';
+import { said } from '../lib/server_texts.js';
+import { rich, t } from '../lib/texts.js';
+
+/**
+ * @typedef {object} TraceEvent
+ * @property {number} time
+ * @property {string | null} id
+ * @property {string | null} message_id
+ * @property {string} event
+ * @property {string} from
+ * @property {string} [header_from]
+ * @property {string} [via]
+ * @property {string[]} to
+ * @property {string} account
+ * @property {string} folder
+ * @property {string} host
+ * @property {string} status
+ * @property {string} reply
+ * @property {boolean} remote
+ * @property {string} reason
+ * @property {number | null} due
+ * @property {string} sentence
+ */
+
+/** @type {Record<string, [import('../lib/ui.js').Tone, string]>} the state in which an event leaves its recipients */
+export const OUTCOMES = {
+  accepted: ['info', t('find.on_its_way')],
+  released: ['info', t('find.on_its_way')],
+  retried: ['info', t('find.on_its_way')],
+  delivered: ['ok', t('find.delivered')],
+  forwarded: ['ok', t('find.forwarded')],
+  junk: ['warn', t('find.junk')],
+  deferred: ['warn', t('find.delayed')],
+  held: ['warn', t('common.held')],
+  'account-held': ['warn', t('common.held')],
+  discarded: ['plain', t('find.discarded')],
+  refused: ['bad', t('find.refused')],
+  failed: ['bad', t('find.not_delivered')],
+  expired: ['bad', t('find.not_delivered')],
+  dropped: ['bad', t('find.not_delivered')],
+  bounced: ['bad', t('find.not_delivered')],
+};
+
+/** @type {Record<string, string>} */
+const EVENTS = {
+  accepted: t('trace.accepted'),
+  delivered: t('trace.delivered'),
+  deferred: t('trace.deferred'),
+  failed: t('trace.failed'),
+  expired: t('trace.expired'),
+  held: t('trace.held'),
+  released: t('trace.released'),
+  retried: t('trace.retried'),
+  dropped: t('trace.dropped'),
+  bounced: t('trace.bounced'),
+  dsn: t('trace.dsn'),
+  'account-held': t('trace.account_held'),
+  'account-released': t('trace.account_released'),
+  junk: t('trace.junk'),
+  forwarded: t('trace.forwarded'),
+  discarded: t('trace.discarded'),
+  refused: t('trace.refused'),
+  skipped: t('trace.skipped'),
+};
+
+/** @type {Record<string, string>} by the subject and the detail of an enhanced status code (RFC 3463) */
+const MEANINGS = {
+  '.1.1': t('trace.why_no_address'),
+  '.1.2': t('trace.why_no_domain'),
+  '.1.10': t('trace.why_no_domain'),
+  '.2.1': t('trace.why_disabled'),
+  '.2.2': t('trace.why_full'),
+  '.2.3': t('trace.why_large'),
+  '.3.1': t('trace.why_no_room'),
+  '.3.4': t('trace.why_large'),
+  '.4.1': t('trace.why_unreachable'),
+  '.4.2': t('trace.why_broken'),
+  '.4.3': t('trace.why_no_server'),
+  '.4.4': t('trace.why_no_server'),
+  '.4.6': t('trace.why_loop'),
+  '.7.23': t('trace.why_unproven'),
+  '.7.26': t('trace.why_unproven'),
+};
+
+/** @param {TraceEvent} e */
+function happened(e) {
+  if (e.folder === 'INBOX') return t('trace.in_inbox');
+  if (e.folder) return rich(e.event === 'junk' ? 'trace.in_junk' : 'trace.in_folder', { folder: text(folderName(e.folder)) });
+  if (e.event === 'delivered' && (e.remote || e.via)) return t('trace.taken');
+  if (e.event === 'refused' && e.status.startsWith('4')) return t('trace.refused_for_now');
+  if (e.event === 'discarded' && !e.reason) return t('trace.discarded_by_rule');
+  if (e.event === 'accepted' && e.due) return t('trace.scheduled');
+  return EVENTS[e.event] ?? said(e.sentence);
+}
+
+/** "The mailbox is disabled" is true only of a permanent error. @param {TraceEvent} e */
+const meaning = (e) => !e.status.startsWith('2') && e.status !== '4.2.1' && MEANINGS[e.status.slice(1)];
+
+/** @param {import('../lib/dom.js').Child[]} sentences */
+const joined = (sentences) => sentences.filter(Boolean).flatMap((one, i) => (i > 0 ? [' ', one] : [one])).flat();
+
+/** What happened, and why. @param {TraceEvent} e */
+export function inShort(e) {
+  return joined([happened(e), meaning(e)]);
+}
+
+/** The same, with all that the servers said. @param {TraceEvent} e @param {string} [own] the reader's address */
+export function inFull(e, own) {
+  const ownReply = !e.remote && !e.status.startsWith('2') && (e.host || !meaning(e) || e.status.endsWith('.3.1')) && e.reply;
+  const reason = !['dsn', 'skipped', 'discarded'].includes(e.event) && e.reason;
+  return joined([
+    e.via && rich('trace.via', { address: text(e.via) }),
+    inShort(e),
+    e.account && e.account !== own && e.account !== e.to[0] && rich('trace.account', { address: text(e.account) }),
+    e.remote && rich('trace.answer', { host: text(e.host), reply: text(e.reply) }),
+    ...[ownReply, reason].map((words) => words && rich('trace.reason', { reason: said(words) })),
+  ]);
+}
