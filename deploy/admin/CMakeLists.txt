@@ -17,7 +17,11 @@ pb_library(pb_migration DIRS deploy/admin/migration deploy/admin/migration/impor
 
 file(GLOB api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.c)
 list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")
-pb_library(pb_api SOURCES ${api_sources} LINK pb_console pb_verbs pb_auth pb_health pb_http)
+set(examples_c ${CMAKE_BINARY_DIR}/gen/deploy/api_examples_text.c)
+add_custom_command(OUTPUT ${examples_c} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DOUT=${examples_c} -DFROM=${CMAKE_CURRENT_SOURCE_DIR}/api/examples.json -P ${CMAKE_CURRENT_SOURCE_DIR}/api/examples.cmake
+  DEPENDS api/examples.json api/examples.cmake)
+pb_library(pb_api SOURCES ${api_sources} ${examples_c} LINK pb_console pb_verbs pb_auth pb_health pb_http)
 
 pb_library(pb_survey DIRS deploy/admin/survey LINK pb_connections pb_node)
 pb_library(pb_backup_driver DIRS deploy/admin/backup LINK pb_survey pb_verbs pb_backup pb_s3)

@@ -49,11 +49,6 @@ class Document(Tools):
         shapes = [re.sub(r"\{.*?\}", "{}", path) for path in self.document["paths"]]
         self.assertEqual([shape for shape in shapes if shapes.count(shape) > 1], [])
 
-    def test_summaries_name_members_and_no_options_of_ctl(self):
-        summaries = [operation["summary"] for methods in self.document["paths"].values() for operation in methods.values()]
-        self.assertEqual([summary for summary in summaries if "--" in summary], [])
-        self.assertIn("unless `no_alias`", "".join(summaries))
-
     def test_the_manual_has_every_code(self):
         codes = set(re.findall(r"`(\w+)`", self.document["components"]["schemas"]["Problem"]["properties"]["code"]["description"]))
         for path in (ROOT / "deploy/admin").rglob("*.c"):

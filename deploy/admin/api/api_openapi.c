@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/admin/api/api_examples.h"
 #include "deploy/admin/api/api_jobs.h"
 #include "deploy/admin/api/api_schema.h"
 #include "deploy/admin/verbs/access/access.h"
@@ -35,10 +36,13 @@ static const char *const frame[] = {
     "    'description': 'with *: only create it'}},"
     "  'responses': {"
     "   'Problem': {'description': 'It has failed. 429 and 503 have Retry-After.',"
-    "    'content': {'" API_PROBLEM_TYPE "': {'schema': {'$ref': '#/components/schemas/Problem'}}}},"
+    "    'content': {'" API_PROBLEM_TYPE "': {'schema': {'$ref': '#/components/schemas/Problem'},"
+    "     'example': {'type': 'about:blank', 'title': 'Not Found', 'status': 404, 'code': 'not_found',"
+    "      'detail': 'not found', 'field': 'address'}}}},"
     "   'Job': {'description': 'It goes on as a job.',"
     "    'headers': {'Location': {'description': 'the path of the job', 'schema': {'type': 'string'}}},"
-    "    'content': {'" API_JSON_TYPE "': {'schema': {'$ref': '#/components/schemas/Job'}}}}},",
+    "    'content': {'" API_JSON_TYPE "': {'schema': {'$ref': '#/components/schemas/Job'},"
+    "     'example': {'id': '5f0c2e7a9b1d4c38', 'state': 'running', 'progress': null}}}}},",
     "  'schemas': {"
     "   'Problem': {'type': 'object', 'required': ['type', 'title', 'status', 'code', 'detail'], 'properties': {"
     "    'type': {'type': 'string'}, 'title': {'type': 'string'}, 'status': {'type': 'integer'},"
@@ -118,10 +122,11 @@ static json_t *schema_publish(json_t *schemas, const struct verb_def *def, const
 
 /* --- requests --- */
 
-static void parameter_add(json_t *list, struct slice name, const char *in, const struct verb_param *p)
+static void parameter_add(json_t *list, const struct api_route *r, struct slice name, const char *in,
+                          const struct verb_param *p)
 {
     const bool in_path = strcmp(in, "path") == 0;
-    json_t *schema = api_schema_of_param(p);
+    json_t *schema = api_schema_of_param(r->def, p);
     if (in_path && (p->use & PARAM_REPEATED) != 0) {
         json_object_set_new(schema, "type", json_string("string"));
         json_object_del(schema, "items");
@@ -137,12 +142,12 @@ static void query_parameters_add(json_t *list, const struct api_route *r)
     for (const struct verb_param *p = r->def->params; p != NULL && p->name != NULL; p++) {
         if (p->type != PARAM_SECRET && p->type != PARAM_INPUT && p->type != PARAM_OUTPUT &&
             !api_route_has_in_path(r, p)) {
-            parameter_add(list, slice_str(verb_member_name(p)), "query", p);
+            parameter_add(list, r, slice_str(verb_member_name(p)), "query", p);
         }
     }
     for (size_t i = 0; i < sizeof(page) / sizeof(page[0]) && api_route_is_paged_here(r); i++) {
         if (verb_member_find(r->def, page[i].name) == NULL) {
-            parameter_add(list, slice_str(page[i].name), "query", &page[i]);
+            parameter_add(list, r, slice_str(page[i].name), "query", &page[i]);
         }
     }
 }
@@ -154,7 +159,7 @@ static json_t *parameters_describe(const struct api_route *r)
         const struct slice segment = piece_cut(&rest, '/');
         const struct verb_param *p = api_route_placeholder(r, segment);
         if (p != NULL) {
-            parameter_add(list, slice_sub(segment, 1, segment.n - 1), "path", p);
+            parameter_add(list, r, slice_sub(segment, 1, segment.n - 1), "path", p);
         }
     }
     if (!api_route_has_members(r)) {
@@ -278,7 +283,8 @@ static json_t *operation_describe(json_t *schemas, const struct api_route *r)
     const struct slice group = route_group(r);
     const char *role = verb_role_name(r->def->role);
     char worded[VERB_WORDING_BYTES];
-    const char *summary = verb_wording_for_api(r->def, r->def->help, worded);
+    const char *summary =
+        verb_wording_for_api(r->def, r->def->summary != NULL ? r->def->summary : r->def->help, worded);
     json_t *operation =
         json_pack("{s:o, s:s, s:s++, s:[s%], s:s, s:s, s:o, s:o*, s:o}", "operationId", operation_id(r), "summary",
                   summary, "description", "The weakest role that may: ", role, ".", "tags", (const char *)group.p,
@@ -337,7 +343,8 @@ enum err api_openapi_write(const struct api_routes *routes, const char *path, st
     if (path[0] != '\0' && json_object_set_new(document, "servers", json_pack("[{s:s}]", "url", path)) != 0) {
         return ERR_NOMEM;
     }
-    if (json_dump_callback(document, dump_append, out, JSON_COMPACT) != 0) {
+    TRY(api_examples_add(json_object_get(document, "paths")));
+    if (json_dump_callback(document, dump_append, out, JSON_COMPACT | JSON_REAL_PRECISION(15)) != 0) {
         return ERR_NOMEM;
     }
     return buf_append_u8(out, '\n');

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "proto/base/piece.h"
 
@@ -112,13 +113,14 @@ static void help_add(json_t *schema, const char *help, const char *unit)
     json_object_set_new(schema, "description", json_string(text));
 }
 
-json_t *api_schema_of_param(const struct verb_param *p)
+json_t *api_schema_of_param(const struct verb_def *def, const struct verb_param *p)
 {
+    char worded[VERB_WORDING_BYTES];
     json_t *schema = value_schema(p);
     if ((p->use & PARAM_REPEATED) != 0) {
         schema = array_schema(schema);
     }
-    help_add(schema, p->help, unit_of_param(p));
+    help_add(schema, verb_wording_for_api(def, p->summary != NULL ? p->summary : p->help, worded), unit_of_param(p));
     if (p->role != ROLE_UNSET) {
         json_object_set_new(schema, "x-role", json_string(verb_role_name(p->role)));
     }
@@ -157,7 +159,7 @@ json_t *api_schema_of_body(const struct api_route *r)
         if (p->type == PARAM_OUTPUT || api_route_has_in_path(r, p)) {
             continue;
         }
-        json_t *member = api_schema_of_param(p);
+        json_t *member = api_schema_of_param(r->def, p);
         if ((p->use & PARAM_NULLABLE) != 0) {
             null_allow(member);
         }

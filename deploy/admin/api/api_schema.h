@@ -6,7 +6,7 @@
 
 #include "deploy/admin/api/api_routes.h"
 
-json_t *api_schema_of_param(const struct verb_param *p);
+json_t *api_schema_of_param(const struct verb_def *def, const struct verb_param *p);
 /* The object that has the parameters which are not in the path. NULL: there are none. */
 json_t *api_schema_of_body(const struct api_route *r);
 /* cells may be NULL. */

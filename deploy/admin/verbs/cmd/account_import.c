@@ -478,6 +478,7 @@ VERB(account_import) = {
     .name = "account import",
     .group = GROUP_MOVING_IN,
     .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
+    .summary = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

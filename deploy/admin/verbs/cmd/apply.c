@@ -9,7 +9,8 @@
 static const struct verb_param params[] = {
     {"file", PARAM_INPUT, PARAM_ARG, "the tenant's state, in the form of `tenant state`", .member = VERB_WHOLE_BODY},
     {"write", PARAM_FLAG, PARAM_OPTION, "make the changes, as the API does by default", .excludes = "dry_run"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show them, as ctl does by default"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show them, as ctl does by default",
+     .summary = "only show the differences"},
     {"prune", PARAM_FLAG, PARAM_OPTION, "also remove what the document's lists lack, users with their mail"},
     {NULL},
 };
@@ -176,6 +177,7 @@ VERB(apply) = {
     .group = GROUP_CUSTOMERS,
     .help = "show how a tenant differs from a JSON document of its domains, users and aliases (-: stdin); --write "
             "changes it",
+    .summary = "make a tenant equal to a JSON document of its domains, users and aliases, or only show the differences",
     .params = params,
     .fields = fields,
     .forms = FORM_JSON,

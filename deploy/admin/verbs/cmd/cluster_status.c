@@ -213,6 +213,7 @@ VERB(cluster_status) = {
     .group = GROUP_CLUSTER,
     .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
             "down or damaged)",
+    .summary = "show nodes and leaders as the asked node sees them",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

@@ -120,6 +120,7 @@ VERB(console_link) = {
     .name = "console link",
     .group = GROUP_CUSTOMERS,
     .help = "print a link that signs in to the console, once",
+    .summary = "make a link that signs in to the console, once",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

@@ -59,6 +59,7 @@ VERB(dkim_import) = {
     .name = "dkim import",
     .group = GROUP_START,
     .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
+    .summary = "take over a private key of another signer; it signs once it is activated",
     .params = params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},

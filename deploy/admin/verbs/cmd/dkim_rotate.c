@@ -25,6 +25,7 @@ VERB(dkim_rotate) = {
     .name = "dkim rotate",
     .group = GROUP_START,
     .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
+    .summary = "make new DKIM keys, or the first ones; they sign once they are activated",
     .params = params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},

@@ -255,6 +255,7 @@ VERB(domain_dns) = {
     .name = "domain dns",
     .group = GROUP_START,
     .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
+    .summary = "list the DNS records that a domain needs; `check` compares them with DNS",
     .params = params,
     .usage = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
     .rows = verb_zone_cells,

@@ -4,7 +4,8 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param params[] = {
-    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0"},
+    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0",
+     .summary = "has no effect on the findings"},
     {NULL},
 };
 
@@ -170,6 +171,7 @@ VERB(health) = {
     .group = GROUP_RUNNING,
     .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
             "no node answers)",
+    .summary = "check the whole service, and say who is affected and what to do",
     .params = params,
     .fields = fields,
     .forms = FORM_JSON,

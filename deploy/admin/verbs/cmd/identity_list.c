@@ -69,6 +69,7 @@ VERB(identity_list) = {
     .name = "identity list",
     .group = GROUP_SENDING,
     .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
+    .summary = "list the addresses that a user may send as: account, aliases and grants; without a user, all grants",
     .params = params,
     .rows = rows,
     .forms = FORMS_ALL,

@@ -108,6 +108,7 @@ VERB(master_add) = {
     .name = "master add",
     .group = GROUP_USERS,
     .help = "add a master user, who logs in as other users; its password comes from a prompt or stdin",
+    .summary = "add a master user, who logs in as other users",
     .params = params,
     .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},
                {ERR_LIMIT, "there are 100 masters already"}},

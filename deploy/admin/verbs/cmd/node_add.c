@@ -90,6 +90,7 @@ VERB(node_add) = {
     .group = GROUP_CLUSTER,
     .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
             "--once: no error if it has been added",
+    .summary = "let the node with this cluster.peer_address join, and give it an id",
     .params = params,
     .fields = fields,
     .run = node_add_run,

@@ -47,6 +47,7 @@ VERB(password_add) = {
     .name = "password add",
     .group = GROUP_USERS,
     .help = "make an application password for a user, and print it once",
+    .summary = "make an application password for a user; only this answer has it",
     .params = params,
     .fields = fields,
     .missing = VERB_NO_USER,

@@ -11,6 +11,7 @@ VERB(queue_release) = {
     .group = GROUP_SENDING,
     .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
             "see `queue list`)",
+    .summary = "let held mail leave; with only `from` or `all`, also release held accounts",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

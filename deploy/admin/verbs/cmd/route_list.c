@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell smarthost_cells[] = {
-    {"server", CELL_TEXT, "as --smarthost takes it"},
+    {"server", CELL_TEXT, "as `smarthost` of a new route takes it"},
     {"tls", CELL_TEXT, "verify, require, may or off"},
     {"user", CELL_TEXT, "the login; empty without one"},
     {NULL},

@@ -17,6 +17,7 @@ VERB(scrub_status) = {
     .group = GROUP_RUNNING,
     .help = "show each node's scrub, the damage that was found, and whose mail it concerns (exit status 1 while some "
             "is not repaired)",
+    .summary = "show each node's scrub, the damage that was found, and whose mail it concerns",
     .params = params,
     .fields = verb_scrub_cells,
     .forms = FORMS_ALL,

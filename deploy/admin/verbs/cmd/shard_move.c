@@ -74,6 +74,7 @@ VERB(shard_move) = {
     .name = "shard move",
     .group = GROUP_CLUSTER,
     .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
+    .summary = "let `to_node` take the place of `from_node` in a shard's group, and pin the group so; mail goes on",
     .params = params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,

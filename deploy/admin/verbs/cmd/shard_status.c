@@ -39,6 +39,7 @@ VERB(shard_status) = {
     .group = GROUP_CLUSTER,
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
             "status 1 unless all are settled, up and sound)",
+    .summary = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind",
     .params = params,
     .rows = verb_shard_cells,
     .forms = FORMS_ALL,

@@ -93,6 +93,7 @@ VERB(share_anyone) = {
     .group = GROUP_USERS,
     .help = "show or limit how many users of a domain may share with all the others; without DOMAIN, of each domain "
             "that has no limit of its own",
+    .summary = "limit how many users of a domain may share with all the others",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

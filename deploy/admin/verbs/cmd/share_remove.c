@@ -22,6 +22,7 @@ VERB(share_remove) = {
     .name = "share remove",
     .group = GROUP_USERS,
     .help = "take a grantee's rights away, also in running sessions; without FOLDER, on all of the owner's folders",
+    .summary = "take a grantee's rights away, also in running sessions; without `folder`, on all folders",
     .params = params,
     .run = share_remove_run,
     .route = "DELETE /v1/users/{address}/shares/{grantee}",

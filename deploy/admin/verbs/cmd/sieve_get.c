@@ -49,6 +49,7 @@ VERB(sieve_get) = {
     .name = "sieve get",
     .group = GROUP_USERS,
     .help = "print a Sieve script as it was put; without a name the active one, or the only one",
+    .summary = "get a Sieve script as it was put",
     .params = params,
     .fields = fields,
     .run = sieve_get_run,

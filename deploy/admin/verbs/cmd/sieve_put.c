@@ -9,7 +9,7 @@ static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-", .member = "text"},
     {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
-     "its name; without it the file's, else the active script's, else main"},
+     "its name; without it the file's, else the active script's, else main", .summary = "its name"},
     {"activate", PARAM_FLAG, PARAM_OPTION, "let it run for the user's mail"},
     {"active", PARAM_BOOL, PARAM_OPTION, "whether it runs for the user's mail; without it that stays as it is",
      .excludes = "activate"},
@@ -144,6 +144,7 @@ VERB(sieve_put) = {
     .group = GROUP_USERS,
     .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
             "delivery",
+    .summary = "check a Sieve script, and store it",
     .params = params,
     .fields = fields,
     .run = sieve_put_run,

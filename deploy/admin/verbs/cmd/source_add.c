@@ -23,7 +23,8 @@
 #define REASON_BYTES_MAX 8192
 
 static const struct verb_param params[] = {
-    {"name", PARAM_TEXT, PARAM_SUBJECT, "the source's name, for `account import --source`"},
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "the source's name, for `account import --source`",
+     .summary = "the source's name, for `source` of an import"},
     {"imap", PARAM_TEXT, PARAM_OPTION, "its IMAP server", .label = "HOST:PORT"},
     {"pop3", PARAM_TEXT, PARAM_OPTION, "its POP3 server", .label = "HOST:PORT"},
     {"managesieve", PARAM_TEXT, PARAM_OPTION, "its ManageSieve server", .label = "HOST:PORT"},

@@ -20,12 +20,12 @@ static const struct verb_cell rows[] = {
     {"prefix", CELL_TEXT, "what clients see in front of each folder", .only = FORM_JSON},
     {"separator", CELL_TEXT, "what they see between the levels", .only = FORM_JSON},
     {"uidl_format", CELL_TEXT, "Dovecot's pop3_uidl_format", .only = FORM_JSON},
-    {"uses", CELL_TEXT, "as --uses takes them", .only = FORM_JSON},
+    {"uses", CELL_TEXT, "as `uses` of a new source takes them", .only = FORM_JSON},
     {"login_format", CELL_TEXT, "the name with which the master user logs in for an account", .only = FORM_JSON},
     {"token_url", CELL_TEXT, "where it gets its token", .only = FORM_JSON},
     {"token_scope", CELL_TEXT, "the scope of that token", .only = FORM_JSON},
     {"estimated_sizes", CELL_BOOL, "whether its sizes are said to be estimates", .only = FORM_JSON},
-    {"skip_folders", CELL_TEXT, "as --skip-folders takes them", .only = FORM_JSON},
+    {"skip_folders", CELL_TEXT, "as `skip_folders` of a new source takes them", .only = FORM_JSON},
     {NULL},
 };
 

@@ -84,6 +84,7 @@ VERB(status) = {
     .name = "status",
     .group = GROUP_RUNNING,
     .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
+    .summary = "show what the node holds",
     .fields = fields,
     .forms = FORMS_ALL,
     .run = status_run,

@@ -63,6 +63,7 @@ VERB(tenant_state) = {
     .name = "tenant state",
     .group = GROUP_CUSTOMERS,
     .help = "print a tenant with its domains, users, aliases and identities, as `apply` takes them; without passwords",
+    .summary = "get a tenant with its domains, users, aliases and identities, as /v1/apply takes them; no passwords",
     .params = params,
     .missing = VERB_NO_TENANT,
     .run = tenant_state_run,

@@ -49,6 +49,7 @@ VERB(token_add) = {
     .name = "token add",
     .group = GROUP_CUSTOMERS,
     .help = "make a token for the HTTP API, and print it once",
+    .summary = "make a token for this API; only this answer has it",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

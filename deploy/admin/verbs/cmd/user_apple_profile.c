@@ -33,6 +33,7 @@ VERB(user_apple_profile) = {
     .name = "user apple-profile",
     .group = GROUP_USERS,
     .help = "print a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
+    .summary = "get a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
     .params = params,
     .missing = VERB_NO_USER,
     .run = user_apple_profile_run,

@@ -54,6 +54,7 @@ VERB(user_passwd) = {
     .name = "user passwd",
     .group = GROUP_USERS,
     .help = "set a password from a prompt or stdin; sessions under the old one end",
+    .summary = "set a password; sessions under the old one end",
     .params = params,
     .missing = VERB_NO_USER,
     .run = user_passwd_run,

@@ -28,7 +28,7 @@ static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show what there is"},
     {"password", PARAM_SECRET, PARAM_OPTION, "the new password; ctl asks for it also without this",
-     .label = "Password"},
+     .summary = "the new password", .label = "Password"},
     {NULL},
 };
 

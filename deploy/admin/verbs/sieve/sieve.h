@@ -10,7 +10,8 @@ MUST_CHECK enum err verb_sieve_owner_check(struct verb *v, const struct verb_par
 // clang-format off
 #define VERB_SIEVE_OWNER_PARAM \
     {"owner", PARAM_USER, PARAM_SUBJECT, "a user; in ctl also a domain or *, for global scripts", \
-     .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check, .member = "address"}
+     .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check, .member = "address", \
+     .summary = "the user"}
 #define VERB_SIEVE_USER_PARAM \
     {"owner", PARAM_TEXT, PARAM_SUBJECT, "the user", .label = "ADDRESS", .check = verb_sieve_owner_check}
 // clang-format on
