@@ -707,6 +707,12 @@ inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
     for (auto &e : all) {
         e.second.level = LEVEL_AUDIT;
     }
+    Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
+    author.account = kAlice;
+    traced.author = &author;
+    delivery.op += pack(traced);
+    delivery.level = LEVEL_TRACE_USERS;
+    all.emplace_back(1, delivery);
     return all;
 }
 
@@ -751,6 +757,7 @@ inline void each_entry(const Loop &loop)
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, queued});
     loop(1, {METHOD_PURGE, pack(purge), 12, "", 0, 12, false, 0, {}, 1, 0, LEVEL_NOTICES}); /* a notice outlives it */
     loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued});                    /* keeps no byte */
+    loop(1, {METHOD_TRACE_DROP, "", 0, "", 0, 0, false, 0, {}, queued, 0, LEVEL_TRACE_USERS});
     for (const Entry &e : move_entries()) {
         loop(1, e);
     }
