@@ -81,7 +81,7 @@ enum err verb_kept_all(struct verb *v, struct verb_kept_walk *w, verb_kept_visit
 static enum err header_describe(const void *of, struct buf *out)
 {
     const struct slice *raw = of;
-    TRY(msg_header_decode(*raw, out));
+    TRY(msg_header_decode(slice_trim(*raw), out));
     uint8_t *p = (uint8_t *)(uintptr_t)buf_slice(out).p;
     for (size_t i = 0, characters = 0; i < out->len; i++) {
         characters += (p[i] & 0xc0) != 0x80;
