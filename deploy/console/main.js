@@ -2,8 +2,10 @@
 import { showJob } from './jobs.js';
 import { messageOf, toast } from './lib/actions.js';
 import { api, ApiError, events } from './lib/api.js';
+import { CLUSTER_BRAND, loadBrand, setTitle, startBrand } from './lib/brand.js';
 import { fill } from './lib/dom.js';
 import { said } from './lib/server_texts.js';
+import { forgetLists } from './lib/list_state.js';
 import { loadMe, me } from './lib/session.js';
 import { t } from './lib/texts.js';
 import { showOutage } from './outage.js';
@@ -41,7 +43,7 @@ function putAside() {
   return () => {
     showScreen = show;
     history.replaceState(null, '', address);
-    document.title = titleOf(frame[0]);
+    setTitle(titleOf(frame[0]));
     fill(root, frame);
     for (const dialog of dialogs) {
       dialog.removeAttribute('open');
@@ -81,6 +83,7 @@ async function untilAnswered(step, why) {
 }
 
 function signedOut() {
+  forgetLists();
   history.replaceState(null, '', location.pathname);
   otherTabs.postMessage(null);
   leave();
@@ -88,6 +91,7 @@ function signedOut() {
 
 async function enter() {
   await loadMe();
+  await loadBrand(me.tenant ? '/me/brand' : CLUSTER_BRAND);
   const left = interrupted;
   interrupted = null;
   if (left?.who === who()) return left.resume();
@@ -144,5 +148,6 @@ otherTabs.addEventListener('message', () => untilAnswered(followOtherTab));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
 events.addEventListener('warning', (event) => setTimeout(() => toast(said(/** @type {CustomEvent} */ (event).detail), 'warn')));
+await startBrand();
 addEventListener('hashchange', follow);
 follow();

@@ -1,5 +1,6 @@
 // What stands in the place of the console while the server cannot say who is signed in.
 import { button } from './lib/actions.js';
+import { setTitle } from './lib/brand.js';
 import { fill, h } from './lib/dom.js';
 import { clock } from './lib/format.js';
 import { t } from './lib/texts.js';
@@ -24,7 +25,7 @@ export function showOutage(root, again) {
     if (tried.isConnected) await again().catch(later);
   }
 
-  document.title = `${t('outage.tab')} · Pillarbox`;
+  setTitle(t('outage.tab'));
   fill(root, plainPage(
     h('div', { role: 'alert' }, h('h1', {}, t('outage.title')), muted(t('outage.lead'))),
     tried,

@@ -29,6 +29,7 @@ const GROUPS = [
     { name: 'aliases', title: t('nav.aliases'), icon: 'alias', role: 'domain' },
     { name: 'find', title: t('nav.find'), icon: 'search', role: 'domain' },
     { name: 'access', title: t('nav.access'), icon: 'key', role: 'domain' },
+    { name: 'brand', title: t('nav.brand'), icon: 'brand', role: 'tenant' },
   ] },
   { title: t('common.mailbox'), screens: [
     { name: 'mail', title: t('nav.mail'), icon: 'mail', role: 'user' },

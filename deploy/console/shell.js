@@ -1,8 +1,10 @@
 // The frame around the screens: navigation, who is signed in, and the screen that the address names.
 import { button, onThisScreen } from './lib/actions.js';
 import { api, ApiError } from './lib/api.js';
+import { brandPart, setTitle } from './lib/brand.js';
 import { fill, h, text } from './lib/dom.js';
 import { icon } from './lib/icons.js';
+import { forgetLists } from './lib/list_state.js';
 import { failure, loading, refill } from './lib/live.js';
 import { me, whyLocked } from './lib/session.js';
 import { language, t } from './lib/texts.js';
@@ -11,17 +13,13 @@ import { visibleGroups } from './screens.js';
 
 const ROLE_NAMES = { operator: t('role.operator'), provider: t('role.provider'), tenant: t('role.administrator'), domain: t('role.administrator'), user: t('role.user') };
 
-export function brand() {
-  return h('span', { class: 'brand' }, h('img', { src: 'logo.svg', alt: '', width: 30, height: 30 }), 'Pillarbox');
-}
-
 export function translationNote() {
   return language !== 'en' && h('p', { class: 'translation muted' }, t('shell.translation'));
 }
 
 /** @param {Element} screen */
 export function titleOf(screen) {
-  return `${screen.querySelector('h1')?.textContent} · Pillarbox`;
+  return screen.querySelector('h1')?.textContent ?? '';
 }
 
 function notFound() {
@@ -58,10 +56,11 @@ function sidebar(signedOut) {
   /** @type {HTMLElement} */
   const toggle = h('button', { type: 'button', class: 'button quiet menu', onclick: () => open(!element.classList.contains('open')) }, icon('menu'), t('shell.menu'));
   const element = h('header', { class: 'sidebar', onkeydown: (event) => event.key === 'Escape' && open(false) },
-    h('div', { class: 'sidebar-top' }, brand(), toggle),
+    h('div', { class: 'sidebar-top' }, brandPart('brand'), toggle),
     h('nav', { 'aria-label': t('shell.screens'), onclick: () => open(false) }, visibleGroups().map(({ title, screens }) => h('div', {},
       h('p', { class: 'nav-title' }, title),
-      h('ul', {}, screens.map((s) => h('li', {}, h('a', { href: `#/${s.name}` }, icon(s.icon), s.title))))))),
+      h('ul', {}, screens.map((s) => h('li', {}, h('a', { href: `#/${s.name}`, onclick: forgetLists }, icon(s.icon), s.title))))))),
+    brandPart('brand-links'),
     h('div', { class: 'whoami' },
       h('p', {}, text(me.mailbox ?? me.scope ?? t('shell.by_link'))),
       h('p', { class: 'muted' }, ROLE_NAMES[me.role]),
@@ -94,7 +93,7 @@ export function showShell(root, signedOut) {
     const screen = await render(name, { params, query, reload: onThisScreen(draw) });
     if (mine !== turn || !content.isConnected) return false;
     refill(content, screen);
-    document.title = titleOf(content);
+    setTitle(titleOf(content));
     return true;
   }
 

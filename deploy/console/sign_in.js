@@ -1,15 +1,16 @@
 import { api, ApiError } from './lib/api.js';
+import { brandPart, setTitle } from './lib/brand.js';
 import { fill, h } from './lib/dom.js';
 import { addressField, field, form } from './lib/form.js';
 import { t } from './lib/texts.js';
 import { muted, notice } from './lib/ui.js';
-import { brand, translationNote } from './shell.js';
+import { translationNote } from './shell.js';
 
 /** The frame of a page without the shell. @param {...import('./lib/dom.js').Child} children */
 export function plainPage(...children) {
   return h('main', { class: 'sign-in' },
-    h('div', { class: 'sign-in-form' }, brand(), ...children, translationNote()),
-    h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 })));
+    h('div', { class: 'sign-in-form' }, brandPart('brand'), ...children, brandPart('brand-links'), translationNote()),
+    brandPart('sign-in-picture'));
 }
 
 /** @param {HTMLElement} root @param {() => Promise<void>} signedIn @param {string} [why] the form is shown @param {string} [address] */
@@ -32,7 +33,7 @@ export function showSignIn(root, signedIn, why, address) {
     await signedIn();
   }
 
-  document.title = `${t('sign_in.title')} · Pillarbox`;
+  setTitle(t('sign_in.title'));
   fill(root, plainPage(
     h('div', {}, h('h1', {}, t('sign_in.title')), muted(t('sign_in.lead'))),
     why && notice('info', why),

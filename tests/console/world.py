@@ -88,6 +88,10 @@ class World:
         rows = "".join(f"user{n:06}@{domain},{HASH}\n" for n in range(count))
         self.server.ctl("account", "import", "-", "--format", "csv", stdin="address,password\n" + rows)
 
+    def api_at(self, url: str) -> int:
+        """The port of another API process, which has this as api.url."""
+        return api.Api(self.server, {"api.url": url}).start().port
+
     def publish(self, records: list[dict]) -> None:
         """Each has a name, a type and a value, as the console shows them."""
         def data(r):

@@ -283,6 +283,8 @@ class Billing(Customers):
 class Jobs(Customers):
     """Ending a user's sessions goes on for as long as their frontend does not answer."""
 
+    api_settings = {"api.url": "https://example.test/mail"}
+
     @classmethod
     def setUpClass(cls):
         os.environ["PB_SPLIT"] = "1"
@@ -302,7 +304,7 @@ class Jobs(Customers):
             with concurrent.futures.ThreadPoolExecutor(2) as pool:
                 first, again = pool.map(lambda _: own.call("DELETE", "/users/first@a.test/sessions"), range(2))
             self.assertEqual((first.status, first.json["state"], again.json["id"]), (202, "running", first.json["id"]))
-            path = first.headers["Location"].removeprefix("/v1")
+            path = first.headers["Location"].removeprefix("/mail/v1")
             self.assertEqual(self.operator.get(path)["state"], "running")
             self.assertEqual(elsewhere.client(own.token).get(path)["state"], "running")
             elsewhere.client(other.token).get(path, 404)

@@ -157,6 +157,7 @@ SAMPLES = {
     r"/dkim/activate": lambda s: {"selector": s.selector, "force": True},
     r"DELETE .*/dkim/": lambda s: {"force": True},
     r"DELETE /domains/\{domain\}$": lambda s: {"recursive": True},
+    r"/brands/": lambda s: {"key": "default"},
     r"/default-quota": lambda s: {"quota_bytes": 1 << 30},
     r"namespace": lambda s: {"prefix": "INBOX.", "separator": "."},
     r"PUT .*/index": lambda s: {"state": "off"},
@@ -169,13 +170,14 @@ SAMPLES = {
 }
 # Routes whose sample ends with this code instead: the site has no ACME, TOTP or api.url, and a token is neither a session nor a mailbox.
 ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
-        r"POST \S*/recovery ": "no_api_url", r"POST /recovery/": "link_invalid"}
+        r"POST \S*/recovery ": "no_api_url", r"POST /recovery/": "link_invalid", r"/logos/": "not_found"}
 # Parameters that may name anybody, or hold any text, by a pattern of "METHOD path parameter".
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
     r"/(invitation|recovery\S*) language$",
+    r"/brand name$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",
 ]))
@@ -260,6 +262,7 @@ class Scopes(api.ApiCase):
         s = Site(self, "rival", CONCEALED)
         s.put(f"/domains/{CONCEALED}.test", {"tenant": s.tenant, "no_dkim": True})
         s.put(f"{s.at}/vacation", {"text": CONCEALED})
+        s.put(f"/tenants/{s.tenant}/brand", {"name": CONCEALED})
         s.put(f"{s.at}/senders", {"blocked": [f"{CONCEALED}@elsewhere.example"]})
         s.put(f"{s.at}/identities", {"grants": [f"@{CONCEALED}.test"]})
         s.put(f"/aliases/{CONCEALED}-watcher@{s.domain}", {"targets": [s.user]})

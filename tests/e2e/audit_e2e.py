@@ -67,6 +67,8 @@ STEPS = [
     Step("domain set acme.test --tenant acme --dmarc reject --no-dkim", [("acme.test", "", "hosted=yes tenant=acme"), ("acme.test", "mark", "reject")]),
     Step("domain set acme.test --tenant acme --dmarc reject --no-dkim", []),
     Step("claim add wish.test --tenant acme", [("acme", "", "claim=wish.test")]),
+    Step("brand set acme --name Acme", [("acme", "", "name=Acme")]),
+    Step("brand remove acme", [("acme", "name=Acme", "")]),
     Step("claim remove wish.test --tenant acme", [("acme", "claim=wish.test", "")]),
     Step("tenant remove acme --recursive", [("acme", TERMS, TERMS.replace("=no", "=yes")), ("acme", TERMS.replace("=no", "=yes"), ""),
                                             ("acme.test", "hosted=yes", "")]),
@@ -215,7 +217,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
                    "report list", "report print", "scrub status", "health", "archive status",
-                   "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
+                   "brand show", "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
                    "recovery show", "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}

@@ -137,7 +137,8 @@ class Methods(Case):
             return self.nodes[kind].call(method, fields).status != "ERR_PERM"
 
         def right(kind, name):
-            ways = {"read": may(kind, "settings", setting(name, MX_HOST)), "list": may(kind, "settings", setting(name, "")),
+            named = "@" + MX_HOST if name == "BRAND" else MX_HOST
+            ways = {"read": may(kind, "settings", setting(name, named)), "list": may(kind, "settings", setting(name, "")),
                     "write": may(kind, "setting_set", {"setting": setting(name, ""), "compare": True})}
             return ", ".join(way for way in ways if ways[way]) or "no"
 

@@ -166,8 +166,8 @@ void as_bounce(slice text)
     work.parcel = &parcel;
     work.message = &message;
     for (const int form : {0, 1, 2}) {
-        const relay_dsn dsn = {"mail.test", nullptr, "a@mail.test", {},    0,         &notices,
-                               1,           text,    form == 1,     false, form == 2, false};
+        const relay_dsn dsn = {"mail.test", nullptr,   "a@mail.test", {},        0,     &notices, 1,
+                               text,        form == 1, false,         form == 2, false, nullptr};
         SCOPED_BUF(out, 16 << 20);
         ASSERT(relay_dsn_write(&dsn, &out) == OK);
         const std::string notice = text_of(buf_slice(&out));

@@ -224,7 +224,7 @@ static const char *sts_obstacle(const struct zone_facts *f)
     const struct sts_policy policy = {.text = slice_str(f->sts_policy)};
     bool covered = f->n_mx > 0;
     if (f->sts_policy == NULL) {
-        return "Pillarbox serves no policy over HTTPS.";
+        return "This server serves no policy over HTTPS.";
     }
     for (size_t i = 0; i < f->n_mx; i++) {
         covered = covered && sts_policy_covers(&policy, f->mx[i]);
@@ -290,7 +290,7 @@ static enum err add_autoconfig(struct zone *z, struct arena *a)
         TRY(add_service(z, a, i));
     }
     if (z->facts->sts_policy == NULL) {
-        r.note = "Pillarbox serves no autoconfig or autodiscover XML.";
+        r.note = "This server serves no autoconfig or autodiscover XML.";
         return add_below(z, a, "autoconfig", r);
     }
     r.value = z->facts->host;

@@ -3,6 +3,9 @@ import { sentence } from './format.js';
 import { translated } from './server_texts.js';
 import { t } from './texts.js';
 
+/** Where the console lies, with a slash at its end. Behind a proxy that may be below a path. */
+export const BASE = new URL('..', import.meta.url).href;
+
 const JOB_POLL_MS = 500;
 /** @type {WeakMap<object, string | null>} the ETag of each answer */
 const tags = new WeakMap();
@@ -45,7 +48,7 @@ export function withQuery(base, query) {
 async function send(method, route, body, headers, waitMs) {
   // The browser would resolve such a name, and send the request to another route.
   if (/\/\.\.?(\/|$)/.test(route.split('?')[0])) throw new ApiError(404, { detail: t('api.only_dots') });
-  const response = await fetch(`/v1${route}`, {
+  const response = await fetch(`${BASE}v1${route}`, {
     method,
     headers: { 'X-Pillarbox-Console': '1', ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
     body: JSON.stringify(body),

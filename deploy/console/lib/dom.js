@@ -51,7 +51,7 @@ export function text(value) {
   // Controls of direction could close the isolation, or make one address look like another.
   const safe = value.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd');
   // A long address breaks before its @.
-  return h('bdi', {}, safe.split(/(?=@)/).map((part, i) => [i > 0 && h('wbr'), part]));
+  return h('bdi', { class: /[^ @]{31}/.test(safe) && 'long' }, safe.split(/(?=@)/).map((part, i) => [i > 0 && h('wbr'), part]));
 }
 
 /** Several such texts, with commas between them. A line breaks inside one only if it is too long for a line. @param {string[]} values */

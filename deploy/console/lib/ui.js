@@ -2,6 +2,7 @@
 import { h, newId } from './dom.js';
 import { bytes, dateTime, relative } from './format.js';
 import { icon } from './icons.js';
+import { listAddress } from './list_state.js';
 import { t } from './texts.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -13,7 +14,7 @@ export function page({ title, lead, actions, back }, ...children) {
   return h('div', { class: 'page' },
     h('div', { class: 'page-head' },
       h('div', {},
-        back && h('a', { class: 'back', href: back.href }, icon('back'), back.label),
+        back && h('a', { class: 'back', href: listAddress(back.href) }, icon('back'), back.label),
         h('h1', { tabindex: -1 }, title),
         lead && h('p', { class: 'lead' }, lead)),
       actions && row(actions)),
@@ -89,7 +90,7 @@ export function meter(used, total, fixed) {
 
 /** "3 of 10" above a bar. @param {number} used @param {number} limit 0 for none @param {(n: number) => string} [format] @param {Tone} [fixed] */
 export function usage(used, limit, format = bytes, fixed) {
-  return h('span', { class: 'usage' },
+  return h('span', { class: 'usage', 'data-amount': used },
     h('span', {}, format(used), limit > 0 && h('span', { class: 'muted' }, ' ', t('common.of_limit', { limit: format(limit) }))),
     limit > 0 && meter(used, limit, fixed));
 }

@@ -1,11 +1,12 @@
 // Access: administrators, tokens for the API, and the audit log.
 import { button } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { api, BASE, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
 import { fill, h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, expiryField, field, fieldRow, select } from '../lib/form.js';
 import { bytes, clock, date, dateTime } from '../lib/format.js';
 import { inEnglish } from '../lib/server_texts.js';
+import { timeValue } from '../lib/list_rows.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
 import { english, language, rich, t } from '../lib/texts.js';
@@ -34,7 +35,7 @@ export function signInAs(role, scope) {
       return { link: `#link=${made.link}`, here: values.text('where') === 'here' };
     },
     done: ({ link, here }) => (here ? location.replace(link)
-      : secretDialog(t('access.link'), location.origin + location.pathname + link, t('access.link_hint'))),
+      : secretDialog(t('access.link'), BASE + link, t('access.link_hint'))),
   },
   select('where', t('access.where'), [['here', t('access.here')], ['link', t('access.elsewhere')]]),
   checkbox('read_only', t('access.only_look'), false));
@@ -145,14 +146,14 @@ function tokensCard() {
     columns: [
       { title: t('common.name'), cell: (token) => h('strong', {}, text(token.name)) },
       { title: t('access.manages'), cell: rights },
-      { title: t('common.expires'), cell: (token) => (token.expires ? date(token.expires) : t('common.never')) },
+      { title: t('common.expires'), value: (token) => timeValue(token.expires), cell: (token) => (token.expires ? date(token.expires) : t('common.never')) },
       { title: t('common.actions'), kind: 'actions', cell: (token) => button(t('common.revoke'), () => revoke(token),
         { name: t('common.revoke_named', { name: token.name }) }) },
     ],
   });
   return card({
     title: t('common.tokens'),
-    lead: rich('tokens.lead', { api: h('a', { href: '/v1/openapi.json' }, t('tokens.api')) }),
+    lead: rich('tokens.lead', { api: h('a', { href: `${BASE}v1/openapi.json` }, t('tokens.api')) }),
     actions: button(t('tokens.new'), add, { icon: 'plus' }),
   }, list);
 }
@@ -197,7 +198,7 @@ function auditCard() {
       { title: t('audit.what'), cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
       { title: t('audit.change'), cell: difference },
       { title: t('audit.by'), cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
-      { title: t('audit.when'), cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },
+      { title: t('audit.when'), value: (line) => timeValue(line.time), cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },
     ],
   }));
 }

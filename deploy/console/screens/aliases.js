@@ -58,7 +58,7 @@ export default async function (view) {
     none: empty('alias', t('aliases.none'), t('aliases.none_hint')),
     /** @type {import('../lib/table.js').Column<Alias>[]} */
     columns: [
-      { title: t('aliases.alias'), cell: (a) => row(h('strong', {}, text(a.alias)),
+      { title: t('aliases.alias'), value: (a) => a.alias, cell: (a) => row(h('strong', {}, text(a.alias)),
         a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? t('aliases.alias_domain') : t('aliases.catch_all')),
         a.forward && badge('plain', t('aliases.user_forward'))) },
       { title: t('aliases.targets'), cell: (a) => texts(a.targets) },

@@ -72,12 +72,14 @@ export function domainList(tenant) {
   const link = (d, kind) => h('a', { href: path`#/${kind}?domain=${d.domain}`, 'aria-label': t(`count.${kind}`, { count: d[kind] ?? 0 }) }, number(d[kind] ?? 0));
   /** @type {import('../lib/table.js').Column<DomainRow>[]} */
   const columns = [
-    { title: t('common.domain'), cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
+    { title: t('common.domain'), value: (d) => d.domain,
+      cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
       d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
       d.pending && badge('warn', t('common.pending'))] },
-    { title: t('common.tenant'), cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
-    { title: t('nav.users'), kind: 'number', cell: (d) => d.users !== null && link(d, 'users') },
-    { title: t('nav.aliases'), kind: 'number', cell: (d) => d.aliases !== null && link(d, 'aliases') },
+    { title: t('common.tenant'), value: (d) => d.tenant,
+      cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
+    { title: t('nav.users'), kind: 'number', value: (d) => d.users, cell: (d) => d.users !== null && link(d, 'users') },
+    { title: t('nav.aliases'), kind: 'number', value: (d) => d.aliases, cell: (d) => d.aliases !== null && link(d, 'aliases') },
   ];
   return pagedTable({
     route: '/domains',

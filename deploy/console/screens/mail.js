@@ -1,6 +1,6 @@
 // My mail: the space that is used, and what to enter into a mail program.
 import { copyable } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { api, BASE, path } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
 import { bytes, date, folderName, number } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
@@ -96,7 +96,7 @@ async function serverSettings(address) {
     ], preferred),
     h('div', { class: 'tools' },
       h('p', {}, rich('mailbox.user_name', { name: copyable(username, t('mailbox.copy_user_name')) })),
-      h('a', { class: 'button', href: path`/v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' }, icon('download'), t('mailbox.apple'))),
+      h('a', { class: 'button', href: BASE + path`v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' }, icon('download'), t('mailbox.apple'))),
   ];
 }
 

@@ -187,7 +187,8 @@ function messages(by, name) {
     none: empty('check', t('queue.no_such')),
     columns: [
       { title: t('common.from'), cell: (/** @type {any} */ m) => text(m.from || '<>') },
-      { title: t('common.to'), cell: (m) => (m.to.length > 2 ? rich('common.and_more', { names: texts(m.to.slice(0, 2)), count: m.to.length - 2 }) : texts(m.to)) },
+      { title: t('common.to'), value: (m) => m.to.join(', '),
+        cell: (m) => (m.to.length > 2 ? rich('common.and_more', { names: texts(m.to.slice(0, 2)), count: m.to.length - 2 }) : texts(m.to)) },
       { title: t('common.state'), cell: (m) => stateBadge(m.state) },
       { title: t('queue.reason'), cell: why },
       { title: t('queue.accepted'), cell: (m) => when(m.accepted) },

@@ -98,6 +98,7 @@ async function tenantScreen({ params: [name], reload }) {
   card({ title: t('nav.domains'), actions: button(t('common.add_domain'), () => addDomain(tenant.tenant), { icon: 'plus' }) }, domainList(tenant.tenant)),
   card({ title: t('common.account') }, h('div', {},
     setting(t('tenants.stored'), stored, null),
+    setting(t('nav.brand'), t('brand.tenant_setting'), h('a', { class: 'button', href: path`#/brand/${tenant.tenant}` }, t('brand.change'))),
     setting(t('tenants.suspension'), t('tenants.suspension_hint'), button(tenant.suspended ? t('tenants.resume') : t('tenants.suspend'), change.toggle)),
     setting(t('common.removal'), t('tenants.removal_hint'), button(t('common.remove'), change.remove, { kind: 'danger' })))),
   usageCard(tenant.tenant));
@@ -109,6 +110,9 @@ export default async function (view) {
   return page({ title: t('nav.tenants'), actions: button(t('tenants.add'), addTenant, { icon: 'plus', kind: 'primary' }) }, card({}, pagedTable({
     route: '/tenants',
     search: t('tenants.search'),
+    exported: [[t('common.tenant'), (item) => item.tenant], [t('tenants.number'), (item) => item.external_id], [t('nav.domains'), (item) => item.counts.domains],
+      [t('nav.users'), (item) => item.counts.users], [t('table.quota_bytes'), (item) => item.counts.quota_bytes],
+      [t('common.suspended'), (item) => Number(item.suspended)]],
     none: empty('tenant', t('tenants.none'), t('tenants.none_hint')),
     /** @type {import('../lib/table.js').Column<Tenant>[]} */
     columns: [

@@ -1,10 +1,11 @@
 // Users: the list, and those who were removed.
 import { button } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { api, path, withQuery } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { addressField, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes, number } from '../lib/format.js';
+import { timeValue } from '../lib/list_rows.js';
 import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, page, tabs, usage, when } from '../lib/ui.js';
@@ -13,7 +14,10 @@ import { importDialog } from './import.js';
 import { lastLogin } from './person.js';
 import { userScreen } from './user.js';
 
-/** @typedef {{user: string, name: string | null, last_login: number | null, used_bytes: number, quota_bytes: number, used_messages: number, disabled: boolean}} UserRow */
+/**
+ * @typedef {{user: string, name: string | null, last_login: number | null, used_bytes: number, quota_bytes: number, used_messages: number,
+ *   disabled: boolean, held: boolean, percent: number}} UserRow
+ */
 /** @typedef {{user: string, account: number, removed: number, messages: number, bytes: number}} Removed */
 /** @typedef {ReturnType<typeof domainFilter>} Filter */
 
@@ -32,21 +36,30 @@ function addUser(filter, done) {
   sizeField('quota_bytes', t('common.space'), null, { placeholder: t('users.default_space') }));
 }
 
-/** @param {Filter} filter */
-function userList(filter) {
+/** @param {UserRow} user */
+function marks({ disabled, held, percent }) {
+  return [disabled && badge('warn', t('common.disabled')), held && badge('bad', t('users.held')),
+    percent >= 100 ? badge('bad', t('users.full')) : percent >= 90 && badge('warn', t('users.near_quota'))];
+}
+
+/** @param {Filter} filter @param {string} [only] a flag of the route */
+function userList(filter, only) {
   return pagedTable({
     route: '/users',
-    query: filter.query,
+    query: { ...filter.query, ...(only && { [only]: true }) },
     search: t('users.search'),
     tools: filter.control,
-    none: empty('users', t('users.none'), t('users.none_hint')),
+    none: only ? empty('check', only === 'held' ? t('users.none_held') : t('users.none_near_quota')) : empty('users', t('users.none'), t('users.none_hint')),
+    exported: [[t('common.address'), (u) => u.user], [t('common.name'), (u) => u.name], [t('person.last_login'), (u) => timeValue(u.last_login)],
+      [t('common.messages'), (u) => u.used_messages], [t('table.used_bytes'), (u) => u.used_bytes], [t('table.quota_bytes'), (u) => u.quota_bytes],
+      [t('common.disabled'), (u) => Number(u.disabled)], [t('users.held'), (u) => Number(u.held)]],
     /** @type {import('../lib/table.js').Column<UserRow>[]} */
     columns: [
-      { title: t('common.address'), cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), u.disabled && badge('warn', t('common.disabled'))] },
-      { title: t('common.name'), cell: (u) => text(u.name ?? '') },
-      { title: t('person.last_login'), cell: lastLogin },
-      { title: t('common.messages'), kind: 'number', cell: (u) => number(u.used_messages ?? 0) },
-      { title: t('common.space'), cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
+      { title: t('common.address'), sort: 'address', cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), marks(u)] },
+      { title: t('common.name'), sort: 'name', cell: (u) => text(u.name ?? '') },
+      { title: t('person.last_login'), sort: 'last_login', cell: lastLogin },
+      { title: t('common.messages'), kind: 'number', value: (u) => u.used_messages, cell: (u) => number(u.used_messages ?? 0) },
+      { title: t('common.space'), sort: 'space', cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
     ],
   });
 }
@@ -87,13 +100,17 @@ export default async function (view) {
   if (part?.includes('@')) return userScreen(view);
   const removed = part === 'removed';
   const filter = domainFilter(view, removed ? '#/users/removed' : '#/users');
-  const list = removed ? removedList(filter) : userList(filter);
-  const links = [filter.keep('#/users'), filter.keep('#/users/removed')];
+  const only = ['near_quota', 'held'].find((flag) => flag === view.query.get('only'));
+  const list = removed ? removedList(filter) : userList(filter, only);
+  /** @param {string} [flag] */
+  const href = (flag) => withQuery('#/users', { ...filter.query, only: flag });
+  const ofRemoved = filter.keep('#/users/removed');
   return page({
     title: t('nav.users'),
     actions: [
       button(t('common.import'), () => importDialog(filter.domain, list.reload), { icon: 'upload' }),
       button(t('users.add'), () => addUser(filter, list.reload), { icon: 'plus', kind: 'primary' }),
     ],
-  }, tabs([[links[0], t('users.all')], [links[1], t('users.removed')]], links[Number(removed)]), card({}, list));
+  }, tabs([[href(), t('users.all')], [href('near_quota'), t('users.near_quota')], [href('held'), t('users.held')], [ofRemoved, t('users.removed')]],
+    removed ? ofRemoved : href(only)), card({}, list));
 }

@@ -241,10 +241,9 @@ static enum err walk_search_take(struct verb *v, struct name_walk *w)
     return OK;
 }
 
-static enum err walk_after_take(struct verb *v, struct name_walk *w)
+static enum err walk_after_take(struct verb *v, const char *after, struct name_walk *w)
 {
     struct dir_name name;
-    const char *after = verb_text_or(v, "after", "");
     if (after[0] != '\0' && dir_name_parse_alias(&v->arena, slice_str(after), &name) != OK) {
         return verb_refuse(v, "after", "a page begins after an address");
     }
@@ -256,7 +255,7 @@ enum err verb_view_page_visit(struct verb *v, Pb__ReadDirectoryList__What what, 
                               verb_item_visit visit, void *user)
 {
     struct name_walk w = walk_of_view(v, what);
-    TRY(walk_after_take(v, &w));
+    TRY(walk_after_take(v, verb_text_or(v, "after", ""), &w));
     if (domain[0] != '\0') {
         snprintf(w.domain, sizeof(w.domain), "%s", domain);
         w.tenant = 0;
@@ -273,10 +272,10 @@ enum err verb_view_page_visit(struct verb *v, Pb__ReadDirectoryList__What what, 
     return w.ended ? OK : verb_next(v, w.after);
 }
 
-static enum err walk_params_take(struct verb *v, struct name_walk *w)
+static enum err walk_params_take(struct verb *v, const char *after, struct name_walk *w)
 {
     const char *domain;
-    TRY(walk_after_take(v, w));
+    TRY(walk_after_take(v, after, w));
     if (verb_given(v, "domain")) {
         TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
         snprintf(w->domain, sizeof(w->domain), "%s", domain);
@@ -291,7 +290,7 @@ enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_i
     struct name_walk w = walk_of_view(v, what);
     size_t left = verb_page_limit(v);
     size_t calls = 0;
-    TRY(walk_params_take(v, &w));
+    TRY(walk_params_take(v, verb_text_or(v, "after", ""), &w));
     while (!w.ended && left > 0 && (calls < PAGE_CALLS_MAX || verb_form(v) != FORM_DATA)) {
         const Pb__ReadDirectoryListResult *r;
         arena_reset(&v->arena);
@@ -307,4 +306,20 @@ enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_i
         return OK;
     }
     return verb_next(v, w.after);
+}
+
+enum err verb_list_scan(struct verb *v, Pb__ReadDirectoryList__What what, const char *after, verb_part_visit visit,
+                        void *user)
+{
+    struct name_walk w = walk_of_view(v, what);
+    struct verb_list_part part = {.stop = false};
+    TRY(walk_params_take(v, after, &w));
+    while (!w.ended && !part.stop) {
+        const Pb__ReadDirectoryListResult *r;
+        arena_reset(&v->arena);
+        TRY(walk_next(v, &w, VERB_PAGE_ROWS_MAX, &r));
+        part = (struct verb_list_part){.items = r->items, .n = r->n_items, .next = r->more ? w.after : NULL};
+        TRY(visit(v, &part, user));
+    }
+    return OK;
 }

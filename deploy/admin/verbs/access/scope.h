@@ -46,3 +46,16 @@ MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, P
 typedef enum err (*verb_items_give)(struct verb *v, Pb__DirectoryItem *const *items, size_t n);
 /* Runs a verb that has these parameters. */
 MUST_CHECK enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give);
+
+/* What one call to the directory has given. */
+struct verb_list_part {
+    Pb__DirectoryItem *const *items;
+    size_t n;
+    const char *next; /* the `after` of what follows; NULL where no page can end */
+    bool stop;        /* the visit sets it to get no more */
+};
+/* For such a verb that makes its pages itself: visits all that its `domain` and `search` select behind the address
+ * `after`, which may be empty. Resets the arena before each part. */
+typedef enum err (*verb_part_visit)(struct verb *v, struct verb_list_part *part, void *user);
+MUST_CHECK enum err verb_list_scan(struct verb *v, Pb__ReadDirectoryList__What what, const char *after,
+                                   verb_part_visit visit, void *user);

@@ -10,7 +10,6 @@ static enum err brand_name_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (!brand_name_valid(slice_str(text))) {
-        verb_code(v, "brand_name");
         return verb_fail(v, ERR_INVAL, p->name, "a name has up to 80 bytes, no controls, and no spaces at its ends");
     }
     return OK;
@@ -20,7 +19,6 @@ static enum err brand_color_check(struct verb *v, const struct verb_param *p, co
 {
     (void)out;
     if (!brand_color_valid(slice_str(text))) {
-        verb_code(v, "brand_color");
         return verb_fail(v, ERR_INVAL, p->name, "a colour is written like #0a7d55");
     }
     return OK;
@@ -30,7 +28,6 @@ static enum err brand_url_check(struct verb *v, const struct verb_param *p, cons
 {
     (void)out;
     if (!brand_url_valid(slice_str(text))) {
-        verb_code(v, "brand_url");
         return verb_fail(v, ERR_INVAL, p->name,
                          "a link begins with https:// or http://, and has up to 240 characters of ASCII");
     }

@@ -1,11 +1,10 @@
-#include "deploy/admin/verbs/access/scope.h"
-#include "deploy/admin/verbs/accounts/batch.h"
-#include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/users/listing.h"
 
 static const struct verb_param params[] = {
     VERB_LIST_PARAMS,
     {"usage", PARAM_FLAG, PARAM_OPTION, "also each user's use, quota, state and last login; the API always gives them"},
+    VERB_LISTING_PARAMS,
     {NULL},
 };
 
@@ -19,6 +18,7 @@ static const struct verb_cell rows[] = {
     {"quota_messages", CELL_NUMBER, "its limit; 0: none", .only = FORM_JSON},
     {"percent", CELL_NUMBER, "of the quota that is nearer to its end", .only = FORM_TABLE | FORM_JSON},
     {"disabled", CELL_BOOL, "whether logins are refused", .before = "\tdisabled="},
+    {"held", CELL_BOOL, "whether outgoing mail is held", .only = FORM_JSON},
     {"name", CELL_TEXT, "what the person is called", .only = FORM_TABLE | FORM_JSON},
     {"last_login", CELL_TIME, "when the user last logged in, if ever; up to six hours behind",
      .only = FORM_TABLE | FORM_JSON},
@@ -27,35 +27,15 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-/* It stays zero for a name whose account is being made or removed. */
-struct listed_account {
-    struct verb_usage usage;
-    bool disabled;
-    int64_t last_login_s;
-};
-
-static enum err listed_account_note(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *all)
+static bool shows_usage(const struct verb *v)
 {
-    (void)v;
-    ((struct listed_account *)all)[i] =
-        (struct listed_account){verb_usage_of(account), account->disabled, account->last_login_s};
-    return OK;
+    return verb_given(v, "usage") || verb_form(v) == FORM_DATA || verb_listing_is_asked(v);
 }
 
-static enum err listed_accounts_read(struct verb *v, Pb__DirectoryItem *const *items, size_t n,
-                                     struct listed_account *out)
+static void user_row(struct verb *v, const struct verb_listed_user *a)
 {
-    const struct verb_batch_reader reader = {.threads = VERB_CALLERS, .user = out, .visit = listed_account_note};
-    struct verb_batch_item *batch = arena_calloc(&v->arena, n + 1, sizeof(*batch));
-    TRY_ALLOC(batch);
-    for (size_t i = 0; i < n; i++) {
-        batch[i] = (struct verb_batch_item){{items[i]->shard}, {items[i]->account}, i};
-    }
-    return verb_batch_read(v, &reader, batch, n);
-}
-
-static void user_row(struct verb *v, const Pb__DirectoryItem *item, const struct listed_account *a, unsigned hidden)
-{
+    const unsigned hidden = shows_usage(v) ? 0 : FORMS_ALL;
+    const Pb__DirectoryItem *item = a->item;
     const char *people = verb_name_for_people(v, item->name);
     const struct verb_usage *u = &a->usage;
     VERB_ROW(v, {"user", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
@@ -65,7 +45,7 @@ static void user_row(struct verb *v, const Pb__DirectoryItem *item, const struct
              {"used_messages", .number = u->used_messages, .hidden = hidden},
              {"quota_messages", .number = u->quota_messages, .hidden = hidden},
              {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u), .hidden = hidden},
-             {"disabled", .flag = a->disabled, .hidden = hidden},
+             {"disabled", .flag = a->disabled, .hidden = hidden}, {"held", .flag = a->held, .hidden = hidden},
              {"name", .text = item->display_name, .none = item->display_name[0] == '\0'},
              {"last_login", .seconds = a->last_login_s, .none = a->last_login_s == 0, .hidden = hidden},
              {"spelling", .text = people});
@@ -73,21 +53,21 @@ static void user_row(struct verb *v, const Pb__DirectoryItem *item, const struct
 
 static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
 {
-    struct listed_account *accounts = arena_calloc(&v->arena, n + 1, sizeof(*accounts));
-    unsigned hidden = FORMS_ALL;
-    TRY_ALLOC(accounts);
-    if (verb_given(v, "usage") || verb_form(v) == FORM_DATA) {
-        TRY(listed_accounts_read(v, items, n, accounts));
-        hidden = 0;
+    struct verb_listed_user *users = NULL;
+    if (shows_usage(v)) {
+        TRY(verb_listing_read(v, items, n, &users));
     }
     for (size_t i = 0; i < n; i++) {
-        user_row(v, items[i], &accounts[i], hidden);
+        user_row(v, users != NULL ? &users[i] : &(struct verb_listed_user){.item = items[i]});
     }
     return OK;
 }
 
 static enum err user_list_run(struct verb *v)
 {
+    if (verb_listing_is_asked(v)) {
+        return verb_listing_page(v, user_row);
+    }
     return verb_list_page(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_rows);
 }
 

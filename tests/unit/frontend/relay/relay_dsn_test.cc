@@ -22,6 +22,8 @@ const std::string BOUNDARY = "\r\n--" + std::string(32, '0');
 class Dsn : public ::testing::Test
 {
   protected:
+    Pb__Brand brand = PB__BRAND__INIT;
+
     enum err write()
     {
         std::vector<Pb__QueueRcpt *> rcpts(recipients, &rcpt);
@@ -47,7 +49,8 @@ class Dsn : public ::testing::Test
                                 whole,
                                 false,
                                 brief,
-                                false};
+                                false,
+                                &brand};
         SCOPED_BUF(out, 1 << 20);
         TRY(relay_dsn_write(&dsn, &out));
         text.assign((const char *)buf_slice(&out).p, out.len);
@@ -86,6 +89,8 @@ TEST_F(Dsn, AFailureHasTheFieldsOfRfc3464AndTheMessage)
 
 TEST_F(Dsn, TheLargestShortNoticeOfOneParcelPassesTheQuota)
 {
+    std::string longest(80, '"');
+    brand.name = longest.replace(0, 2, "ü").data();
     brief = true;
     recipients = QUEUE_PARCEL_RCPTS_MAX;
     orcpt = "x";

@@ -40,6 +40,7 @@ struct SettingOp {
         setting.recovery = kind == PB__SETTING_KIND__SETTING_RECOVERY ? &recovery : nullptr;
         setting.link_rate = kind == PB__SETTING_KIND__SETTING_LINK_RATE ? &link_rate : nullptr;
         setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
+        setting.brand = kind == PB__SETTING_KIND__SETTING_BRAND ? &brand : nullptr;
         setting.sharing = kind == PB__SETTING_KIND__SETTING_SHARING ? &sharing : nullptr;
         setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
         setting.source = kind == PB__SETTING_KIND__SETTING_SOURCE ? &source : nullptr;
@@ -77,6 +78,7 @@ struct SettingOp {
     Pb__Recovery recovery = PB__RECOVERY__INIT;
     Pb__LinkRate link_rate = PB__LINK_RATE__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
+    Pb__Brand brand = PB__BRAND__INIT;
     Pb__Sharing sharing = PB__SHARING__INIT;
     Pb__FolderNamespace new_namespace = PB__FOLDER_NAMESPACE__INIT;
     Pb__Source source = PB__SOURCE__INIT;

@@ -114,6 +114,20 @@ class Settings : public ::testing::Test
     uint32_t count = 0;   /* of the kind whose changes were read last */
 };
 
+TEST_F(Settings, ABrandNeedsItsTenantAndItsLevel)
+{
+    const auto kBrand = PB__SETTING_KIND__SETTING_BRAND;
+    for (const char *name : {"7", "00", "acme"}) {
+        EXPECT_EQ(ERR_NOTFOUND, set({kBrand, name}));
+    }
+    EXPECT_EQ(Names{}, read(kBrand, "@far.test"));
+    const SettingOp of_cluster(kBrand, "0");
+    EXPECT_EQ(LEVEL_BRANDS, dir_setting_level(&of_cluster.setting));
+    EXPECT_EQ(OK, set(of_cluster));
+    EXPECT_EQ(Names{"0"}, read(kBrand, "@far.test"));
+    EXPECT_EQ(Names{"0"}, read(kBrand, "@"));
+}
+
 TEST_F(Settings, a_compared_write_needs_the_version_that_is_stored)
 {
     SettingOp o(kRoute, "Out", 10000);
