@@ -20,6 +20,7 @@ from cluster_tls_e2e import TlsServer, make_certs
 from dkim_verify import keys_of, verify
 from pillarbox import DOMAIN
 from queue_case import eventually
+from reports import wait_inbox
 from rpc_messages import FIELDS, METHODS, QUEUE_FLAGS, SCHEMA, SETTING_KINDS, Node, connect, pack, pack_field
 from sending import SendingCase, make_message, transact
 
@@ -383,6 +384,19 @@ class RelaySpool(QueueCase):
         s.ctl("queue", "start")
         self.assertEqual([b"ARC-Seal" in self.left_for(f"{size}@far.test").data for size in ("small", "large")], [True, False])
         health.wait(s, lambda verdict: "without our signature" in str(health.named(verdict, "spool_failing")), "the finding")
+
+
+class RelayBrand(QueueCase):
+    settings = {"relay.enabled": "false"}
+
+    def test_a_restricted_relay_writes_bounces_under_the_brand_and_cannot_read_its_key(self):
+        s = self.server
+        s.ctl("brand", "set", "--name", "Harbour")
+        s.processes.append(pillarbox.Process("relay", s.argv("relay", "relay-1", "admin.listen="), s.folder))
+        self.remote.rules = [remote.Rule("RCPT", "550 5.1.1 no such user")]
+        self.submission(self.user).sendmail(self.user, ["gone@far.test"], f"From: {self.user}\r\n\r\nHello.\r\n")
+        self.assertEqual(wait_inbox(self.imap(self.user))[0]["From"].addresses[0].display_name, "Harbour")
+        self.assertEqual(self.nodes["relay"].call("settings", setting("BRAND", "0")).status, "ERR_PERM")
 
 
 class BreakIn(QueueCase):
