@@ -1,6 +1,7 @@
 // The pages for people who cannot sign in: asking for a link, and what a link leads to.
 import { button } from './lib/actions.js';
 import { api } from './lib/api.js';
+import { setTitle } from './lib/brand.js';
 import { fill, h, text } from './lib/dom.js';
 import { addressField, field, fieldError, form } from './lib/form.js';
 import { language, rich, t } from './lib/texts.js';
@@ -12,7 +13,7 @@ import { plainPage } from './sign_in.js';
 /** @param {HTMLElement} root @param {string} title @param {Child} lead @param {...Child} children */
 function show(root, title, lead, ...children) {
   const heading = h('h1', { tabindex: -1 }, title);
-  document.title = title;
+  setTitle(title);
   fill(root, plainPage(h('div', {}, heading, muted(lead)), ...children));
   (/** @type {HTMLElement | null} */ (root.querySelector('input:not([readonly])')) ?? heading).focus();
 }
