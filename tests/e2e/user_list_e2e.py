@@ -5,6 +5,7 @@
 import api
 import case
 from pillarbox import DOMAIN
+from queue_case import eventually
 
 HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
 
@@ -24,6 +25,7 @@ class Few(api.ApiCase):
                 self.server.ctl("queue", "hold", "--account", address)
         self.api.client().post("/login", {"address": f"b@{DOMAIN}", "password": "three blue letters"})
         own = self.api.token("domain", DOMAIN)
+        eventually(lambda: own.get(f"/users/b@{DOMAIN}")["last_login"], "the login to be stored")
         wanted = {"sort=name": "c d a b", "sort=space": "c a b d", "sort=address&descending": "d c b a", "sort=last_login&descending": "b d c a",
                   "near_quota": "b d", "held": "a d", "held&near_quota": "d", "held&sort=name": "d a", "sort=space&search=zoe": "a"}
         for limit in 1, 100:

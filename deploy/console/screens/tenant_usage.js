@@ -19,10 +19,10 @@ export function usageCard(tenant) {
     /** @type {import('../lib/table.js').Column<UsageRecord>[]} */
     columns: [
       { title: t('usage.day'), cell: (r) => r.day },
-      { title: t('usage.mailboxes'), kind: 'number', cell: (r) => number(r.mailboxes) },
-      { title: t('tenants.stored'), kind: 'number', cell: (r) => (r.bytes === null ? t('usage.not_measured') : bytes(r.bytes)) },
-      { title: t('usage.mail_in'), kind: 'number', cell: (r) => number(r.mail_in) },
-      { title: t('usage.mail_out'), kind: 'number', cell: (r) => number(r.mail_out) },
+      { title: t('usage.mailboxes'), kind: 'number', value: (r) => r.mailboxes, cell: (r) => number(r.mailboxes) },
+      { title: t('tenants.stored'), kind: 'number', value: (r) => r.bytes, cell: (r) => (r.bytes === null ? t('usage.not_measured') : bytes(r.bytes)) },
+      { title: t('usage.mail_in'), kind: 'number', value: (r) => r.mail_in, cell: (r) => number(r.mail_in) },
+      { title: t('usage.mail_out'), kind: 'number', value: (r) => r.mail_out, cell: (r) => number(r.mail_out) },
     ],
   }));
 }
