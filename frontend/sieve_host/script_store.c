@@ -65,7 +65,8 @@ enum err script_store_list(struct backend *b, struct account_ref *a, struct aren
     TRY_ALLOC(list);
     for (size_t i = 0; i < result->n_scripts; i++) {
         const Pb__ScriptInfo *s = result->scripts[i];
-        list[i] = (struct script_info){.name = s->name, .bytes = s->text_bytes, .active = s->active};
+        list[i] =
+            (struct script_info){.name = s->name, .bytes = s->text_bytes, .active = s->active, .version = s->version};
     }
     *out = list;
     *out_n = result->n_scripts;
@@ -195,8 +196,9 @@ static enum err pieces_put(struct backend *b, struct account_ref *a, Pb__OpScrip
     return OK;
 }
 
-enum err script_store_put(struct backend *b, struct account_ref *a, const char *name, struct slice text,
-                          struct slice program)
+/* compare may be NULL. */
+static enum err content_put(struct backend *b, struct account_ref *a, const char *name, struct slice text,
+                            struct slice program, Pb__ScriptCompare *compare)
 {
     Pb__OpScriptPut op = PB__OP_SCRIPT_PUT__INIT;
     SCOPED_BUF(content, SCRIPT_TEXT_BYTES_MAX + SCRIPT_PROGRAM_BYTES_MAX);
@@ -207,6 +209,7 @@ enum err script_store_put(struct backend *b, struct account_ref *a, const char *
     op.account = a->id.v;
     op.text_bytes = (uint32_t)text.n;
     op.program_bytes = (uint32_t)program.n;
+    op.compare = compare;
     TRY(buf_append_slice(&content, program));
     TRY(buf_append_slice(&content, text));
     TRY(script_store_flag(b, a));
@@ -217,6 +220,22 @@ enum err script_store_put(struct backend *b, struct account_ref *a, const char *
         }
     }
     return ERR_UNAVAILABLE;
+}
+
+enum err script_store_put(struct backend *b, struct account_ref *a, const char *name, struct slice text,
+                          struct slice program)
+{
+    return content_put(b, a, name, text, program, NULL);
+}
+
+enum err script_store_put_if(struct backend *b, struct account_ref *a, const char *name, struct slice text,
+                             struct slice program, struct script_compare seen)
+{
+    Pb__ScriptCompare compare = PB__SCRIPT_COMPARE__INIT;
+    compare.replaced = seen.replaced;
+    compare.active = seen.active;
+    compare.activate = seen.activate;
+    return content_put(b, a, name, text, program, &compare);
 }
 
 static enum err scripts_change(struct backend *b, struct account_ref *a, enum method m, const ProtobufCMessage *op)

@@ -13,6 +13,7 @@ struct script_info {
     const char *name;
     uint32_t bytes;
     bool active;
+    uint64_t version; /* changes with each put; never 0 for a stored script of an account */
 };
 
 /* RFC 5804, 1.6. Other names are ERR_INVAL below. */
@@ -30,6 +31,16 @@ MUST_CHECK enum err script_store_has_room(struct backend *b, struct account_ref 
  * script_store_has_room does. */
 MUST_CHECK enum err script_store_put(struct backend *b, struct account_ref *a, const char *name, struct slice text,
                                      struct slice program);
+/* The versions that a writer has read; 0 where there was no script. */
+struct script_compare {
+    uint64_t replaced; /* of the script that has the name */
+    uint64_t active;
+    bool activate; /* the same write makes the new script the active one */
+};
+
+/* A put that fails with ERR_EXISTS unless the versions are still these. The caller requires FEATURE_SCRIPT_COMPARE. */
+MUST_CHECK enum err script_store_put_if(struct backend *b, struct account_ref *a, const char *name, struct slice text,
+                                        struct slice program, struct script_compare seen);
 /* "": none is active. When this returns, the script runs for all mail that comes later, on every frontend. For an
  * account's first script that takes up to five seconds, in which the frontends' caches of addresses run out.
  * ERR_NOTFOUND. */

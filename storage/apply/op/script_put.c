@@ -1,4 +1,5 @@
-/* OpScriptPut: a piece of a Sieve script. ERR_INVAL, ERR_NOTFOUND (account), ERR_LIMIT, ERR_QUOTA, ERR_STALE.
+/* OpScriptPut: a piece of a Sieve script. ERR_INVAL, ERR_NOTFOUND (account), ERR_LIMIT, ERR_QUOTA, ERR_STALE,
+ * ERR_EXISTS (`compare`).
  *
  * The quotas are checked at each piece, since other scripts may have come meanwhile. Drafts do not count. One whose
  * writer has gone away stays until a later put finds it too old, or needs its place. */
@@ -7,6 +8,7 @@
 #include "storage/mailbox/script.h"
 
 #define DRAFT_KEEP_MS (10 * 60 * 1000)
+#define FIELD_COMPARE 8
 
 struct plan {
     struct op_account *account;
@@ -117,6 +119,9 @@ static enum err script_put_prepare(struct op_context *ox, const void *request, v
     if (scripts_find(&p->all, p->script.name, &same_name) == OK) {
         p->replaced = same_name->version;
     }
+    if (req->compare != NULL && (req->compare->replaced != p->replaced || req->compare->active != p->all.active)) {
+        return ERR_EXISTS;
+    }
     return check_script_quotas(p);
 }
 
@@ -151,14 +156,22 @@ static enum err script_put_commit(struct op_context *ox, const void *request, vo
     if (!script_is_draft(&p->script) && p->replaced != 0) {
         TRY(same_name_replace(ox, p));
     }
+    if (!script_is_draft(&p->script) && req->compare != NULL && req->compare->activate) {
+        TRY(script_active_put(&ox->store, p->account->id, p->script.version));
+    }
     answer.version = p->script.version;
     return pb_pack(&answer.base, result);
+}
+
+static uint8_t script_put_level(struct slice request)
+{
+    return op_highest_field(request) >= FIELD_COMPARE ? LEVEL_SCRIPT_COMPARE : LEVEL_SIEVE;
 }
 
 STORAGE_OP(script_put) = {
     .method = METHOD_SCRIPT_PUT,
     .grows = true,
-    .level = LEVEL_SIEVE,
+    .level_of = script_put_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = script_put_prepare,
     .commit = script_put_commit,

@@ -1,6 +1,7 @@
 /* Sieve scripts: what clients ask for, what the model makes of it, and how the reads must agree. A large put is given
  * up after its first piece, which no reader may notice. */
 extern "C" {
+#include "proto/cluster/level.h"
 #include "proto/mail/script.h"
 }
 
@@ -22,6 +23,9 @@ void World::op_script(const AccountRef &a)
         op.name = text(name);
         op.text_bytes = static_cast<uint32_t>(content.size() + given_up);
         op.piece = bytes_of(content);
+        Pb__ScriptCompare first = PB__SCRIPT_COMPARE__INIT; /* as a user's first rule is put */
+        first.activate = true;
+        op.compare = pick == 0 && options_.level >= LEVEL_SCRIPT_COMPARE ? &first : nullptr;
         submit(request(a->shard, METHOD_SCRIPT_PUT, a->id, &op.base));
     } else if (pick < 7) {
         Pb__OpScriptActivate op = PB__OP_SCRIPT_ACTIVATE__INIT;
@@ -49,8 +53,14 @@ namespace
 enum err script_put(Account &a, const std::string &op)
 {
     auto req = unpack<Pb__OpScriptPut>(op);
+    if (req->compare != nullptr && (a.scripts.count(req->name) != 0 || !a.active_script.empty())) {
+        return ERR_EXISTS;
+    }
     if (req->piece.len == req->text_bytes) {
         a.scripts[req->name] = string_of(req->piece);
+        if (req->compare != nullptr) {
+            a.active_script = req->name;
+        }
     }
     return OK;
 }

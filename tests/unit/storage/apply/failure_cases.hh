@@ -19,9 +19,14 @@ inline std::vector<Entry> script_entries()
     set_up(s);
     uint64_t draft = give_scripts(s, kAlice);
     std::string text(SCRIPT_PIECE_BYTES, 'd');
+    Pb__ReadScript read = PB__READ_SCRIPT__INIT;
+    read.account = kAlice;
+    Result found = s.read(METHOD_SCRIPT, &read.base);
+    uint64_t active = UNPACK(Pb__ReadScriptResult, pb__read_script_result, found)->script->version;
     return {{METHOD_SCRIPT_PUT, piece(kAlice, "on", "p", std::string(5000, 'n')), kAlice, ""},
             {METHOD_SCRIPT_PUT, piece(kAlice, "draft", "p", text, draft, SCRIPT_PIECE_BYTES), kAlice, ""},
             {METHOD_SCRIPT_PUT, piece(kAlice, "new", "p", "t"), kAlice, "", 7200000}, /* drops the draft */
+            {METHOD_SCRIPT_PUT, piece(kAlice, "new", "p", "t") + comparing(0, active, true), kAlice, ""},
             {METHOD_SCRIPT_ACTIVATE, activation(kAlice, "off"), kAlice, ""},
             {METHOD_SCRIPT_ACTIVATE, activation(kAlice, ""), kAlice, ""},
             {METHOD_SCRIPT_RENAME, renaming(kAlice, "on", "new"), kAlice, ""},

@@ -29,6 +29,18 @@ inline std::string piece(uint64_t account, std::string name, const std::string &
     return packed(&op.base);
 }
 
+/* To be appended to a piece. */
+inline std::string comparing(uint64_t replaced, uint64_t active, bool activate)
+{
+    Pb__OpScriptPut op = PB__OP_SCRIPT_PUT__INIT;
+    Pb__ScriptCompare compare = PB__SCRIPT_COMPARE__INIT;
+    compare.replaced = replaced;
+    compare.active = active;
+    compare.activate = activate;
+    op.compare = &compare;
+    return packed(&op.base);
+}
+
 inline std::string activation(uint64_t account, std::string name)
 {
     Pb__OpScriptActivate op = PB__OP_SCRIPT_ACTIVATE__INIT;

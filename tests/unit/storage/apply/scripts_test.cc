@@ -131,6 +131,26 @@ TEST_F(Scripts, need_their_level)
     }
 }
 
+TEST_F(Scripts, a_put_compares_versions_up_to_its_last_piece_and_activates_only_then)
+{
+    const std::string first = piece(kAlice, "a", "p", large) + comparing(0, 0, true);
+    EXPECT_EQ(LEVEL_SCRIPT_COMPARE, storage_op_level(METHOD_SCRIPT_PUT, slice_make(first.data(), first.size())));
+    s.level = LEVEL_SCRIPT_COMPARE;
+    Result begun = apply_packed(s, METHOD_SCRIPT_PUT, kAlice, first);
+    ASSERT_EQ(OK, begun.status);
+    const uint64_t draft = UNPACK(Pb__OpScriptPutResult, pb__op_script_put_result, begun)->version;
+    const std::string last = piece(kAlice, "a", "p", large, draft, SCRIPT_PIECE_BYTES);
+    Put other{s, "b", "p", "t"};
+    ASSERT_EQ(OK, other.finish());
+    ASSERT_EQ(OK, change(s, METHOD_SCRIPT_ACTIVATE, activation(kAlice, "b")));
+    EXPECT_EQ(ERR_EXISTS, change(s, METHOD_SCRIPT_PUT, last + comparing(0, 0, true)));
+    EXPECT_EQ(ERR_EXISTS,
+              change(s, METHOD_SCRIPT_PUT, piece(kAlice, "b", "p", "") + comparing(0, other.version, false)));
+    EXPECT_EQ("b=1*", listing(s));
+    EXPECT_EQ(OK, change(s, METHOD_SCRIPT_PUT, last + comparing(0, other.version, true)));
+    EXPECT_EQ("a=192000* b=1", listing(s));
+}
+
 TEST_F(Scripts, come_back_as_they_were_put_at_every_border)
 {
     for (size_t p : {0, 1, SCRIPT_DATA_BYTES, SCRIPT_PIECE_BYTES + 1}) {
