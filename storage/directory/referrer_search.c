@@ -6,6 +6,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/utf8.h"
 #include "storage/mailbox/name.h"
 
 /* The index is in the order of the addresses. So each pass reads all its rows for them, and keeps the least referrers.
@@ -208,5 +209,32 @@ enum err dir_referrer_search_run(const struct dir_referrer_search *q)
     do {
         TRY(pass_run(&p));
     } while (p.cut);
+    return OK;
+}
+
+/* --- one user --- */
+
+/* Grants have their domain in ASCII. */
+enum err dir_referrer_may_be_granted(const struct store *s, const struct dir_name *user, const char *text, bool *out)
+{
+    enum dir_referrers_state state;
+    uint64_t domain_hash = hash_stable(user->domain.p, user->domain.n);
+    struct key k;
+    struct slice referrer;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(dir_referrers_state_get(s, &state));
+    if (!utf8_is_ascii(user->domain)) {
+        TRY(domain_hash_of(user->domain, &domain_hash));
+    }
+    dir_referrers_key(&k, s, DIR_REFERRER_GRANTS, domain_hash, user->local);
+    key_u8(&k, 0);
+    TRY(scan_open(&sc, s, &k));
+    enum err e = scan_next(&sc, &referrer, &value);
+    if (e == OK && slice_eq(referrer, slice_make(text, strlen(text) + 1))) {
+        e = scan_next(&sc, &referrer, &value);
+    }
+    TRY(store_optional(e));
+    *out = e == OK || state != DIR_REFERRERS_WHOLE;
     return OK;
 }

@@ -18,3 +18,8 @@ struct dir_referrer_search {
 /* Visits each referrer once, in the order of their keys, until the visit returns an error. ERR_UNSUPPORTED, before any
  * visit: the index is not whole, or cannot be asked for these addresses, or for none. */
 MUST_CHECK enum err dir_referrer_search_run(const struct dir_referrer_search *q);
+
+/* False only if no other user has a grant for exactly this user's address. It reads two rows at most. text: the name as
+ * it is stored. */
+MUST_CHECK enum err dir_referrer_may_be_granted(const struct store *s, const struct dir_name *user, const char *text,
+                                                bool *out);

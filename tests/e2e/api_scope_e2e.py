@@ -90,6 +90,11 @@ class Site:
         return "rules"
 
     @cached_property
+    def rule(self):
+        self.put(f"{self.at}/rules/first", {"subject": f"about {self.word}", "flag": True})
+        return "first"
+
+    @cached_property
     def app_password(self):
         self.post(f"{self.at}/app-passwords", {"name": self.word})
         return self.word
@@ -144,6 +149,9 @@ SAMPLES = {
     r"DELETE /tokens/": lambda s: {"id": s.token},
     r"DELETE /console-sessions/": lambda s: {"id": s.session},
     r"/scripts/": lambda s: {"name": s.script},
+    r"/rules/": lambda s: {"name": s.rule},
+    r"PUT .*/rules/": lambda s: {"subject": "order", "read": True},
+    r"/activate-rules": lambda s: {"instead_of": s.rule and s.script},
     r"POST .*/app-passwords": lambda s: {"name": "new"},
     r"/app-passwords/": lambda s: {"name": s.app_password},
     r"POST /domain-claims": lambda s: {"domain": f"new-{s.domain}"},
@@ -177,6 +185,7 @@ FREE = re.compile("|".join([
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
     r"/(invitation|recovery\S*) language$",
+    r"/rules/\S* (name|from|to|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",

@@ -148,6 +148,10 @@ STEPS = [
     Step(f"sieve put {NEW} --name one", [(NEW, "bytes=200006 script=one", "bytes=6 script=one")], "keep;"),
     Step(f"sieve deactivate {NEW}", [(NEW, "active=one", "")]),
     Step(f"sieve delete {NEW} one", [(NEW, "bytes=6 script=one", "")]),
+    Step(f"rule set {NEW} r --subject x --forward a@x.test", [(NEW, "", "position=1 enabled=yes trash=no forward=a@x.test rule=r")]),
+    Step(f"sieve deactivate {NEW}", [(NEW, "active=simple-rules", "")]),
+    Step(f"rule activate {NEW}", [(NEW, "", "active=simple-rules")]),
+    Step(f"rule remove {NEW} r", [(NEW, "position=1 enabled=yes trash=no forward=a@x.test rule=r", "")]),
     Step(f"user secure {NEW}", [(NEW, "scheme=*", "scheme=ARGON2ID password=new"), (NEW, "", "sessions=ended")], SECRET),
     Step("sieve put other.test --name after --no-wait", [("other.test", "", "bytes=6 script=after")], "keep;"),
     Step("sieve delete other.test after --no-wait", [("other.test", "bytes=6 script=after", "")]),
@@ -219,7 +223,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "report list", "report print", "scrub status", "health", "archive status",
                    "brand show", "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
                    "recovery show", "deleted list", "forward show", "sender show", "vacation show",
-                   "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
+                   "sieve get", "sieve list", "sieve redirects", "sieve test", "source list", "rule list", "team list", "team members",
                    "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines

@@ -27,6 +27,7 @@ static const char *environment_item(const struct sieve_facts *facts, struct slic
         {"remote-host", facts->remote_host, facts->remote_host},
         {"remote-ip", facts->remote_ip, facts->remote_ip},
         {"version", PB_RELEASE, PB_RELEASE},
+        {"vnd.pillarbox.junk", facts->junk ? "yes" : "no", "no"},
         {"imap.user", "", facts->owner},
         {"imap.email", "", facts->owner},
         {"imap.cause", NULL, facts->cause},

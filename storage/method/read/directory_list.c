@@ -26,6 +26,7 @@ struct lister {
     size_t bytes;
     size_t passed;       /* rows that the search has left out */
     bool matches;        /* the last name does */
+    bool team;           /* it has a SETTING_TEAM */
     struct slice domain; /* of the request, as it is stored */
     char last[DIR_LOCAL_BYTES_MAX + DIR_DOMAIN_BYTES_MAX + 2];
 };
@@ -35,6 +36,7 @@ static enum err add_item(struct lister *l, const char *display_name)
     Pb__DirectoryItem *item = arena_alloc(l->rc->arena, sizeof(*item));
     TRY_ALLOC(item);
     pb__directory_item__init(item);
+    item->team = l->team;
     item->name = arena_strdup(l->rc->arena, l->last);
     TRY_ALLOC(item->name);
     if (display_name[0] != '\0') {
@@ -65,6 +67,15 @@ static enum err take_named_user(struct lister *l)
     return l->matches ? add_item(l, text) : OK;
 }
 
+static enum err match_team(struct lister *l, const struct dir_name *name)
+{
+    TRY(dir_setting_exists(l->store, PB__SETTING_KIND__SETTING_TEAM, slice_str(l->last), &l->team));
+    if (l->team) {
+        return OK;
+    }
+    return dir_referrer_may_be_granted(l->store, name, l->last, &l->matches);
+}
+
 /* ERR_LIMIT: the page is full. */
 static enum err take_name(struct lister *l, const struct dir_name *name)
 {
@@ -83,8 +94,11 @@ static enum err take_name(struct lister *l, const struct dir_name *name)
     end = mempcpy(end, name->domain.p, name->domain.n);
     *end = '\0';
     l->matches = strstr(l->last, l->req->search) != NULL;
-    if (l->table == DIRECTORY_NAMES && l->req->display_names) {
+    if (l->table == DIRECTORY_NAMES && l->req->display_names && !l->req->teams) {
         return take_named_user(l);
+    }
+    if (l->matches && l->req->teams && l->table == DIRECTORY_NAMES) {
+        TRY(match_team(l, name));
     }
     if (!l->matches) {
         return OK;

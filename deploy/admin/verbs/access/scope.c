@@ -56,6 +56,7 @@ struct name_walk {
     char search[NAME_BYTES];
     char after[NAME_BYTES];
     struct verb_texts targets; /* aliases without one of these may be left out */
+    bool teams;                /* so may users who are no teams */
     bool display_names;        /* users come with them, and the search matches them */
     bool ended;
 };
@@ -119,6 +120,7 @@ static enum err walk_next(struct verb *v, struct name_walk *w, size_t limit, con
     req.after = w->after;
     req.targets = w->targets.list;
     req.n_targets = w->targets.n;
+    req.teams = w->teams;
     req.limit = (uint32_t)size_min(limit, VERB_PAGE_ROWS_MAX);
     if (w->tenant != 0) {
         TRY(walk_domains_read(v, w, &req, &next_domains));
@@ -285,9 +287,8 @@ static enum err walk_params_take(struct verb *v, const char *after, struct name_
     return walk_search_take(v, w);
 }
 
-enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give)
+static enum err walk_page(struct verb *v, struct name_walk w, verb_items_give give)
 {
-    struct name_walk w = walk_of_view(v, what);
     size_t left = verb_page_limit(v);
     size_t calls = 0;
     TRY(walk_params_take(v, verb_text_or(v, "after", ""), &w));
@@ -306,6 +307,18 @@ enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_i
         return OK;
     }
     return verb_next(v, w.after);
+}
+
+enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give)
+{
+    return walk_page(v, walk_of_view(v, what), give);
+}
+
+enum err verb_list_teams_page(struct verb *v, verb_items_give give)
+{
+    struct name_walk w = walk_of_view(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS);
+    w.teams = true;
+    return walk_page(v, w, give);
 }
 
 enum err verb_list_scan(struct verb *v, Pb__ReadDirectoryList__What what, const char *after, verb_part_visit visit,

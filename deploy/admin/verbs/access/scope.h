@@ -46,6 +46,8 @@ MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, P
 typedef enum err (*verb_items_give)(struct verb *v, Pb__DirectoryItem *const *items, size_t n);
 /* Runs a verb that has these parameters. */
 MUST_CHECK enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give);
+/* The same for the users who may be teams (ReadDirectoryList.teams). */
+MUST_CHECK enum err verb_list_teams_page(struct verb *v, verb_items_give give);
 
 /* What one call to the directory has given. */
 struct verb_list_part {

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/accounts/mailboxes.h"
 
+#include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/scope.h"
 
 static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadMailboxes *req, struct arena *arena,
@@ -67,4 +68,17 @@ enum err verb_mailbox_entries(struct verb *v, struct shard_id shard, struct acco
                               verb_mailbox_visit visit, void *user)
 {
     return entries_visit(v, shard, account, NULL, visit, user);
+}
+
+enum err verb_mailbox_ensure(struct verb *v, const struct account_ref *owner, const char *name)
+{
+    Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
+    op.account = owner->id.v;
+    op.name = (char *)(uintptr_t)name;
+    verb_audit(v, owner->name, "", arena_printf(&v->arena, "mailbox=%s", name));
+    enum err e = verb_call(v, owner->shard, owner->id, METHOD_MAILBOX_CREATE, &op.base, NULL);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
 }

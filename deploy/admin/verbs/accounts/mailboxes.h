@@ -11,3 +11,5 @@ MUST_CHECK enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct
 /* Also visits the names that are only a parent, or only subscribed. */
 MUST_CHECK enum err verb_mailbox_entries(struct verb *v, struct shard_id shard, struct account_id account,
                                          verb_mailbox_visit visit, void *user);
+/* Makes a mailbox unless it exists, with a line in the audit log. */
+MUST_CHECK enum err verb_mailbox_ensure(struct verb *v, const struct account_ref *owner, const char *name);

@@ -82,6 +82,7 @@ static enum err local_part_complete(struct verb *v, const char *owner, const cha
 enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given, const char **out)
 {
     const Pb__ResolvedTarget *user;
+    bool seen;
     if (slice_ieq_str(slice_str(given), GRANTEE_ANYONE_NAME)) {
         *out = GRANTEE_ANYONE_NAME;
         return OK;
@@ -89,7 +90,10 @@ enum err verb_share_grantee(struct verb *v, const char *param, const char *owner
     if (!mail_address_has_at(slice_str(given))) {
         TRY(local_part_complete(v, owner, given, &given));
     }
-    TRY(verb_scope_require(v, param, given, true));
+    TRY(verb_in_view(v, given, &seen));
+    if (!seen) {
+        TRY(verb_scope_require(v, param, given, true));
+    }
     TRY(verb_user_find(v, given, &user));
     *out = user->name;
     return OK;

@@ -21,7 +21,7 @@ MUST_CHECK enum err verb_share_user(struct verb *v, const char *address, struct 
 /* The domain that is one with that of the address until a rename is finished; "" if there is none. */
 MUST_CHECK enum err verb_share_other_domain(struct verb *v, const char *address, const char **out);
 /* "anyone", or the address of a user as it is stored. A name without "@" is one of the owner's domain. One outside
- * the caller's scope is forbidden. */
+ * the caller's view is forbidden. */
 MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given,
                                        const char **out);
 /* Replaces rights, with a line in the audit log. */

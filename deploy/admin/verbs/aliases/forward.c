@@ -2,12 +2,36 @@
 
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "proto/message/mail_address.h"
 
 const struct verb_cell verb_forward_fields[] = {
     {"targets", CELL_TEXTS, "where the user's mail goes, as it was written"},
     {"keep_copy", CELL_BOOL, "whether the user gets it too"},
     {NULL},
 };
+
+enum err verb_forward_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    const char *problem = mail_address_problem(slice_str(text), MAIL_ADDRESS_REMOTE);
+    if (problem != NULL) {
+        return verb_fail(v, ERR_INVAL, p->name, "no mail can be sent to '%s': %s", verb_safe(&v->arena, text), problem);
+    }
+    return verb_type_check(v, p, text, out);
+}
+
+enum err verb_forward_domain_check(struct verb *v, const char *param, const char *target)
+{
+    const char *domain = mail_address_domain(target);
+    if (strpbrk(domain, ".[") != NULL) {
+        return OK;
+    }
+    const enum err e = verb_domain_find(v, domain, &domain);
+    if (e == ERR_NOTFOUND) {
+        return verb_fail(v, ERR_INVAL, param, "no mail can be sent to '%s': its domain has no dot",
+                         verb_safe(&v->arena, target));
+    }
+    return e;
+}
 
 enum err verb_forward_of(struct verb *v, const char *user, const struct verb_targets *alias, struct verb_forward *out)
 {

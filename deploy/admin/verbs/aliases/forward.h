@@ -19,3 +19,9 @@ uint64_t verb_forward_version(const struct verb_forward *f);
 MUST_CHECK enum err verb_forward_end(struct verb *v, const char *user, struct account_id account);
 /* Gives the fields and the version. */
 void verb_forward_give(struct verb *v, const struct verb_forward *f);
+
+/* The `check` of a parameter that names where mail is forwarded. */
+MUST_CHECK enum err verb_forward_target_check(struct verb *v, const struct verb_param *p, const char *text,
+                                              uint64_t *out);
+/* Refuses "ann@gmail", a slip that would lose mail. Reports its failure. */
+MUST_CHECK enum err verb_forward_domain_check(struct verb *v, const char *param, const char *target);

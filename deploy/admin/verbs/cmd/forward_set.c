@@ -1,23 +1,13 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "proto/message/mail_address.h"
 
 #define FORWARD_TARGETS_MAX 20
-
-static enum err forward_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
-{
-    const char *problem = mail_address_problem(slice_str(text), MAIL_ADDRESS_REMOTE);
-    if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, p->name, "no mail can be sent to '%s': %s", verb_safe(&v->arena, text), problem);
-    }
-    return verb_type_check(v, p, text, out);
-}
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"target", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "where the user's mail goes; 20 at most", .check = forward_target_check, .member = "targets"},
+     "where the user's mail goes; 20 at most", .check = verb_forward_target_check, .member = "targets"},
     {"keep_copy", PARAM_BOOL, PARAM_OPTION, "whether the user gets it too; a new forward keeps a copy"},
     {NULL},
 };
@@ -26,25 +16,6 @@ struct forward_change {
     const char *user;
     struct verb_forward made;
 };
-
-/* "ann@gmail" is a slip that would lose mail. A target that the forward has already may stay. */
-static enum err target_domain_check(struct verb *v, const char *target, const struct verb_targets *old)
-{
-    const char *domain = mail_address_domain(target);
-    bool fine = strpbrk(domain, ".[") != NULL;
-    for (size_t i = 0; i < old->n && !fine; i++) {
-        fine = verb_name_same(v, old->list[i], target);
-    }
-    if (fine) {
-        return OK;
-    }
-    const enum err e = verb_domain_find(v, domain, &domain);
-    if (e == ERR_NOTFOUND) {
-        return verb_fail(v, ERR_INVAL, "target", "no mail can be sent to '%s': its domain has no dot",
-                         verb_safe(&v->arena, target));
-    }
-    return e;
-}
 
 static enum err targets_take(struct verb *v, const char *user, const struct verb_targets *old, struct verb_targets *out)
 {
@@ -57,7 +28,9 @@ static enum err targets_take(struct verb *v, const char *user, const struct verb
         if (verb_name_same(v, given.list[i], user)) {
             return verb_fail(v, ERR_INVAL, "target", "%s is the user's own address; keep a copy instead", user);
         }
-        TRY(target_domain_check(v, given.list[i], old));
+        if (verb_targets_find(v, old, given.list[i]) == old->n) { /* a target that the forward has already may stay */
+            TRY(verb_forward_domain_check(v, "target", given.list[i]));
+        }
         TRY(verb_targets_add(v, out, given.list[i]));
     }
     return OK;

@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/aliases/aliases_of.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/verb.h"
@@ -62,6 +63,9 @@ static enum err identity_list_run(struct verb *v)
     if (verb_given(v, "user")) {
         return user_identity_rows(v, verb_text(v, "user"));
     }
+    if (!verb_has_role(v, ROLE_DOMAIN)) { /* a user's view has the whole domain */
+        return user_identity_rows(v, verb_principal(v)->scope);
+    }
     return verb_users_settings_visit(v, 0, PB__SETTING_KIND__SETTING_IDENTITIES, grant_rows, NULL);
 }
 
@@ -76,5 +80,5 @@ VERB(identity_list) = {
     .missing = VERB_NO_USER,
     .run = identity_list_run,
     .route = "GET /v1/identities",
-    .role = ROLE_DOMAIN,
+    .role = ROLE_USER,
 };

@@ -10,6 +10,12 @@ static const struct verb_param params[] = {
 
 #define OWN_CELL(name) name, CELL_NUMBER, "as it is set here; 0: no limit; no value: it is inherited", .only = FORM_JSON
 
+static const struct verb_cell default_cells[] = {
+    {"limit", CELL_TEXT, "what is counted"},
+    {"max", CELL_NUMBER, "0: no limit"},
+    {NULL},
+};
+
 static const struct verb_cell fields[] = {
     {OWN_CELL("messages_hour")},
     {OWN_CELL("messages_day")},
@@ -18,6 +24,7 @@ static const struct verb_cell fields[] = {
     {OWN_CELL("failed_percent")},
     {"held", CELL_TEXT, "why the user's account is held; empty if it is not"},
     {"limits", CELL_LIST, "those of each user, then the totals", verb_limit_cells},
+    {"defaults", CELL_LIST, "only in the API: what its configuration has for limits that are not set", default_cells},
     {NULL},
 };
 
@@ -44,6 +51,17 @@ static void own_limits_give(struct verb *v, const char *name, const struct verb_
     }
 }
 
+static enum err defaults_give(struct verb *v)
+{
+    uint64_t defaults[LIMIT_KINDS];
+    TRY(verb_limit_defaults(v, defaults));
+    verb_list(v, "defaults");
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        VERB_ROW(v, {"limit", .text = verb_limit_names[kind].field}, {"max", .number = defaults[kind]});
+    }
+    return OK;
+}
+
 static enum err limit_show_run(struct verb *v)
 {
     struct verb_limit_subject subject;
@@ -52,6 +70,9 @@ static enum err limit_show_run(struct verb *v)
     TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));
     own_limits_give(v, subject.name, &use);
     verb_limit_use_give(v, &use);
+    if (verb_form(v) == FORM_DATA) {
+        TRY(defaults_give(v));
+    }
     if (verb_form(v) == FORM_LINES) {
         limits_say(v, &use);
     }

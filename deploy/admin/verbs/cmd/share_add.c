@@ -28,5 +28,5 @@ VERB(share_add) = {
     .params = params,
     .run = share_add_run,
     .route = "PUT /v1/users/{address}/shares/{grantee}",
-    .role = ROLE_DOMAIN,
+    .role = ROLE_USER,
 };

@@ -26,5 +26,5 @@ VERB(share_remove) = {
     .params = params,
     .run = share_remove_run,
     .route = "DELETE /v1/users/{address}/shares/{grantee}",
-    .role = ROLE_DOMAIN,
+    .role = ROLE_USER,
 };

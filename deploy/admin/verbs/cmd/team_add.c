@@ -3,12 +3,14 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/batch.h"
+#include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/team.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/dot_levels.h"
 #include "proto/base/rng.h"
@@ -33,6 +35,7 @@ static const struct verb_param params[] = {
      .label = "NAME", .check = folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
     {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},
+    {"only_new", PARAM_FLAG, PARAM_OPTION, "fail if the address has a mailbox, whose mail the members would get"},
     {NULL},
 };
 
@@ -127,6 +130,9 @@ static enum err account_ensure(struct verb *v, char *team, struct verb_texts mem
     if (e == OK) {
         e = verb_account_read(v, shard, account, &row);
     }
+    if (e == OK && verb_given(v, "only_new")) {
+        return verb_fail_on(v, ERR_EXISTS, "address", team, "it has a mailbox already");
+    }
     if (e != ERR_NOTFOUND) {
         return e;
     }
@@ -135,19 +141,6 @@ static enum err account_ensure(struct verb *v, char *team, struct verb_texts mem
     TRY(credentials_make(slice_str(password), rng_system(), &v->arena, &credentials));
     *out_created = true;
     return verb_account_make(v, team, &credentials, NULL);
-}
-
-static enum err folder_ensure(struct verb *v, const struct account_ref *team, char *name)
-{
-    Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
-    op.account = team->id.v;
-    op.name = name;
-    verb_audit(v, team->name, "", arena_printf(&v->arena, "mailbox=%s", name));
-    enum err e = verb_call(v, team->shard, team->id, METHOD_MAILBOX_CREATE, &op.base, NULL);
-    if (e == ERR_EXISTS) {
-        return OK;
-    }
-    return e;
 }
 
 static enum err member_add(struct verb *v, struct account_ref *team, const char *member, size_t *io_revoked)
@@ -179,8 +172,9 @@ static enum err team_add_run(struct verb *v)
     TRY(members_find(v, address, members));
     TRY(account_ensure(v, address, members, &created));
     TRY(verb_share_user(v, address, &team));
+    TRY(verb_team_mark(v, team.name, created));
     for (size_t i = 0; i < folders.n; i++) {
-        TRY(folder_ensure(v, &team, folders.list[i]));
+        TRY(verb_mailbox_ensure(v, &team, folders.list[i]));
     }
     for (size_t i = 0; i < members.n; i++) {
         TRY(member_add(v, &team, members.list[i], &revoked));

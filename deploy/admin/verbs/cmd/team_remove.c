@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/team.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
@@ -22,7 +23,7 @@ static enum err team_remove_run(struct verb *v)
         }
     }
     verb_identity_await(revoked);
-    return OK;
+    return verb_team_unmark_if_empty(v, &team);
 }
 
 VERB(team_remove) = {

@@ -126,18 +126,24 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *su
     return OK;
 }
 
-/* The caller's configuration stands for that of the frontends. */
+enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS])
+{
+    SCOPED(config_fini) struct config config = {0};
+    TRY(verb_config(v, &config));
+    out[LIMIT_MESSAGES_HOUR] = config.limits_messages_hour;
+    out[LIMIT_MESSAGES_DAY] = config.limits_messages_day;
+    out[LIMIT_RECIPIENTS_HOUR] = config.limits_recipients_hour;
+    out[LIMIT_RECIPIENTS_DAY] = config.limits_recipients_day;
+    out[LIMIT_FAILED_PERCENT] = config.limits_failed_percent;
+    return OK;
+}
+
 static enum err own_limit_is_lower(struct verb *v, const struct layer *own, const char *domain, bool *out)
 {
     struct layers above = {.n = 0};
-    SCOPED(config_fini) struct config config = {0};
-    TRY(verb_config(v, &config));
+    uint64_t configured[LIMIT_KINDS];
+    TRY(verb_limit_defaults(v, configured));
     TRY(layers_load(v, &(struct verb_limit_subject){domain, domain, NULL}, &above));
-    const uint64_t configured[LIMIT_KINDS] = {[LIMIT_MESSAGES_HOUR] = config.limits_messages_hour,
-                                              [LIMIT_MESSAGES_DAY] = config.limits_messages_day,
-                                              [LIMIT_RECIPIENTS_HOUR] = config.limits_recipients_hour,
-                                              [LIMIT_RECIPIENTS_DAY] = config.limits_recipients_day,
-                                              [LIMIT_FAILED_PERCENT] = config.limits_failed_percent};
     *out = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const uint32_t *max = value_of(own->limits.each, kind);

@@ -22,6 +22,8 @@ extern const struct verb_cell verb_limit_cells[];
 
 MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject,
                                         struct verb_limit_use *out);
+/* The limits that apply where none is set. The caller's configuration stands for that of the frontends. */
+MUST_CHECK enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS]);
 /* Whether the user is held, or has a limit of its own that is lower than a new user's would be. */
 MUST_CHECK enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out);
 /* Gives the field "held" and the list "limits". */

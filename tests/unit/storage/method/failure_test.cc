@@ -326,6 +326,8 @@ class MethodFailure : public ::testing::Test
             Pb__ReadDirectoryList q = PB__READ_DIRECTORY_LIST__INIT;
             q.what = static_cast<Pb__ReadDirectoryList__What>(what);
             add(METHOD_DIRECTORY_LIST, ask(&directory, METHOD_DIRECTORY_LIST, q));
+            q.teams = true;
+            add(METHOD_DIRECTORY_LIST, ask(&directory, METHOD_DIRECTORY_LIST, q));
         }
         add(METHOD_MAP, ask(&directory, METHOD_MAP, Pb__ReadMap(PB__READ_MAP__INIT)));
         add(METHOD_TLS_COUNTS, ask(&directory, METHOD_TLS_COUNTS, Pb__ReadTlsCounts(PB__READ_TLS_COUNTS__INIT)));

@@ -1,0 +1,45 @@
+#include "deploy/admin/verbs/context/resource.h"
+#include "deploy/admin/verbs/sieve/rules.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"instead_of", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the active script, which stops running and is kept",
+     .label = "SCRIPT"},
+    {NULL},
+};
+
+static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
+{
+    struct verb *v = s->verb;
+    const char *other = verb_rules_other_script(io);
+    TRY(verb_precondition(v, true, verb_rules_version(io)));
+    if (io->own == NULL) {
+        return ERR_NOTFOUND;
+    }
+    if (other != NULL && strcmp(other, verb_text_or(v, "instead_of", "")) != 0) {
+        verb_code(v, "script_active");
+        return verb_fail(v, ERR_NONEMPTY, "instead_of", "the script \"%s\" is active; name it with --instead-of",
+                         verb_safe(&v->arena, other));
+    }
+    s->before = other != NULL ? arena_printf(&v->arena, "active=%s", other) : "";
+    s->after = arena_printf(&v->arena, "active=%s", io->own->name);
+    io->activate = true;
+    return OK;
+}
+
+static enum err rule_activate_run(struct verb *v)
+{
+    return verb_rules_change(v, rule_activate_edit);
+}
+
+VERB(rule_activate) = {
+    .name = "rule activate",
+    .group = GROUP_USERS,
+    .help = "let a user's rules run; another active script gives way only if it is named",
+    .params = params,
+    .fields = verb_rules_fields,
+    .missing = "the user has no rules (see `pillarbox ctl rule set`)",
+    .run = rule_activate_run,
+    .route = "POST /v1/users/{address}/activate-rules",
+    .role = ROLE_USER,
+};

@@ -1,0 +1,183 @@
+#include "deploy/admin/verbs/accounts/mailboxes.h"
+#include "deploy/admin/verbs/aliases/forward.h"
+#include "deploy/admin/verbs/context/resource.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/sieve/rules.h"
+#include "deploy/config/config.h"
+#include "frontend/backend/dot_levels.h"
+#include "frontend/backend/share_name.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "storage/mailbox/name.h"
+
+#define PART (PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED)
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the rule's name"},
+    {"from", PARAM_TEXT, PART, "if the sender's name or address contains this", .label = "TEXT"},
+    {"to", PARAM_TEXT, PART, "if To or Cc contains this", .label = "TEXT"},
+    {"subject", PARAM_TEXT, PART, "if the subject contains this", .label = "TEXT"},
+    {"list", PARAM_TEXT, PART, "if a mailing list's List-Id contains this", .label = "TEXT"},
+    {"any", PARAM_BOOL, PARAM_OPTION, "one condition is enough; otherwise all must hold"},
+    {"folder", PARAM_TEXT, PART, "move the message to this folder of the user, with / between its levels"},
+    {"create", PARAM_FLAG, PARAM_OPTION, "make that folder now, if it is missing", .needs = "folder"},
+    {"trash", PARAM_BOOL, PARAM_OPTION, "move the message to Trash"},
+    {"read", PARAM_BOOL, PARAM_OPTION, "mark it as read"},
+    {"flag", PARAM_BOOL, PARAM_OPTION, "flag it"},
+    {"forward", PARAM_ADDRESS, PART, "send a copy to this address", .label = "ADDRESS",
+     .check = verb_forward_target_check},
+    {"enabled", PARAM_BOOL, PARAM_OPTION, "whether the rule is on; a new one is"},
+    {"position", PARAM_NUMBER, PARAM_OPTION, "its place, from 1; otherwise it stays, and a new rule comes last",
+     .label = "N", .min = 1, .max = RULES_MAX},
+    {"rename", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "its new name", .label = "NAME"},
+    {NULL},
+};
+
+static const char *part_given(const struct verb *v, enum rule_part part)
+{
+    const char *name = rule_part_names[part];
+    if (!verb_given(v, name)) {
+        return part == RULE_ENABLED ? RULE_YES : NULL;
+    }
+    if (rule_part_is_bool(part)) {
+        return verb_number(v, name) != 0 ? RULE_YES : NULL;
+    }
+    return verb_text(v, name);
+}
+
+static enum err parts_take(struct verb *v, struct rule *io)
+{
+    enum rule_part part;
+    for (part = 0; part < RULE_PARTS; part++) {
+        if (verb_sets(v, rule_part_names[part])) {
+            io->parts[part] = part_given(v, part);
+        }
+    }
+    io->parts[RULE_NAME] = verb_text_or(v, "rename", io->parts[RULE_NAME]);
+    const char *problem = rule_problem(io, &part);
+    if (problem != NULL) {
+        return verb_fail(v, ERR_INVAL, rule_part_names[part], "%s", problem);
+    }
+    return OK;
+}
+
+/* The caller's configuration stands for that of the frontends, here and below. */
+static enum err forward_check(struct verb_sieve *s, const char *target)
+{
+    struct verb *v = s->verb;
+    SCOPED(config_fini) struct config config = {0};
+    TRY(verb_config(v, &config));
+    if (config.sieve_redirects_max == 0) {
+        return verb_fail(v, ERR_PERM, "forward", "this server lets no rule forward mail");
+    }
+    if (verb_name_same(v, target, s->owner)) {
+        return verb_fail(v, ERR_INVAL, "forward", "%s is the user's own address", s->owner);
+    }
+    return verb_forward_domain_check(v, "forward", target);
+}
+
+/* Many mail programs show only the folders that are subscribed. */
+static enum err folder_create(struct verb_sieve *s, const char *name)
+{
+    struct verb *v = s->verb;
+    struct name_path path;
+    struct share_name share;
+    Pb__OpMailboxSubscribe op = PB__OP_MAILBOX_SUBSCRIBE__INIT;
+    SCOPED(config_fini) struct config config = {0};
+    TRY(verb_config(v, &config));
+    if (name_split(slice_str(name), &path) != OK || dot_level_is_in(name) ||
+        share_name_split(config.imap_shared_prefix, name, &share)) {
+        return verb_fail(v, ERR_INVAL, "folder", "'%s' cannot be the name of a user's own folder", name);
+    }
+    TRY(verb_mailbox_ensure(v, &s->account, name));
+    op.account = s->account.id.v;
+    op.name = (char *)(uintptr_t)name;
+    op.subscribed = true;
+    return verb_call(v, s->account.shard, s->account.id, METHOD_MAILBOX_SUBSCRIBE, &op.base, NULL);
+}
+
+static enum err folder_require(struct verb_sieve *s, const char *name)
+{
+    bool exists;
+    TRY(verb_rules_folder_exists(s, name, &exists));
+    if (exists) {
+        return OK;
+    }
+    if (!verb_given(s->verb, "create")) {
+        return verb_fail(s->verb, ERR_INVAL, "folder", "the user has no folder '%s'", name);
+    }
+    return folder_create(s, name);
+}
+
+/* Returns its new index. */
+static size_t rule_move(struct rules *rules, size_t from, size_t to)
+{
+    const struct rule rule = rules->list[from];
+    to = size_min(to, rules->n - 1);
+    if (from < to) {
+        memmove(&rules->list[from], &rules->list[from + 1], (to - from) * sizeof(rule));
+    } else {
+        memmove(&rules->list[to + 1], &rules->list[to], (from - to) * sizeof(rule));
+    }
+    rules->list[to] = rule;
+    return to;
+}
+
+/* Only the first rule activates the script. Older ones may be off because a thief has written them. */
+static enum err rule_append(struct verb *v, struct verb_rules *io)
+{
+    if (io->rules.n == RULES_MAX) {
+        return verb_fail(v, ERR_LIMIT, NULL, "a user may have %d rules", RULES_MAX);
+    }
+    io->activate = io->rules.n == 0 && io->active == NULL;
+    io->rules.list[io->rules.n++] = (struct rule){.parts[RULE_ENABLED] = RULE_YES};
+    verb_created(v);
+    return OK;
+}
+
+static enum err rule_set_edit(struct verb_sieve *s, struct verb_rules *io)
+{
+    struct verb *v = s->verb;
+    struct rules *rules = &io->rules;
+    size_t at = rules_find(rules, verb_text(v, "name"));
+    const size_t same_name = rules_find(rules, verb_text_or(v, "rename", ""));
+    TRY(verb_precondition(v, at < rules->n, verb_rules_version(io)));
+    if (same_name < rules->n && same_name != at) {
+        return verb_fail(v, ERR_EXISTS, "rename", "another rule has this name");
+    }
+    s->before = at < rules->n ? verb_rule_words(v, rules, at) : "";
+    if (at == rules->n) {
+        TRY(rule_append(v, io));
+    }
+    TRY(parts_take(v, &rules->list[at]));
+    if (verb_given(v, "forward")) {
+        TRY(forward_check(s, verb_text(v, "forward")));
+    }
+    if (verb_given(v, "folder")) {
+        TRY(folder_require(s, verb_text(v, "folder")));
+    }
+    if (verb_given(v, "position")) {
+        at = rule_move(rules, at, verb_number(v, "position") - 1);
+    }
+    s->after = verb_rule_words(v, rules, at);
+    return OK;
+}
+
+static enum err rule_set_run(struct verb *v)
+{
+    return verb_rules_change(v, rule_set_edit);
+}
+
+VERB(rule_set) = {
+    .name = "rule set",
+    .group = GROUP_USERS,
+    .help =
+        "make or change a rule that moves, marks or forwards a user's incoming mail; the first that matches applies",
+    .params = params,
+    .fields = verb_rules_fields,
+    .missing = VERB_NO_RULE,
+    .run = rule_set_run,
+    .route = "PUT|PATCH /v1/users/{address}/rules/{name}",
+    .role = ROLE_USER,
+};

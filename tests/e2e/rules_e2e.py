@@ -1,0 +1,187 @@
+#!/usr/bin/env python3
+"""Simple rules, with real mail and beside other programs' scripts (deploy/docs/operating/rules.md)."""
+# Covers: deploy/admin/verbs/sieve frontend/sieve_host
+
+import concurrent.futures
+import email.header
+import json
+
+import api
+import case
+import ports
+import rpc_proxy
+from pillarbox import DOMAIN
+from sieve_e2e import STRANGER, SieveCase, fresh, note
+
+SCRIPT_PUT = 25  # proto/rpc/method.h
+OWN = "simple-rules"
+THEIRS = 'require "fileinto";\r\n# rule:[all]\r\nfileinto "Drafts";\r\n'
+ARCHIVE = {"subject": "note", "folder": "Archive"}
+
+
+class RulesCase(api.ApiCase, SieveCase):
+    def setUp(self):
+        super().setUp()
+        self.user = self.new_user(fresh(DOMAIN))
+        self.at = f"/users/{self.user}"
+        self.me = self.api.token("user", self.user)
+
+    def rule(self, name, want=(200, 201), **body):
+        return self.me.put(f"{self.at}/rules/{name}", body, want)
+
+    def rules(self):
+        return self.me.get(f"{self.at}/rules")
+
+    def write(self, subject="a note", fields="", sender=STRANGER):
+        encoded = email.header.Header(subject, "utf-8").encode(linesep="\r\n")
+        self.deliver(self.user, note(self.user, fields, sender).replace(b"a note", encoded.encode()), sender)
+
+    def folders(self):
+        return {m["mailbox"]: m["messages"] for m in self.me.get(self.at)["mailboxes"] if m["messages"]}
+
+    def scripts(self):
+        return {s["name"]: s["active"] for s in self.me.items(f"{self.at}/scripts")}
+
+    def text(self, name):
+        return self.me.get(f"{self.at}/scripts/{name}")["text"]
+
+    def other_program(self, name, text, activate=False):
+        self.server.ctl("sieve", "put", self.user, "--name", name, "--no-wait", *["--activate"] * activate, stdin=text)
+
+
+class Usual(RulesCase):
+    @classmethod
+    def setUpClass(cls):
+        port = ports.block()[0]
+        cls.proxy = rpc_proxy.Proxy(port)
+        cls.addClassCleanup(cls.proxy.stop)
+        cls.settings = {**cls.settings, "storage.listen": f"tcp://127.0.0.1:{port}", "sieve.redirects_hour": 2}
+        cls.api_settings = {"frontend.storage": f"tcp://127.0.0.1:{cls.proxy.port}"}
+        super().setUpClass()
+
+    def test_the_first_rule_that_is_on_and_matches_applies(self):
+        self.rule("both", **{"from": "@shop.test"}, subject="BÜCHER", folder="Archive", read=True, flag=True)
+        self.rule("either", to="club@", list="garden", any=True, trash=True)
+        self.write("Ihre Bücher", "Cc: club@far.test\r\n", "a@shop.test")
+        self.write("Ihre Bücher")
+        self.write(fields="List-Id: <garden.far.test>\r\n")
+        self.assertEqual(self.folders(), {"Archive": 1, "INBOX": 1, "Trash": 1})
+        self.assertEqual(self.flags(self.user, "Archive"), {"\\Seen", "\\Flagged"})
+        for change, trash, archive in ({"position": 1}, 2, 1), ({"enabled": False}, 2, 2):
+            self.me.patch(f"{self.at}/rules/either", change)
+            self.write("Ihre Bücher", "Cc: club@far.test\r\n", "a@shop.test")
+            self.assertEqual(self.folders(), {"Archive": archive, "INBOX": 1, "Trash": trash})
+
+    def test_texts_stay_texts(self):
+        texts = ['") { discard; } #', "back\\slash\\", "${hex:41}${1}", "a*e?", "# name: x /*"]
+        for n, text in enumerate(texts):
+            self.rule(n, rename=text, subject=text, folder=f'Bü"ro\\ ${{x}}/{n}', create=True)
+        self.assertEqual([(r["name"], r["subject"]) for r in self.rules()["rules"]], list(zip(texts, texts)))
+        for subject in [*texts, "A note, backslash"]:
+            self.write(subject)
+        self.assertEqual(self.folders(), {"INBOX": 1, **{f'Bü"ro\\ ${{x}}/{n}': 1 for n in range(len(texts))}})
+        for member, text in (("subject", "a\r\ndiscard;"), ("subject", " "), ("subject", "x" * 501), ("rename", "a\nb"), ("folder", "a/../b"),
+                             ("folder", "Other Users/a@b.test/x"), ("forward", "ann@gmail"), ("forward", self.user), ("trash", True)):
+            self.rule("bad", 422, **{**ARCHIVE, "create": True, member: text})
+
+    def test_folders_are_found_in_each_namespace_and_after_a_change_of_it(self):
+        for n, (prefix, separator) in enumerate([("INBOX.", "."), ("", "."), ("INBOX/", "/"), ("", "/")]):
+            self.operator.put(f"{self.at}/namespace", {"prefix": prefix, "separator": separator})
+            self.assertEqual(len(self.rule(n, subject="note", folder="Lists/v1.2", create=True)["rules"]), n + 1)
+            self.write()
+        self.assertEqual(self.folders(), {"Lists/v1.2": 4})
+
+    def test_mail_stays_in_the_inbox_when_its_folder_is_gone(self):
+        self.rule("r", subject="note", folder="Orders", create=True, flag=True)
+        self.rule("t", subject="ads", trash=True)
+        client = self.imap(self.user)
+        self.ok(client.rename("Orders", "Trash/Orders"))
+        self.write()
+        for folder in "Trash/Orders", "Trash":
+            self.ok(client.delete(folder))
+        self.write()
+        self.write("ads")
+        self.assertEqual((self.folders(), self.flags(self.user, "INBOX")), ({"INBOX": 2, "Trash": 1}, {"\\Flagged"}))
+        self.assertTrue(self.rules()["rules"][0]["folder_missing"])
+
+    def test_the_away_reply_the_forward_junk_and_the_limit_on_redirects_hold(self):
+        sender, copy, forward = fresh(), fresh(), fresh()
+        self.me.put(f"{self.at}/vacation", {"text": "Away."})
+        self.me.put(f"{self.at}/forward", {"targets": [forward]})
+        self.me.put(f"{self.at}/senders", {"blocked": ["ads@shop.test"]})
+        self.rule("r", **ARCHIVE, forward=copy)
+        self.deliver(self.user, note(self.user, author="ads@shop.test"))
+        self.assertEqual((self.folders(), self.left(copy)), ({"Junk": 1}, []))
+        before = len(self.left(forward))
+        for _ in range(3):
+            self.write(sender=sender)
+        self.assertEqual([len(self.left(a)) for a in (sender, copy, forward)], [1, 2, before + 3])
+        self.assertEqual(self.folders()["Archive"], 3)
+
+    def test_another_programs_script_gives_way_only_when_it_is_named(self):
+        self.other_program("roundcube", THEIRS, activate=True)
+        self.assertEqual(self.rule("r", **ARCHIVE)["other_script"], "roundcube")
+        for body in {}, {"instead_of": "another"}:
+            self.assertEqual(self.me.post(f"{self.at}/activate-rules", body, 409)["code"], "script_active")
+        self.write()
+        self.me.post(f"{self.at}/activate-rules", {"instead_of": "roundcube"})
+        self.write()
+        self.assertEqual((self.folders(), self.text("roundcube")), ({"Drafts": 1, "Archive": 1}, THEIRS))
+
+    def overtaken(self, change):
+        """Saves a rule, whose write reaches storage only after the change."""
+        sent = []
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.proxy.holding(SCRIPT_PUT, b"name: late", lambda: sent.append(pool.submit(self.rule, "late", **ARCHIVE))):
+                change()
+            return [r["name"] for r in sent[0].result()["rules"]]
+
+    def test_a_script_that_is_activated_meanwhile_stays_active(self):
+        self.overtaken(lambda: self.other_program("roundcube", THEIRS, activate=True))
+        self.assertEqual(self.scripts(), {"roundcube": True, OWN: False})
+
+    def test_our_script_is_left_alone_once_it_is_edited_even_meanwhile(self):
+        self.rule("r", **ARCHIVE)
+        edited = self.text(OWN).replace('fileinto "Archive"', 'fileinto "Drafts"')
+        self.assertEqual(self.overtaken(lambda: self.other_program(OWN, edited)), ["late"])
+        self.assertEqual((self.scripts(), self.text(OWN)), ({OWN: True, f"{OWN}-2": False}, edited))
+
+    def test_two_writers_lose_no_rule_and_an_old_etag_is_refused(self):
+        self.rule("r", **ARCHIVE)
+        old = {"If-Match": self.me.call("GET", f"{self.at}/rules").headers["ETag"]}
+        self.me.patch(f"{self.at}/rules/r", {"read": False}, 200, old)
+        names = self.overtaken(lambda: self.server.ctl("rule", "set", self.user, "quick", "--to", "x", "--read", "yes"))
+        self.assertEqual(names, ["r", "quick", "late"])
+        self.me.patch(f"{self.at}/rules/r", {"read": True}, 412, old)
+        self.me.delete(f"{self.at}/rules/r", 412, old)
+
+
+class Rare(RulesCase):
+    def test_securing_stops_rules_that_forward_and_no_later_rule_starts_them(self):
+        self.rule("r", subject="note", forward="thief@far.test")
+        secured = self.operator.post(f"{self.at}/secure", {"password": "another long password"})
+        self.assertEqual([s["redirects"] for s in secured["scripts"]], [["thief@far.test"]])
+        self.assertFalse(self.operator.put(f"{self.at}/rules/mine", ARCHIVE)["active"])
+        self.write()
+        self.assertEqual(self.left("thief@far.test"), [])
+
+    def test_the_most_and_longest_rules_fit_and_run(self):
+        long = '"' * 500
+        for n in range(99):
+            self.rule(n, **{"from": long}, to=long, subject=long, list=long, any=True, folder="Drafts")
+        self.rule("last", **ARCHIVE)
+        self.rule("more", 409, **ARCHIVE)
+        self.write()
+        self.assertEqual(self.folders(), {"Archive": 1})
+
+
+class BelowLevel10(RulesCase):
+    settings = {"cluster.level_max": "9"}
+
+    def test_rules_are_read_and_not_written(self):
+        self.assertEqual(self.me.call("PUT", f"{self.at}/rules/r", ARCHIVE).json["code"], "unsupported")
+        self.assertEqual((json.loads(self.server.ctl("rule", "list", self.user, "--json").stdout)["rules"], self.scripts()), ([], {}))
+
+
+if __name__ == "__main__":
+    case.main()

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""The list of teams, their members, and what users share by themselves (deploy/docs/operating/sharing.md)."""
+# Covers: deploy/admin/verbs/users deploy/admin/verbs/accounts storage/directory
+
+import time
+
+import api
+import case
+
+HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
+
+
+class TeamsCase(api.ApiCase):
+    def office(self, domain, *users):
+        self.operator.put(f"/domains/{domain}", {"no_dkim": True})
+        for user in users:
+            self.operator.put(f"/users/{user}@{domain}", {"password_hash": HASH})
+        return self.api.token("domain", domain)
+
+    def teams(self, client, query=""):
+        return {t["team"].split("@")[0]: [m.split("@")[0] for m in t["members"]] for t in client.items(f"/teams{query}")}
+
+
+class Usual(TeamsCase):
+    def test_teams_are_listed_through_renames_and_without_members(self):
+        admin = self.office("a.test", "ann", "bob", "boss")
+        for team in "help", "boss":
+            admin.post(f"/teams/{team}@a.test/members", {"members": ["ann"], "rights": "read", "no_send": True})
+        self.assertEqual(admin.post("/teams/bob@a.test/members", {"members": ["ann"], "only_new": True}, 409)["code"], "exists")
+        self.assertEqual(admin.items("/teams/help@a.test/members"), [{"member": "ann@a.test", "rights": "lr", "sends": False}])
+        self.assertEqual(self.teams(admin, "?limit=1"), {"boss": ["ann"], "help": ["ann"]})
+        self.assertEqual(self.teams(self.office("none.test")), {})
+        admin.post("/users/help@a.test/rename", {"to": "desk@a.test"})
+        for team in "desk", "boss":
+            admin.delete(f"/teams/{team}@a.test/members/ann")
+        self.assertEqual(self.teams(admin), {"desk": []})
+
+    def test_a_team_without_a_mark_is_listed_but_no_mere_share_or_grant(self):
+        admin = self.office("b.test", "ann", "granted", "old", "shared")
+        for owner in "old", "shared":
+            admin.put(f"/users/{owner}@b.test/shares/ann", {"all": True})
+        admin.put("/users/ann@b.test/identities", {"grants": ["old@b.test", "granted@b.test"]})
+        self.assertEqual(self.teams(admin), {"old": ["ann"]})
+
+    def test_a_user_shares_within_the_domain_and_gives_itself_nothing(self):
+        admin = self.office("c.test", "ann", "bob")
+        self.office("d.test", "eve")
+        admin.put("/users/bob@c.test/identities", {"grants": ["boss@c.test"]})
+        ann = self.api.token("user", "ann@c.test")
+        ann.put("/users/ann@c.test/shares/bob", {"folder": "Sent"})
+        self.assertEqual([s["folder"] for s in admin.items("/users/bob@c.test/shares")], ["Sent"])
+        self.assertEqual(*(ann.put(f"/users/ann@c.test/shares/{name}@d.test", {"all": True}, 403) for name in ("eve", "nobody")))
+        ann.put("/users/bob@c.test/shares/ann", {"all": True}, 404)
+        ann.put("/users/ann@c.test/identities", {"grants": ["bob@c.test"]}, 403)
+        self.assertEqual(ann.items("/identities"), [{"user": "ann@c.test", "address": "ann@c.test", "kind": "account"}])
+        ann.get("/identities?user=bob@c.test", 404)
+        for client in ann, admin:
+            client.patch("/limits/ann@c.test", {"recipients_day": 0}, 403)
+            client.post("/queue/release", {"from": "ann@c.test"}, 403)
+
+
+class Many(TeamsCase):
+    def test_one_page_passes_over_many_users(self):
+        admin = self.office("many.test", "ann")
+        rows = "".join(f"user{n}@many.test,{HASH}\n" for n in range(25_000))
+        self.server.ctl("account", "import", "-", "--format", "csv", stdin="address,password\n" + rows)
+        admin.post("/teams/zoo@many.test/members", {"members": ["ann"]})
+        begun = time.monotonic()
+        self.assertEqual(admin.get("/teams"), {"items": [{"team": "zoo@many.test", "members": ["ann@many.test"]}], "next": None})
+        print(f"listed in {time.monotonic() - begun:.3f} s")
+
+
+class BelowLevel10(TeamsCase):
+    settings = {"cluster.level_max": "9"}
+
+    def test_teams_are_made_and_listed(self):
+        admin = self.office("a.test", "ann")
+        admin.post("/teams/help@a.test/members", {"members": ["ann"]})
+        self.assertEqual(self.teams(admin), {"help": ["ann"]})
+        admin.delete("/teams/help@a.test/members/ann")
+
+
+if __name__ == "__main__":
+    case.main()
