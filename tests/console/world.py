@@ -193,6 +193,25 @@ class World:
         text = quopri.decodestring(self.remote.wait_messages(number, to=address)[number - 1].data).decode(errors="replace")
         return re.search(r"[^/]*#account=\w+", text)[0]
 
+    def wait_sends_as(self, user: str, sender: str, works: bool, to: str = "someone@elsewhere.example") -> None:
+        def is_accepted():
+            with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
+                client.login(user, PASSWORD)
+                try:
+                    return not client.sendmail(sender, [to], letter(sender, to, "Hello", 0))
+                except (smtplib.SMTPResponseException, smtplib.SMTPRecipientsRefused):
+                    return False
+        eventually(lambda: is_accepted() == works, f"mail of {user} as {sender} to be {'accepted' if works else 'refused'}")
+
+    def folder_seen_by(self, user: str, folder: str) -> dict | None:
+        """None if the user cannot open it."""
+        with self.imap(user) as client:
+            status, count = client.select(f'"{folder}"', readonly=True)
+            if status != "OK":
+                return None
+            rights = client.myrights(f'"{folder}"')[1][0].split()[-1]
+            return {"messages": int(count[0]), "unseen": len(client.search(None, "UNSEEN")[1][0].split()), "writable": b"i" in rights}
+
     def empty_inbox(self, user: str) -> None:
         with self.imap(user) as client:
             client.select()

@@ -123,6 +123,12 @@ export const api = {
   }),
   /** @param {string} route @param {object} body */
   patch: (route, body) => call('PATCH', route, body),
+  /** @param {string} route @param {object} body */
+  put: (route, body) => call('PUT', route, body),
+  /** A change that fails if `shown`, an answer of `get`, is out of date. @param {object} shown @param {string} method @param {string} route @param {object} [body] */
+  ifUnchanged: (shown, method, route, body) => call(method, route, body, { 'If-Match': tags.get(shown) ?? '*' }).catch((error) => {
+    throw error.status === 412 || error.status === 404 ? new ApiError(412, { detail: t('api.changed_meanwhile') }) : error;
+  }),
   /** @param {string} route @param {Query} [query] */
   delete: (route, query = {}) => call('DELETE', withQuery(route, query)),
 

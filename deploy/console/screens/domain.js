@@ -12,6 +12,7 @@ import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
 import { dnsRecords } from './dns.js';
+import { limitsCards } from './limits.js';
 
 /** @typedef {import('./domains.js').DomainRow & {suspended: boolean, default_quota_bytes: number | null, dmarc: string,
  *   record_name?: string}} Domain */
@@ -104,7 +105,10 @@ export async function domainScreen({ params: [name, part], reload }) {
   /** @type {Domain} */
   const domain = await api.get(path`/domains/${name}`);
   const href = path`#/domains/${domain.domain}`;
-  const settings = part === 'settings';
+  /** @type {[href: string, title: string, content: () => import('../lib/dom.js').Child][]} */
+  const parts = [[href, t('domain.dns'), () => dnsRecords(domain.domain)], [`${href}/limits`, t('limits.title'), () => limitsCards(domain.domain)]];
+  if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), removalCard(domain)]]);
+  const [current, , content] = parts.find(([to]) => to === `${href}/${part}`) ?? parts[0];
   const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
   const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
   return page({
@@ -120,6 +124,5 @@ export async function domainScreen({ params: [name, part], reload }) {
     ],
   },
   domain.pending && pendingCard(domain, reload),
-  may('tenant') && tabs([[href, t('domain.dns')], [`${href}/settings`, t('domain.settings')]], settings ? `${href}/settings` : href),
-  settings && may('tenant') ? [settingsCard(domain), keysCard(domain), removalCard(domain)] : dnsRecords(domain.domain));
+  tabs(parts.map(([to, title]) => [to, title]), current), content());
 }

@@ -13,9 +13,12 @@ import { deletedMail } from './deleted.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
+import { rulesCards } from './rules.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
 import { appPasswordsCard, sessionsCard } from './security.js';
+import { sendingCards } from './sending.js';
+import { sharingCards } from './sharing.js';
 
 /** @typedef {import('./mail.js').User} User */
 
@@ -94,6 +97,9 @@ export async function userScreen({ params: [name, part = ''], reload }) {
       scriptsCard(address)]],
     ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],
+    ['rules', t('nav.rules'), () => rulesCards(address)],
+    ['sharing', t('nav.sharing'), () => sharingCards(address)],
+    ['sending', t('nav.sending'), () => sendingCards(address)],
     ['deleted', t('nav.deleted'), () => deletedMail(address)],
   ];
   const [current, , content] = parts.find(([key]) => key === part) ?? parts[0];

@@ -1,0 +1,98 @@
+// Teams: mailboxes that their members share, and may send as.
+import { button } from '../lib/actions.js';
+import { api, path } from '../lib/api.js';
+import { formDialog } from '../lib/dialog.js';
+import { h, text, texts } from '../lib/dom.js';
+import { addressField, checkbox, fieldError, textArea } from '../lib/form.js';
+import { pagedTable, table } from '../lib/table.js';
+import { rich, t } from '../lib/texts.js';
+import { card, empty, muted, page, row } from '../lib/ui.js';
+import { domainFilter } from './domain_filter.js';
+import { noColleague, rightsField, rightsName } from './rights.js';
+
+/** @typedef {{team: string, members: string[]}} Team */
+/** @typedef {{member: string, rights: string, sends: boolean}} Member */
+
+const MEMBERS_SHOWN = 4;
+
+const membersField = () => textArea('members', t('teams.members'), '',
+  { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: t('teams.members_hint') });
+
+const accessFields = ({ rights = 'write', sends = true }) => [rightsField(rights), checkbox('sends', t('teams.may_send'), sends)];
+
+/** @param {string} team @param {import('../lib/form.js').Values} values @param {object} [more] */
+function store(team, values, more) {
+  const body = { members: values.list('members'), rights: values.text('rights'), no_send: !values.flag('sends'), ...more };
+  return api.post(path`/teams/${team}/members`, body).catch(noColleague('members'));
+}
+
+/** @param {string} team @param {() => unknown} done */
+async function teamScreen(team, done) {
+  /** @type {Member[]} */
+  const members = await api.all(path`/teams/${team}/members`, { limit: 1000 });
+  const add = () => formDialog({
+    title: t('teams.add_members'), submit: t('teams.add_members'), message: t('teams.members_added'), done, save: (values) => store(team, values),
+  }, membersField(), accessFields({}));
+
+  /** @param {Member} m */
+  const edit = (m) => formDialog({
+    title: rich('common.edit_named', { name: text(m.member) }), submit: t('common.save'), message: t('common.saved'), done,
+    save: (values) => store(team, values, { members: [m.member] }),
+  }, accessFields(m));
+
+  /** @param {Member} m */
+  const remove = ({ member }) => formDialog({
+    title: rich('common.remove_question', { name: text(member) }), submit: t('teams.remove_member'), message: t('teams.member_removed'), danger: true, done,
+    save: () => api.delete(path`/teams/${team}/members/${member}`),
+  }, h('p', {}, t('teams.remove_hint')));
+
+  return page({
+    title: text(team), back: { href: '#/teams', label: t('nav.teams') },
+    actions: h('a', { class: 'button', href: path`#/users/${team}` }, t('teams.mailbox')),
+  }, card({ title: t('teams.members'), lead: t('sharing.subscribe'), actions: button(t('teams.add_members'), add, { icon: 'plus', kind: 'primary' }) },
+    members.length === 0 ? empty('users', t('teams.no_members'), t('teams.no_members_hint')) : table([
+      { title: t('common.address'), cell: (m) => h('strong', {}, text(m.member)) },
+      { title: t('rights.title'), cell: (m) => rightsName(m.rights) },
+      { title: t('nav.sending'), cell: (m) => (m.sends ? t('teams.may_send') : muted(t('teams.may_not_send'))) },
+      { title: t('common.actions'), kind: 'actions', cell: (m) => row(
+        button('', () => edit(m), { icon: 'edit', kind: 'quiet', name: t('common.edit_named', { name: m.member }) }),
+        button('', () => remove(m), { icon: 'close', kind: 'quiet', name: t('common.remove_named', { name: m.member }) })) },
+    ], members)));
+}
+
+/** @param {Team} team */
+function memberNames({ members }) {
+  const names = texts(members.slice(0, MEMBERS_SHOWN));
+  if (members.length === 0) return muted(t('teams.no_members'));
+  return members.length > MEMBERS_SHOWN ? rich('common.and_more', { names, count: members.length - MEMBERS_SHOWN }) : names;
+}
+
+/** @param {import('../lib/api.js').ApiError} error */
+function addressRefused(error) {
+  if (error.code === 'exists') throw fieldError('address', t('teams.taken'));
+  throw error.status === 404 ? fieldError('address', t('teams.foreign')) : error;
+}
+
+/** @param {import('../screens.js').View} view */
+export default async function (view) {
+  if (view.params[0]) return teamScreen(view.params[0], view.reload);
+  const filter = domainFilter(view, '#/teams');
+  const add = () => formDialog({
+    title: t('teams.add_title'), submit: t('teams.add'), message: t('teams.added'),
+    save: (values) => store(filter.complete(values.text('address')), values, { only_new: true }).catch(addressRefused),
+    done: ({ team }) => location.assign(path`#/teams/${team}`),
+  }, addressField('address', t('common.address'), { placeholder: filter.example('support') }), membersField(), accessFields({}));
+
+  return page({ title: t('nav.teams'), actions: button(t('teams.add'), add, { icon: 'plus', kind: 'primary' }) }, card({}, pagedTable({
+    route: '/teams',
+    query: filter.query,
+    search: t('teams.search'),
+    tools: filter.control,
+    none: empty('team', t('teams.none'), t('teams.none_hint')),
+    /** @type {import('../lib/table.js').Column<Team>[]} */
+    columns: [
+      { title: t('common.address'), cell: ({ team }) => h('a', { href: path`#/teams/${team}` }, text(team)) },
+      { title: t('teams.members'), cell: memberNames },
+    ],
+  })));
+}
