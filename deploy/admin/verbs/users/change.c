@@ -48,18 +48,23 @@ static void forward_warn(struct verb *v, const char *user, const struct verb_tar
     }
 }
 
-enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled)
+enum err verb_user_disabled_write(struct verb *v, const struct verb_user_row *u, bool disabled)
 {
     static const char *const words[] = {"disabled=no", "disabled=yes"};
     Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
+    op.account = u->account.v;
+    op.disabled = disabled;
+    verb_audit(v, u->name, words[u->row->disabled != 0], words[disabled]);
+    return verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
+}
+
+enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled)
+{
     struct verb_targets forward = {.n = 0};
     if (disabled) {
         TRY(verb_alias_get(v, u->name, &forward));
     }
-    op.account = u->account.v;
-    op.disabled = disabled;
-    verb_audit(v, u->name, words[u->row->disabled != 0], words[disabled]);
-    TRY(verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+    TRY(verb_user_disabled_write(v, u, disabled));
     forward_warn(v, u->name, &forward);
     return OK;
 }

@@ -19,6 +19,8 @@ MUST_CHECK enum err verb_user_credentials_set(struct verb *v, const struct verb_
 /* The same. ERR_STALE: there has been a new password since this version of the credentials. */
 MUST_CHECK enum err verb_user_credentials_replace(struct verb *v, const struct verb_user_row *u, uint64_t version,
                                                   Pb__Credentials *made);
+MUST_CHECK enum err verb_user_disabled_write(struct verb *v, const struct verb_user_row *u, bool disabled);
+/* The same, and it warns of a forward that goes on. */
 MUST_CHECK enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled);
 /* Writes nothing if the user has this quota. Reports a limit of the tenant. */
 MUST_CHECK enum err verb_user_quota_set(struct verb *v, const struct verb_user_row *u, struct verb_quota quota);

@@ -21,12 +21,16 @@ struct name {
 };
 
 struct search {
-    struct arena names; /* of both lists; the verb's is reset */
+    struct arena names; /* of the lists; the verb's is reset */
     uint64_t tenant;
     struct detail_delimiters delimiters;
     const struct name *leaving; /* the user, and the aliases that have lost their last target */
     const struct name *found;   /* aliases with a target that stands for one of those */
+    const struct name *shown;   /* aliases that have a row */
     bool emptied;               /* the last edit has left no target */
+    bool stayed;                /* or has left the address, as the only one */
+    struct verb_memberships_leave how;
+    const char *alias; /* that is being edited */
 };
 
 static void search_fini(struct search *s)
@@ -208,7 +212,11 @@ static enum err targets_edit(struct verb *v, const struct verb_targets *old, str
             TRY(verb_targets_add(v, made, old->list[i]));
         }
     }
-    s->emptied = made->n == 0;
+    s->stayed = s->how.address_stays && (made->n == 0 || (made->n == 1 && verb_name_same(v, made->list[0], s->alias)));
+    s->emptied = made->n == 0 && !s->stayed;
+    if (s->stayed || s->how.dry_run) {
+        *made = *old;
+    }
     return OK;
 }
 
@@ -261,21 +269,70 @@ static enum err address_check(struct verb *v, const char *address)
     return mail_address_is_whole_domain(r->aliases[0]) && verb_targets_domain(&catch_all) == NULL ? OK : ERR_NOTFOUND;
 }
 
+/* Searches again for the aliases that `leave` has removed. */
+static enum err aliases_leave(struct verb *v, struct search *s,
+                              enum err (*leave)(struct verb *v, struct search *s, const char *alias), size_t *out_n)
+{
+    size_t n = 0;
+    for (const struct name *searched = NULL; searched != s->leaving;) {
+        searched = s->leaving;
+        TRY(search_run(v, s));
+        for (const struct name *alias = s->found; alias != NULL; alias = alias->next, n++) {
+            TRY(leave(v, s, alias->text));
+        }
+    }
+    *out_n = n;
+    return OK;
+}
+
 enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_changed)
 {
     SCOPED(search_fini) struct search s = {.tenant = 0};
-    size_t changed = 0;
     TRY(search_begin(v, address, &s));
     TRY(address_check(v, address));
-    for (const struct name *searched = NULL; searched != s.leaving;) {
-        searched = s.leaving;
-        TRY(search_run(v, &s));
-        for (const struct name *alias = s.found; alias != NULL; alias = alias->next, changed++) {
-            TRY(alias_leave(v, &s, alias->text));
+    return aliases_leave(v, &s, alias_leave, out_changed);
+}
+
+/* --- a user who leaves --- */
+
+const struct verb_cell verb_membership_cells[] = {
+    {"alias", CELL_TEXT, "its address"},
+    {"outcome", CELL_TEXT, "left: the user is taken off; without another target it is kept as it is, or removed"},
+    {NULL},
+};
+
+static enum err alias_row(struct verb *v, struct search *s, const char *alias)
+{
+    for (const struct name *n = s->shown; n != NULL; n = n->next) {
+        if (strcmp(n->text, alias) == 0 && !s->emptied) {
+            return OK;
         }
     }
-    *out_changed = changed;
-    return OK;
+    const char *outcome = s->emptied ? "removed" : "left";
+    VERB_ROW(v, {"alias", .text = alias}, {"outcome", .text = s->stayed ? "kept" : outcome});
+    return name_push(s, &s->shown, alias);
+}
+
+static enum err alias_leave_shown(struct verb *v, struct search *s, const char *alias)
+{
+    const Pb__ResolvedTarget *forwarder = NULL;
+    arena_reset(&v->arena);
+    s->alias = alias;
+    TRY(verb_alias_follow(v, alias, targets_edit, s));
+    TRY(alias_row(v, s, alias));
+    if (!s->emptied || mail_address_is_whole_domain(alias)) {
+        return OK;
+    }
+    TRY(store_optional(verb_account_find(v, alias, &forwarder)));
+    return forwarder != NULL ? OK : name_push(s, &s->leaving, alias);
+}
+
+enum err verb_memberships_leave(struct verb *v, const char *address, struct verb_memberships_leave how)
+{
+    SCOPED(search_fini) struct search s = {.how = how};
+    size_t n;
+    TRY(search_begin(v, address, &s));
+    return aliases_leave(v, &s, alias_leave_shown, &n);
 }
 
 /* --- advice --- */

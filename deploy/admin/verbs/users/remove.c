@@ -79,6 +79,7 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     op.directory = *io_directory;
     op.account = t->account;
     op.erase = r->erase;
+    op.before_modseq = r->before_modseq;
     verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
     TRY(verb_call(v, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
     r->dropped = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
@@ -110,6 +111,9 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
     ProtobufCBinaryData directory = {.data = NULL};
     TRY(verb_account_find(v, address, &t));
+    if (r->account.v != 0 && r->account.v != t->account) {
+        return ERR_NOTFOUND;
+    }
     enum err e = mail_remove(v, t, r, &directory);
     if (e == ERR_NOTFOUND) { /* only the name is left */
         op.name_only = true;
@@ -118,6 +122,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
         TRY(e);
     }
     op.name = t->name;
+    op.keep_forward = r->keep_forward;
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){t->account}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL));
     return nameless_remove(v, t, r, &directory);
 }

@@ -4,7 +4,12 @@
 #include "deploy/admin/verbs/verb.h"
 
 struct verb_removal {
-    bool erase; /* keep no account that has had the address. The other members are results */
+    bool erase;                /* keep no account that has had the address */
+    struct account_id account; /* not 0: ERR_NOTFOUND if the address is another account's */
+    uint64_t before_modseq;    /* as in OpAccountRemove. This and the next need FEATURE_LEAVERS */
+    bool keep_forward;         /* as in OpDirAccountRemove */
+
+    /* Results. */
     bool kept;
     uint64_t dropped; /* queued recipients */
     size_t erased;    /* accounts that were removed earlier */

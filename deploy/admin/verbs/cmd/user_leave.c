@@ -1,0 +1,123 @@
+#include <stdio.h>
+
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/leave/leave.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/memberships.h"
+#include "deploy/admin/verbs/users/remove.h"
+#include "proto/mail/flags.h"
+#include "proto/mail/special_use.h"
+#include "storage/mailbox/name.h"
+
+/* Mail programs empty Trash and Junk with all that lies below them. */
+static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct name_path path;
+    (void)out;
+    if (name_split(slice_str(text), &path) != OK || path.n != 1 || name_is_inbox(&path) ||
+        special_use_of_name(slice_str(text)) != SPECIAL_USE_NONE) {
+        return verb_refuse(v, p->name, "the folder needs a name without /, and none such as INBOX or Trash");
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the person who leaves"},
+    {"forward", PARAM_ADDRESS, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "where new mail goes; without it, the forward ends", .label = "ADDRESS"},
+    {"reply", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "what senders are told; without it, the vacation reply ends", .label = "TEXT"},
+    {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "the colleague who gets a copy of all folders",
+     .label = "ADDRESS"},
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the colleague's folder for them; by default the address",
+     .label = "NAME", .needs = "folders_to", .check = folder_check},
+    {"remove", PARAM_FLAG, PARAM_OPTION, "then remove the mailbox; a forward stays as an alias"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and show what would be done"},
+    {NULL},
+};
+
+static const struct verb_cell team_cells[] = {
+    {"team", CELL_TEXT, "the address of a team, or of a user who has shared folders"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the address, as it is stored"},
+    {"dry_run", CELL_BOOL, "whether all was left as it is"},
+    {"teams", CELL_LIST, "in which the user loses all rights", team_cells},
+    {"aliases", CELL_LIST, "and forwards that name the user", verb_membership_cells},
+    {"folder", CELL_TEXT, "of the colleague, below which the copies lie"},
+    {"folders", CELL_NUMBER, "that were compared"},
+    {"messages", CELL_NUMBER, "in them"},
+    {"copied_messages", CELL_NUMBER, "those that the colleague did not have yet"},
+    {"copied_bytes", CELL_BYTES, "their size"},
+    {"removed", CELL_BOOL, "whether the mailbox is removed"},
+    {NULL},
+};
+
+static enum err leaver_find(struct verb *v, struct verb_leave *l)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_account_find(v, verb_text(v, "address"), &user));
+    TRY(verb_require(v, FEATURE_TOKENS));
+    l->user = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
+    snprintf(l->user.name, sizeof(l->user.name), "%s", user->name);
+    if (l->remove) {
+        return verb_address_free_guard(v, "address", l->user.name);
+    }
+    return verb_administrator_guard(v, "address", l->user.name);
+}
+
+/* The lists are left before the forward begins, or their mail would follow it. */
+static enum err leave_steps(struct verb *v, struct verb_leave *l)
+{
+    const struct verb_memberships_leave lists = {.address_stays = !l->remove || verb_given(v, "forward"),
+                                                 .dry_run = l->dry_run};
+    TRY(verb_leave_check(v, l));
+    verb_list(v, "aliases");
+    TRY(verb_memberships_leave(v, l->user.name, lists));
+    if (!l->dry_run) {
+        TRY(verb_leave_shut_out(v, l));
+    }
+    verb_list(v, "teams");
+    TRY(verb_leave_teams(v, l));
+    return l->dry_run ? OK : verb_leave_mail(v, l);
+}
+
+static enum err user_leave_run(struct verb *v)
+{
+    struct verb_leave l = {.dry_run = verb_given(v, "dry_run"), .remove = verb_given(v, "remove")};
+    const Pb__ReadAccountResult *row;
+    if (l.remove && verb_given(v, "reply")) {
+        return verb_refuse(v, "reply", "a removed mailbox cannot reply; remove it when the reply is no longer needed");
+    }
+    TRY(leaver_find(v, &l));
+    if (l.remove && verb_account_read(v, l.user.shard, l.user.id, &row) == ERR_NOTFOUND) {
+        verb_list(v, "aliases");
+        verb_list(v, "teams");
+        TRY(l.dry_run ? OK : verb_leave_name_remove(v, &l));
+    } else {
+        TRY(leave_steps(v, &l));
+    }
+    VERB_FIELDS(v, {"user", .text = l.user.name}, {"dry_run", .flag = l.dry_run}, {"folder", .text = l.copy.parent},
+                {"folders", .number = l.counts.folders}, {"messages", .number = l.counts.messages},
+                {"copied_messages", .number = l.counts.missing}, {"copied_bytes", .number = l.counts.missing_bytes},
+                {"removed", .flag = l.remove});
+    return OK;
+}
+
+VERB(user_leave) = {
+    .name = "user leave",
+    .group = GROUP_USERS,
+    .help = "shut out a person who leaves: take the user off lists and teams, forward and answer new mail, and copy the "
+            "folders to a colleague",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = user_leave_run,
+    .route = "POST /v1/users/{address}/leave",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
+};

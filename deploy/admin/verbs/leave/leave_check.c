@@ -1,0 +1,150 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/context/wording.h"
+#include "deploy/admin/verbs/directory/limits.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/leave/leave.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/minmax.h"
+#include "storage/mailbox/key.h"
+
+/* The caller's own token would end half way. */
+static enum err caller_check(struct verb *v, const struct verb_leave *l)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    if (own == NULL || (own->maker_account != l->user.id.v && strcmp(own->mailbox, l->user.name) != 0)) {
+        return OK;
+    }
+    verb_code(v, "own_account");
+    return verb_fail(v, ERR_PERM, "address", "you act with this user's rights, which would end; ask another administrator");
+}
+
+static bool is_on_source(const Pb__ReadAccountResult *row)
+{
+    return row->remote != NULL && (row->remote->remote || row->remote->frozen);
+}
+
+static enum err local_require(struct verb *v, const char *param, const Pb__ReadAccountResult *row)
+{
+    if (!is_on_source(row)) {
+        return OK;
+    }
+    verb_code(v, "still_moving");
+    return verb_fail(v, ERR_LOCKED, param, "the mail of %s is still on its old server; wait for the switch",
+                     verb_safe(&v->arena, row->name));
+}
+
+/* --- the forward --- */
+
+/* Such as a mistyped colleague, or a list of which the leaver is the only member. Other customers' addresses are not
+ * looked up, also not behind an alias. */
+static enum err target_check(struct verb *v, const struct verb_leave *l, const char *target)
+{
+    const Pb__ReadResolveResult *r;
+    bool visible;
+    TRY(verb_in_scope(v, target, &visible));
+    if (!visible) {
+        return OK;
+    }
+    TRY(verb_resolve(v, target, &r));
+    if (r->forwarded != NULL && (r->n_targets != 1 || r->targets[0]->account != l->user.id.v)) {
+        r = r->forwarded;
+    }
+    bool reaches = r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        reaches = reaches || r->targets[i]->account != l->user.id.v;
+    }
+    for (size_t i = 0; i < r->n_nobody && !reaches; i++) {
+        TRY(verb_in_scope(v, r->nobody[i], &visible));
+        reaches = !visible;
+    }
+    if (reaches) {
+        return OK;
+    }
+    verb_code(v, "forward_reaches_nobody");
+    return verb_fail(v, ERR_INVAL, "forward", "mail for %s reaches nobody, or only the person who leaves",
+                     verb_safe(&v->arena, target));
+}
+
+static enum err forward_check(struct verb *v, const struct verb_leave *l, uint64_t tenant_id)
+{
+    const struct verb_texts targets = verb_texts(v, "forward");
+    const Pb__Tenant *tenant;
+    for (size_t i = 0; i < targets.n; i++) {
+        TRY(target_check(v, l, targets.list[i]));
+    }
+    if (targets.n == 0 || !l->remove || tenant_id == 0) {
+        return OK;
+    }
+    TRY(verb_tenant_by_id(v, tenant_id, &tenant));
+    return verb_room_require(v, DIR_ALIASES, tenant, 1);
+}
+
+/* --- the colleague --- */
+
+static enum err colleague_find(struct verb *v, struct verb_leave *l, uint64_t tenant_id)
+{
+    const Pb__ResolvedTarget *colleague = NULL;
+    TRY(store_optional(verb_account_find(v, verb_text(v, "folders_to"), &colleague)));
+    if (colleague == NULL || colleague->account == l->user.id.v || colleague->tenant != tenant_id) {
+        verb_code(v, "no_colleague");
+        return verb_fail(v, ERR_INVAL, "folders_to", "the folders can go only to another user of the same tenant");
+    }
+    l->copy = (struct verb_folder_copy){
+        l->user, {.id = {colleague->account}, .shard = {colleague->shard}}, verb_text_or(v, "folder", l->user.name)};
+    snprintf(l->copy.to.name, sizeof(l->copy.to.name), "%s", colleague->name);
+    if (strchr(l->copy.parent, '/') != NULL) {
+        return verb_fail(v, ERR_INVAL, "folder", "the address cannot be a folder's name, so give --folder");
+    }
+    return OK;
+}
+
+static bool has_room(const Pb__ReadAccountResult *row, uint64_t messages, uint64_t bytes)
+{
+    return (row->quota_messages == 0 || messages <= u64_minus(row->quota_messages, row->used_messages)) &&
+           (row->quota_bytes == 0 || bytes <= u64_minus(row->quota_bytes, row->used_bytes));
+}
+
+/* What an earlier run has copied needs no further room. */
+static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__ReadAccountResult *leaver)
+{
+    const Pb__ReadAccountResult *row;
+    char size[VERB_SIZE_TEXT_BYTES];
+    TRY(verb_account_read(v, l->copy.to.shard, l->copy.to.id, &row));
+    TRY(local_require(v, "folders_to", row));
+    if (!l->dry_run && has_room(row, leaver->used_messages, leaver->used_bytes)) {
+        return OK;
+    }
+    TRY(verb_folders_compare(v, &l->copy, &l->counts));
+    if (has_room(row, l->counts.missing, l->counts.missing_bytes)) {
+        return OK;
+    }
+    verb_code(v, "colleague_quota");
+    return verb_fail(v, ERR_LIMIT, "folders_to", "%s has no room for %" PRIu64 " messages of %s; raise that quota first",
+                     verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
+}
+
+enum err verb_leave_check(struct verb *v, struct verb_leave *l)
+{
+    const Pb__ReadAccountResult *row;
+    const Pb__HostedDomain *domain;
+    TRY(caller_check(v, l));
+    TRY(verb_account_read(v, l->user.shard, l->user.id, &row));
+    if (l->remove || verb_given(v, "folders_to")) {
+        TRY(verb_require(v, FEATURE_LEAVERS));
+        TRY(local_require(v, "address", row));
+    } else if (is_on_source(row)) {
+        verb_warn(v, "the account is remote: its source has a password, scripts and a reply of its own");
+    }
+    TRY(verb_domain_owner(v, l->user.name, &domain));
+    TRY(verb_leave_settings_check(v, l));
+    TRY(forward_check(v, l, domain->tenant));
+    if (!verb_given(v, "folders_to")) {
+        return OK;
+    }
+    TRY(colleague_find(v, l, domain->tenant));
+    return colleague_check(v, l, row);
+}
