@@ -65,6 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct import_options options = {};
     options.format = static_cast<enum import_format>((data[0] & 7) % (IMPORT_ALIASES + 1));
     options.domain = (data[0] & 8) != 0 ? "a.test" : nullptr;
+    options.staff = (data[0] & 64) != 0;
     options.scheme = (data[0] & 16) != 0 ? "PLAIN" : nullptr;
     options.columns = (data[0] & 128) != 0 ? "address,password,quota_mb" : nullptr;
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);

@@ -4,7 +4,7 @@
 #define NAME_BYTES_MAX 48
 #define REQUIRED "required" /* Google Workspace writes "Password [Required]" */
 
-static const char *const names[FIELD_PROPERTIES] = {
+static const char *const names[FIELD_FIRST_NAME] = {
     [FIELD_ADDRESS] = "address email emailaddress mail mailaddress primaryemail primaryaddress adresse emailadresse "
                       "mailadresse courriel source ",
     [FIELD_USER] = "user username login loginname account mailbox localpart benutzer benutzername postfach ",
@@ -19,6 +19,24 @@ static const char *const names[FIELD_PROPERTIES] = {
     [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
                       "recipients weiterleitung ziel ",
     [FIELD_ID] = "id ",
+};
+
+/* Letters beyond ASCII are not compared: "geschäftlich" is "geschftlich". */
+static const char *const staff_names[FIELD_N] = {
+    [FIELD_ADDRESS] = "workemail workemailaddress emailwork businessemail companyemail primarysmtpaddress "
+                      "dienstlicheemail dienstlicheemailadresse emaildienstlich geschftlicheemail "
+                      "geschftlicheemailadresse emailgeschftlich firmenemail ",
+    [FIELD_ACTIVE] = "accountenabled statusreadonly ",
+    [FIELD_FIRST_NAME] = "firstname givenname forename vorname ",
+    [FIELD_LAST_NAME] = "lastname surname familyname nachname familienname zuname ",
+    [FIELD_PRINCIPAL] = "userprincipalname upn benutzerprinzipalname ",
+    [FIELD_PRIVATE] = "privateemail privateemailaddress privatemail emailprivate personalemail personalemailaddress "
+                      "homeemail recoveryemail privateemailadresse privatemailadresse emailprivat emailadresseprivat "
+                      "privatemailaddress privatmail ",
+    [FIELD_SECONDARY] = "alternateemail alternateemailaddress alternateemailaddresses alternativeemail "
+                        "alternativeemailadresse alternativeemailadressen secondaryemail homesecondaryemail ",
+    [FIELD_OF(PROPERTY_DISABLED)] = "blockcredential anmeldeinformationenblockieren ",
+    [FIELD_OF(PROPERTY_NAME)] = "name displayname fullname anzeigename vollstndigername ",
 };
 
 static bool is_column_of(const struct property *p, struct slice letters)
@@ -46,12 +64,11 @@ static uint64_t quota_name_unit(struct slice name)
     return 0;
 }
 
-struct import_column import_column_find(struct slice name)
+static size_t letters_take(struct slice name, uint8_t letters[NAME_BYTES_MAX])
 {
-    uint8_t letters[NAME_BYTES_MAX];
     size_t n = 0;
     name = import_trim(name);
-    for (size_t i = 0; i < name.n && n < sizeof(letters); i++) {
+    for (size_t i = 0; i < name.n && n < NAME_BYTES_MAX; i++) {
         uint8_t c = ascii_lower(name.p[i]);
         if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '@') {
             letters[n++] = c;
@@ -60,7 +77,26 @@ struct import_column import_column_find(struct slice name)
     if (n > strlen(REQUIRED) && memcmp(letters + n - strlen(REQUIRED), REQUIRED, strlen(REQUIRED)) == 0) {
         n -= strlen(REQUIRED);
     }
-    for (enum import_field field = FIELD_ADDRESS; field < FIELD_PROPERTIES; field++) {
+    return n;
+}
+
+enum import_field import_staff_field(struct slice name)
+{
+    uint8_t letters[NAME_BYTES_MAX];
+    const size_t n = letters_take(name, letters);
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
+        if (staff_names[field] != NULL && slice_iamong(slice_make(letters, n), staff_names[field])) {
+            return field;
+        }
+    }
+    return FIELD_IGNORED;
+}
+
+struct import_column import_column_find(struct slice name)
+{
+    uint8_t letters[NAME_BYTES_MAX];
+    const size_t n = letters_take(name, letters);
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_FIRST_NAME; field++) {
         if (slice_iamong(slice_make(letters, n), names[field])) {
             return (struct import_column){.field = field};
         }

@@ -116,6 +116,7 @@ static enum err file_parse(struct import_set *s, struct buf *io_file)
         s->options.format = format_detect(s, buf_slice(io_file));
     }
     if (s->options.format == IMPORT_DETECT) {
+        TRY(import_table_staff_refuse(s, buf_slice(io_file)));
         return import_bad(
             s, 0,
             "the format is not clear: a table needs a header such as address,password,quota or --columns; "

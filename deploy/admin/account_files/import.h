@@ -13,6 +13,9 @@
 #define IMPORT_PASSWORD_OFF "{NONE}"
 /* The id of a user who is to have none, and to adopt the next one. */
 #define IMPORT_NO_ID "-"
+#define IMPORT_WORKBOOK \
+    "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice by File > Save As, and in " \
+    "Numbers by File > Export To"
 
 enum import_format {
     IMPORT_DETECT,
@@ -35,6 +38,7 @@ struct import_options {
     bool stored;         /* the names are to be removed, so they may be ones that no mail can reach */
     bool follows;        /* the file is a panel's state: a row that is not active ends its alias, and ids must fit */
     bool may_be_cut;     /* a last line without its line end is doubted */
+    bool staff;          /* the columns of staff lists count, and a table needs only that of the address */
 };
 
 struct import_domain {
@@ -66,6 +70,7 @@ struct import_entry {
     const char *password; /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
     bool unended;         /* the set's `unended_line` has it */
     const char *id;       /* the panel's, or IMPORT_NO_ID; NULL: not given */
+    const char *invite_to; /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;
     size_t n_targets;

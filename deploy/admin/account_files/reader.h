@@ -17,6 +17,11 @@ enum import_field {
     FIELD_ALIASES,
     FIELD_TARGETS,
     FIELD_ID,
+    FIELD_FIRST_NAME, /* these five only in staff lists */
+    FIELD_LAST_NAME,
+    FIELD_PRINCIPAL, /* Microsoft's login, which is the address unless the row has one */
+    FIELD_PRIVATE,   /* gets the invitation */
+    FIELD_SECONDARY, /* the same, unless the row has both */
     FIELD_PROPERTIES, /* the first of them */
     FIELD_N = FIELD_PROPERTIES + PROPERTY_N,
 };
@@ -84,6 +89,8 @@ MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const ch
 /* --- values; their results lie in the scratch arena --- */
 
 struct import_column import_column_find(struct slice name);
+/* What only a staff list understands. FIELD_IGNORED for all other names. */
+enum import_field import_staff_field(struct slice name);
 enum property_type import_field_type(enum import_field field);
 /* With the row's domain if it has none, folded. */
 MUST_CHECK enum err import_address(struct import_set *s, const struct import_row *r, struct slice text,
@@ -106,9 +113,18 @@ MUST_CHECK enum err import_row_add(struct import_set *s, const struct import_row
 /* For a row that its reader has refused: what other lines say of its address is left out too. ERR_INVAL. */
 MUST_CHECK enum err import_row_reject(struct import_set *s, const struct import_row *r);
 
+/* --- staff.c --- */
+
+/* Fills the row's address and name from the cells that only a staff list has, and adds it. */
+MUST_CHECK enum err import_staff_row_add(struct import_set *s, struct import_row *io);
+/* Gives the entry its private address. */
+MUST_CHECK enum err import_staff_merge(struct import_set *s, const struct import_row *r, struct import_entry *e);
+
 /* --- the readers --- */
 
 bool import_table_has_header(struct import_set *s, struct slice text);
+/* For a file without a header: adds a message if it would have one as a staff list. */
+MUST_CHECK enum err import_table_staff_refuse(struct import_set *s, struct slice text);
 MUST_CHECK enum err import_table_read(struct import_set *s, struct slice text);
 MUST_CHECK enum err import_json_read(struct import_set *s, struct slice text);
 MUST_CHECK enum err import_passwd_read(struct import_set *s, struct slice text);

@@ -340,6 +340,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(senders_merge(s, r, PROPERTY_BLOCKED, e));
     TRY(senders_merge(s, r, PROPERTY_ALLOWED, e));
     TRY(logins_merge(s, r, e));
+    TRY(import_staff_merge(s, r, e));
     if (r->vacation != NULL && e->values[PROPERTY_VACATION].n > 0) {
         return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
     }

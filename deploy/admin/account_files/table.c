@@ -1,4 +1,5 @@
-/* CSV and TSV. The header is the first record that names an address and one more field, with any separator. */
+/* CSV and TSV. The header is the first record that names an address and one more field, with any separator. If a
+ * staff list has no such record, the address alone will do. */
 #include "deploy/admin/account_files/csv.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
@@ -7,6 +8,8 @@
 #define SEPARATORS ",;\t|"
 
 struct table {
+    bool staff;
+    bool address_suffices;
     uint8_t separator;
     size_t n_columns;
     struct import_column columns[CSV_CELLS_MAX];
@@ -18,17 +21,30 @@ struct table {
 
 /* --- the header --- */
 
-static bool record_is_header(const struct csv_record *r)
+static struct import_column column_find(const struct table *t, struct slice name)
 {
+    const enum import_field field = t->staff ? import_staff_field(name) : FIELD_IGNORED;
+    return field != FIELD_IGNORED ? (struct import_column){.field = field} : import_column_find(name);
+}
+
+static bool record_is_header(const struct table *t)
+{
+    const struct csv_record *r = &t->record;
     uint64_t fields = 0;
     for (size_t i = 0; i < r->n; i++) {
         if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
             return false;
         }
-        fields |= UINT64_C(1) << import_column_find(r->cells[i].text).field;
+        if (!t->address_suffices || !slice_iamong(r->cells[i].text, "mail source ")) { /* which may be aliases */
+            fields |= UINT64_C(1) << column_find(t, r->cells[i].text).field;
+        }
     }
     fields &= ~(UINT64_C(1) << FIELD_IGNORED);
-    unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_USER | 1U << FIELD_ALIASES;
+    unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_PRINCIPAL;
+    if (t->address_suffices) {
+        return r->problem == NULL && (fields & addresses) != 0;
+    }
+    addresses |= 1U << FIELD_USER | 1U << FIELD_ALIASES;
     return r->problem == NULL && (fields & addresses) != 0 && __builtin_popcountll(fields) >= 2;
 }
 
@@ -49,7 +65,7 @@ static bool is_remark(struct slice line)
 }
 
 /* Leaves the header in t->record, and the lines behind it in t->lines. ERR_NOTFOUND. */
-static enum err header_find(struct import_set *s, struct slice text, struct table *t)
+static enum err header_search(struct import_set *s, struct slice text, struct table *t)
 {
     struct import_lines at = {.rest = text};
     struct slice line;
@@ -61,7 +77,7 @@ static enum err header_find(struct import_set *s, struct slice text, struct tabl
             t->separator = (uint8_t)*separator;
             arena_reset(&s->scratch);
             TRY(csv_take(&t->lines, t->separator, &s->scratch, &t->record));
-            if (record_is_header(&t->record)) {
+            if (record_is_header(t)) {
                 return OK;
             }
         }
@@ -69,9 +85,30 @@ static enum err header_find(struct import_set *s, struct slice text, struct tabl
     return ERR_NOTFOUND;
 }
 
+static enum err header_find(struct import_set *s, struct slice text, struct table *t)
+{
+    const enum err e = header_search(s, text, t);
+    if (e != ERR_NOTFOUND || !t->staff) {
+        return e;
+    }
+    t->address_suffices = true;
+    return header_search(s, text, t);
+}
+
+enum err import_table_staff_refuse(struct import_set *s, struct slice text)
+{
+    struct table t = {.staff = true};
+    if (header_find(s, text, &t) != OK) {
+        return OK;
+    }
+    return import_bad(s, 0,
+                      "no column has passwords or targets: --invite makes users of a staff list, who choose their "
+                      "own; otherwise write a header such as address,password,quota");
+}
+
 bool import_table_has_header(struct import_set *s, struct slice text)
 {
-    struct table t;
+    struct table t = {.staff = s->options.staff};
     return header_find(s, text, &t) == OK;
 }
 
@@ -89,14 +126,34 @@ static void several_ids_ignore(struct table *t)
     }
 }
 
+/* Of several columns with a name the first counts, but "Name" yields to "Display name". */
+static void several_names_ignore(struct table *t)
+{
+    size_t kept = SIZE_MAX;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (t->columns[i].field != FIELD_OF(PROPERTY_NAME)) {
+            continue;
+        }
+        t->columns[i].field = FIELD_IGNORED;
+        if (kept == SIZE_MAX || (slice_ieq_str(import_trim(t->record.cells[kept].text), "name") &&
+                                 !slice_ieq_str(import_trim(t->record.cells[i].text), "name"))) {
+            kept = i;
+        }
+    }
+    if (kept != SIZE_MAX) {
+        t->columns[kept].field = FIELD_OF(PROPERTY_NAME);
+    }
+}
+
 static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
 {
     struct slice names[FIELD_N] = {{.n = 0}};
     t->n_columns = t->record.n;
     for (size_t i = 0; i < t->n_columns; i++) {
-        t->columns[i] = import_column_find(t->record.cells[i].text);
+        t->columns[i] = column_find(t, t->record.cells[i].text);
     }
     several_ids_ignore(t);
+    several_names_ignore(t);
     for (size_t i = 0; i < t->n_columns; i++) {
         struct slice name = import_trim(t->record.cells[i].text);
         enum import_field field = t->columns[i].field;
@@ -116,7 +173,8 @@ static bool record_has_address(const struct table *t, const struct csv_record *r
 {
     for (size_t i = 0; i < r->n && i < t->n_columns; i++) {
         struct slice cell = import_trim(r->cells[i].text);
-        bool is_address = t->columns[i].field == FIELD_ADDRESS || t->columns[i].field == FIELD_USER;
+        const enum import_field field = t->columns[i].field;
+        bool is_address = field == FIELD_ADDRESS || field == FIELD_USER || field == FIELD_PRINCIPAL;
         if (is_address && mail_address_has_at(cell) && slice_find(cell, ' ') == cell.n) {
             return r->n > 1;
         }
@@ -143,6 +201,7 @@ static enum err header_read(struct import_set *s, struct slice text, struct tabl
 {
     enum err e = header_find(s, text, t);
     if (e == ERR_NOTFOUND) {
+        TRY(import_table_staff_refuse(s, text));
         return import_bad(s, 0,
                           "no line names the columns: write a header such as address,password,quota above the rows, or "
                           "give --columns address,password,quota");
@@ -159,7 +218,7 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
     struct import_lines lines = {.rest = slice_str(s->options.columns)};
     struct slice line = {.n = 0};
     TRY(csv_take(&lines, ',', &s->scratch, &t->record));
-    if (!record_is_header(&t->record)) {
+    if (!record_is_header(t)) {
         return import_bad(s, 0, "--columns must name an address and one more field, as address,password");
     }
     t->lines = lines = (struct import_lines){.rest = text};
@@ -218,9 +277,9 @@ static void row_fill(const struct table *t, struct import_row *row)
 static bool header_repeats(const struct table *t)
 {
     for (size_t i = 0; i < t->record.n; i++) {
-        struct import_column column = import_column_find(t->record.cells[i].text);
-        bool ignored_id = column.field == FIELD_ID && t->columns[i].field == FIELD_IGNORED;
-        if (!ignored_id && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
+        struct import_column column = column_find(t, t->record.cells[i].text);
+        bool surplus = (column.field == FIELD_ID || column.field == FIELD_OF(PROPERTY_NAME)) && t->columns[i].field == FIELD_IGNORED;
+        if (!surplus && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
             return false;
         }
     }
@@ -235,7 +294,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
     for (size_t i = 0; i < t->record.n && i < t->n_columns; i++) {
         struct slice text = t->record.cells[i].text;
         struct import_lines lines = {.rest = slice_sub(text, slice_find(text, '\n'), text.n)};
-        bool any_text = t->columns[i].field == FIELD_IGNORED || t->columns[i].field == FIELD_ID;
+        const enum import_field field = t->columns[i].field;
+        bool any_text = field == FIELD_IGNORED || field == FIELD_OF(PROPERTY_NAME) || (field >= FIELD_ID && field < FIELD_PROPERTIES);
         while (any_text && t->record.problem == NULL && lines.rest.n > 0) {
             TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
             if (record_has_address(t, &inner)) {
@@ -284,7 +344,7 @@ static enum err record_add(struct import_set *s, struct table *t)
             TRY(import_note(s, row.line, "column %zu has no name, and is ignored", i + 1));
         }
     }
-    return import_row_add(s, &row);
+    return t->staff ? import_staff_row_add(s, &row) : import_row_add(s, &row);
 }
 
 static enum err rows_read(struct import_set *s, struct table *t)
@@ -307,7 +367,7 @@ static enum err rows_read(struct import_set *s, struct table *t)
 
 enum err import_table_read(struct import_set *s, struct slice text)
 {
-    struct table t = {.n_comments = 0};
+    struct table t = {.staff = s->options.staff};
     if (s->options.columns != NULL) {
         TRY(columns_from_option(s, text, &t));
     } else {

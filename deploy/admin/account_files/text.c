@@ -25,7 +25,7 @@ static uint32_t line_at(struct slice text, size_t offset)
 static enum err binary_refuse(struct import_set *s, struct slice file)
 {
     if (begins(file, "PK\x03\x04") || begins(file, "\xd0\xcf\x11\xe0")) {
-        return import_bad(s, 0, "this is a workbook or a ZIP archive: save the sheet as CSV");
+        return import_bad(s, 0, IMPORT_WORKBOOK);
     }
     if (begins(file, "\x1f\x8b") || begins(file, "\x28\xb5\x2f\xfd")) {
         return import_bad(s, 0, "the file is compressed: unpack it first");

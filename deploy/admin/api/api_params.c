@@ -1,6 +1,7 @@
 #include "deploy/admin/api/api_params.h"
 
 #include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/import/workbook.h"
 #include "frontend/http/http_json.h"
 #include "frontend/http/http_request.h"
 #include "proto/base/bom.h"
@@ -123,6 +124,12 @@ static void shown_members_drop(const struct api_route *route, const struct verb_
     }
 }
 
+static enum err body_refuse(const struct api_request *r, struct verb_binding *b, enum err e)
+{
+    const char *advice = verb_workbook_advice(b->def, r->body);
+    return advice == NULL ? e : verb_bind_fail(b, "file", advice);
+}
+
 /* ERR_UNSUPPORTED: it has another type. ERR_PROTOCOL: it is no JSON object. */
 static enum err body_bind(const struct api_request *r, struct verb_binding *b)
 {
@@ -137,11 +144,11 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
         return verb_bind_fail(b, NULL, "this route takes no body; its parameters are in the query");
     }
     if (!type_is_json(r->content_type)) {
-        return ERR_UNSUPPORTED;
+        return body_refuse(r, b, ERR_UNSUPPORTED);
     }
     SCOPED_JSON(object) = http_json_parse(bom_skip(r->body), JSON_REJECT_DUPLICATES);
     if (object == NULL) {
-        return ERR_PROTOCOL;
+        return body_refuse(r, b, ERR_PROTOCOL);
     }
     shown_members_drop(r->route, b, object);
     return verb_bind_json(b, object);
