@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""`user leave` (deploy/docs/operating/staff.md)."""
+# Covers: deploy/admin/verbs/leave deploy/admin/verbs/accounts deploy/admin/verbs/users
+
+import concurrent.futures
+import contextlib
+import imaplib
+import os
+import re
+import signal
+import subprocess
+
+import case
+import tokens_e2e
+from queue_case import QueueCase, eventually, send
+from remote import Rule
+from tokens_e2e import PASSWORD
+
+DATE = '"17-Jul-2019 02:44:25 +0000"'
+DEEP = "/".join("abcdefghijklmnop")
+
+
+class Case(tokens_e2e.Case, QueueCase):
+    def setUp(self):
+        super().setUp()
+        self.at = f"/users/{self.ann}"
+        self.bob = self.user_add(f"bob@{self.domain}")
+        self.admin = self.token("tenant", self.tenant)
+
+    def login(self, user):
+        client = imaplib.IMAP4("127.0.0.1", self.server.ports["imap"], timeout=60)
+        client.login(user, PASSWORD)
+        return client
+
+    def fill(self, user, *folders):
+        with self.login(user) as client:
+            for folder in folders:
+                client.create(folder)
+                for subject, flags in ("twin", r"(\Seen work)"), ("twin", None), ("else", r"(\Flagged)"):
+                    client.append(folder, flags, DATE, f"Subject: {subject}\r\n\r\nin {folder}\r\n".encode())
+
+    def mail(self, user, below=""):
+        """The flags, dates and octets in each folder."""
+        found = {}
+        with self.login(user) as client:
+            for name in (m["mailbox"] for m in self.provider.get(f"/users/{user}")["mailboxes"] if m["mailbox"].startswith(below)):
+                rows = client.fetch("1:*", "(FLAGS INTERNALDATE BODY.PEEK[])")[1][::2] if client.select(f'"{name}"', True)[1] != [b"0"] else []
+                found[name.removeprefix(below)] = [(re.sub(rb" \\Recent|\\Recent ?", b"", head), body) for head, body in rows]
+        return found
+
+    def alias(self, local, *targets):
+        self.admin.put(f"/aliases/{local}@{self.domain}", {"targets": targets})
+        return f"{local}@{self.domain}"
+
+    def leave(self, want=200, by=None, **body):
+        return (by or self.admin).post(f"{self.at}/leave", body, want)
+
+    @contextlib.contextmanager
+    def running(self, fault, *words):
+        where = ["--node", self.server.rpc] if self.server.split else ["--data", self.server.data]
+        with subprocess.Popen([self.server.program, "ctl", *where, "user", "leave", *words], stdout=subprocess.DEVNULL,
+                              env=dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{fault}")) as ctl:
+            try:
+                yield ctl
+            finally:
+                ctl.kill()
+
+
+class Leave(Case):
+    def test_the_person_is_shut_out_and_the_colleague_gets_everything(self):
+        self.fill(self.ann, "INBOX", "Clients/2019", DEEP)
+        had = self.mail(self.ann)
+        everybody, own, team = self.alias("all", self.ann, self.bob), self.alias("a.smith", self.ann), f"team@{self.domain}"
+        self.server.ctl("team", "add", team, self.ann, self.bob)
+        self.server.ctl("share", "add", self.bob, self.user_add(f"guest@{self.domain}"))
+        self.admin.put(f"/administrators/{self.ann}", {"role": "tenant"})
+        browser, program = self.sign_in(self.ann), self.login(self.ann)
+        self.addCleanup(program.shutdown)
+        made = self.token("tenant", self.tenant, by=browser)
+        self.admin.post(f"{self.at}/app-passwords", {"name": "phone"})
+        self.admin.put(f"{self.at}/forward", {"targets": ["home@one.test"]})
+        self.admin.put(f"{self.at}/scripts/rules", {"text": 'redirect "home@one.test";', "active": True})
+        self.assertEqual([self.leave(403, by)["code"] for by in (browser, made)], ["own_account"] * 2)
+
+        request = {"forward": [self.bob], "reply": "Ask Bob.", "folders_to": self.bob}
+        shown = self.leave(**request, dry_run=True)
+        self.assertEqual({a["alias"]: a["outcome"] for a in shown["aliases"]}, {everybody: "left", own: "kept"})
+        self.assertEqual((shown["teams"], shown["copied_messages"], self.alive(browser), self.mail(self.bob, self.ann)), ([{"team": team}], 9, [True], {}))
+        self.assertEqual(self.leave(**request), {**shown, "dry_run": False})
+
+        got = self.mail(self.bob, self.ann + "/")
+        got[DEEP] = got.pop(next(name for name in got if "/o - p (" in name))
+        self.assertEqual(got, had)
+        self.assertEqual([s for s in self.admin.items(f"/users/{self.bob}/shares") if self.ann in (s["folder"] or "")], [])
+        self.assertEqual(self.leave(**request, dry_run=True)["copied_messages"], 0)
+        self.assertEqual(self.alive(browser, made), [False, False])
+        self.assertRaises((imaplib.IMAP4.abort, OSError), program.noop)
+        for route in "/administrators", f"{self.at}/app-passwords", f"{self.at}/shares", f"{self.at}/redirects":
+            self.assertEqual(self.admin.items(route), [], route)
+        self.assertEqual((self.admin.get(f"/aliases/{everybody}")["targets"], self.admin.get(f"{self.at}/forward")["targets"]), ([self.bob], [self.bob]))
+        self.server.passwords[self.bob] = PASSWORD
+        self.submission(self.bob).sendmail(self.bob, [own], f"From: {self.bob}\r\nTo: {own}\r\nSubject: order\r\n\r\n")
+        eventually(lambda: sorted(b"Ask Bob." in body for _, body in self.mail(self.bob, "INBOX")[""]) == [False, True], "the forward and the reply")
+        self.admin.patch(self.at, {"disabled": False})
+        self.refusal(self.ann)
+
+    def test_what_can_be_foreseen_is_refused_before_any_change(self):
+        self.fill(self.ann, "INBOX")
+        stranger = self.order()[2]
+        self.admin.patch(f"/users/{self.bob}", {"quota_messages": 2})
+        self.admin.put(f"/administrators/{self.ann}", {"role": "tenant"})
+        self.assertEqual(self.leave(409, folders_to=self.bob)["code"], "colleague_quota")
+        self.assertEqual(self.leave(403, self.token("domain", self.domain))["code"], "stronger_administrator")
+        self.leave(403, folders_to=stranger)
+        for colleague in stranger, self.ann, f"nobody@{self.domain}":
+            self.assertEqual(self.leave(422, self.provider, folders_to=colleague)["code"], "no_colleague")
+        self.admin.put(f"/users/{self.bob}/forward", {"targets": [self.ann], "keep_copy": False})
+        for target in f"nobody@{self.domain}", self.alias("sales", self.ann), self.bob, self.ann, "ann@gmail":
+            self.assertEqual(self.leave(422, forward=[target])["field"], "forward")
+        for body in {"reply": "Gone.", "remove": True}, {"reply": "x" * 9000}, {"folders_to": self.bob, "folder": "Trash"}:
+            self.leave(422, **body)
+        self.sign_in(self.ann)
+
+
+class Interrupted(Case):
+    WRITES = 24  # more than a run makes
+
+    def at_each_write(self, attempt):
+        """`attempt` gets the number of a write and a leaver of its own, and says whether the run came that far."""
+        def prepared(n):
+            user = self.user_add(f"u{n}@{self.domain}")
+            self.fill(user, "INBOX")
+            return attempt(n, user, (user, "--folders-to", self.bob, "--remove"))
+        with concurrent.futures.ThreadPoolExecutor(self.WRITES // 2) as pool:
+            reached = list(pool.map(prepared, range(1, self.WRITES + 1)))
+        self.assertEqual((reached[0], reached[-1]), (True, False))
+
+    def test_a_repeat_after_a_crash_neither_doubles_nor_loses(self):
+        def attempt(n, user, words):
+            had = self.mail(user)
+            with self.running(n, *words, "--forward", self.bob) as ctl:
+                crashed = ctl.wait() != 0
+            if crashed:
+                self.server.ctl("user", "leave", *words, "--forward", self.bob)
+            self.assertEqual(self.mail(self.bob, user + "/"), had)
+            self.provider.get(f"/users/{user}", want=404)
+            self.assertEqual(self.provider.get(f"/aliases/{user}")["targets"], [self.bob])
+            return crashed
+        self.at_each_write(attempt)
+        self.assertEqual(self.admin.get(f"/tenants/{self.tenant}")["counts"]["aliases"], self.WRITES)
+
+    def test_a_second_run_and_new_mail_come_between_any_two_writes(self):
+        def attempt(n, user, words):
+            with self.running(f"{n}:stop", *words) as ctl:
+                stopped = os.WIFSTOPPED(os.waitpid(ctl.pid, os.WUNTRACED)[1])
+                late = stopped and self.server.ctl("user", "leave", *words[:-1], check=False).returncode == 0
+                if late:
+                    self.deliver(user, b"Subject: late\r\n\r\n")
+                if stopped:
+                    ctl.send_signal(signal.SIGCONT)
+                    self.assertEqual(ctl.wait(), 0)
+            self.assertEqual(len(self.mail(self.bob, user + "/")["INBOX"]), 3 + late, n)
+            return late
+        self.at_each_write(attempt)
+
+    def test_queued_mail_keeps_the_mailbox(self):
+        self.fill(self.ann, "INBOX")
+        with self.login(self.ann) as client:
+            client.select()
+            for _ in range(9):
+                client.copy("1:*", "INBOX")
+        own = self.alias("a.smith", self.ann)
+        everybody = self.alias("all", own, self.bob)
+        self.server.passwords[self.ann] = PASSWORD
+        self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
+        send(self.submission(self.ann), "farewell@two.test")
+        self.assertEqual(self.leave(409, folders_to=self.bob, remove=True)["code"], "mail_queued")
+        self.server.ctl("queue", "drop", "--all")
+        done = self.leave(folders_to=self.bob, remove=True)
+        self.assertEqual((done["messages"], done["copied_messages"], self.admin.get(f"/users/{self.bob}")["used_messages"]), (1536, 0, 1536))
+        self.assertEqual([(a["alias"], a["targets"]) for a in self.admin.items("/aliases")], [(everybody, [self.bob])])
+
+
+if __name__ == "__main__":
+    case.main()
