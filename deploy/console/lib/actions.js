@@ -76,7 +76,7 @@ export function button(label, action, { icon: symbol, kind, name, reads } = {}) 
 }
 
 /** @param {string} value */
-async function copy(value) {
+export async function copy(value) {
   // Browsers have the clipboard only with HTTPS and on loopback.
   if (!navigator.clipboard) throw new Error(t('ui.cannot_copy'));
   await navigator.clipboard.writeText(value);

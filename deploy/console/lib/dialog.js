@@ -31,12 +31,13 @@ export function dialog(title, content) {
  * @param {string} options.submit
  * @param {(values: import('./form.js').Values) => Promise<T>} options.save
  * @param {(result: T) => unknown} [options.done]
+ * @param {(result: T) => HTMLDialogElement} [options.reveal] shows what would be lost otherwise, also on another screen. `done` waits until that is closed
  * @param {Child} [options.message]
  * @param {boolean} [options.danger]
  * @param {...Child} fields or, to ask for a confirmation, a sentence about what will happen
  * @returns {void}
  */
-export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
+export function formDialog({ title, submit, save, done, reveal, message, danger }, ...fields) {
   const after = done && onThisScreen(done);
   const cancel = button(t('common.cancel'), () => element.close(), { reads: true });
   /** @type {HTMLDialogElement} */
@@ -53,7 +54,9 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
         throw error;
       });
       close();
+      const revealed = reveal?.(result);
       if (message) toast(message);
+      if (revealed) await new Promise((resolve) => { revealed.addEventListener('close', resolve); });
       await after?.(result);
     },
   }, ...fields));
@@ -63,7 +66,7 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
 
 /** Shows a password or token that the server does not keep. @param {Child} title @param {string} secret @param {Child} explanation */
 export function secretDialog(title, secret, explanation) {
-  dialog(title, (close) => [
+  return dialog(title, (close) => [
     h('p', {}, explanation),
     h('div', { class: 'secret' }, copyable(secret, t('common.copy_it'))),
     notice('info', t('ui.shown_once')),

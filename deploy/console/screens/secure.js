@@ -74,7 +74,7 @@ function staying({ scripts, shares, administrator }) {
 /** @param {Findings} found @param {string} password */
 function showResult(found, password) {
   const queue = may('provider') ? h('a', { href: '#/queue?state=held' }, t('secure.to_queue')) : t('secure.ask_provider');
-  dialog(rich('secure.done', { address: text(found.user) }), (close) => [
+  return dialog(rich('secure.done', { address: text(found.user) }), (close) => [
     found.new_password && h('p', {}, t('secure.give_password')),
     found.new_password && h('div', { class: 'secret' }, copyable(password, t('common.copy_it'))),
     found.disables && notice('warn', t('secure.disabled')),
@@ -94,10 +94,8 @@ export function secureButton(address, changed) {
       const password = values.raw('password');
       return { password, result: await api.post(route, found.new_password ? { password } : {}) };
     },
-    done({ password, result }) {
-      showResult(result, password);
-      return changed();
-    },
+    reveal: ({ password, result }) => showResult(result, password),
+    done: changed,
   },
   muted(t('secure.lead')),
   ending(found),

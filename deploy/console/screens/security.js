@@ -48,10 +48,8 @@ function addAppPassword(route, changed) {
     title: t('security.app_new'),
     submit: t('security.app_make'),
     save: (values) => api.post(route, { name: values.label('name'), expires: values.text('expires') || undefined }),
-    done({ password }) {
-      secretDialog(t('security.app_secret'), password, t('security.app_secret_hint'));
-      return changed();
-    },
+    reveal: ({ password }) => secretDialog(t('security.app_secret'), password, t('security.app_secret_hint')),
+    done: changed,
   }, field('name', t('common.name'), { required: true, hint: t('security.app_name_hint') }), expiryField());
 }
 

@@ -8,8 +8,10 @@ import { bytes, duration } from '../lib/format.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
+import { passwordDialog } from './add_user.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
+import { leaveButton } from './leave.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
@@ -34,7 +36,8 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
 
     password: () => formDialog({
       title: rich('user.reset_title', { address: text(address) }), submit: t('user.reset'), message: t('user.reset_done'), done,
-      save: (values) => api.patch(route, { password: values.raw('password') }),
+      save: (values) => api.patch(route, { password: values.raw('password') }).then(() => values.raw('password')),
+      reveal: (password) => passwordDialog(address, password),
     }, newPasswordField(), muted(t('user.reset_effect')),
     application_passwords > 0 && notice('warn', t('user.reset_warning'))),
 
@@ -82,6 +85,7 @@ function accountCard(user, changed) {
       user.totp && button(t('common.turn_off'), change.totp)),
     setting(t('common.address'), t('user.rename_hint'), button(t('user.rename'), change.rename)),
     setting(t('user.signing_in'), user.disabled ? t('user.refused') : t('user.allowed'), button(user.disabled ? t('user.enable') : t('user.disable'), change.toggle)),
+    setting(t('leave.setting'), t('leave.setting_hint'), leaveButton(user, changed)),
     setting(t('common.removal'), t('user.removal_hint'),
       button(t('common.remove'), () => api.get(path`/users/${user.user}/deleted`).then(onThisScreen(change.remove)), { kind: 'danger' }))));
 }

@@ -3,12 +3,13 @@ import { button } from '../lib/actions.js';
 import { api, path, withQuery } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
-import { addressField, newPasswordField, sizeField } from '../lib/form.js';
+import { addressField } from '../lib/form.js';
 import { bytes, number } from '../lib/format.js';
 import { timeValue } from '../lib/list_rows.js';
 import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, page, tabs, usage, when } from '../lib/ui.js';
+import { addUser } from './add_user.js';
 import { domainFilter } from './domain_filter.js';
 import { importDialog } from './import.js';
 import { lastLogin } from './person.js';
@@ -20,21 +21,6 @@ import { userScreen } from './user.js';
  */
 /** @typedef {{user: string, account: number, removed: number, messages: number, bytes: number}} Removed */
 /** @typedef {ReturnType<typeof domainFilter>} Filter */
-
-/** @param {Filter} filter @param {() => unknown} done */
-function addUser(filter, done) {
-  formDialog({
-    title: t('users.add_title'),
-    submit: t('users.add'),
-    save: (values) => filter.create('users', values.text('address'),
-      { password: values.raw('password'), quota_bytes: values.text('quota_bytes') ? values.bytes('quota_bytes') : undefined }),
-    message: t('users.added'),
-    done,
-  },
-  addressField('address', t('common.address'), { placeholder: filter.example('name') }),
-  newPasswordField(),
-  sizeField('quota_bytes', t('common.space'), null, { placeholder: t('users.default_space') }));
-}
 
 /** @param {UserRow} user */
 function marks({ disabled, held, percent }) {

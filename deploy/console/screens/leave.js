@@ -1,0 +1,82 @@
+// A person leaves. The server first says what it would do.
+import { button, onThisScreen } from '../lib/actions.js';
+import { api, path } from '../lib/api.js';
+import { dialog, formDialog } from '../lib/dialog.js';
+import { h, text, texts } from '../lib/dom.js';
+import { checkbox, field, textArea } from '../lib/form.js';
+import { bytes } from '../lib/format.js';
+import { rich, t } from '../lib/texts.js';
+import { facts, muted, notice, row } from '../lib/ui.js';
+
+/** @typedef {{forward: string[], reply: string, folders_to: string, remove: boolean}} Request */
+/**
+ * @typedef {object} Outcome
+ * @property {{alias: string, outcome: string}[]} aliases
+ * @property {{team: string}[]} teams
+ * @property {string | null} folder
+ * @property {number} messages
+ * @property {number} copied_messages
+ * @property {number} copied_bytes
+ */
+
+/** @param {Request} request @param {Outcome} found */
+function plan({ forward, reply, folders_to, remove }, found) {
+  const [left, kept, removed] = ['left', 'kept', 'removed'].map((wanted) => found.aliases.filter((a) => a.outcome === wanted).map((a) => a.alias));
+  const groups = [...left, ...found.teams.map(({ team }) => team)];
+  const unforwarded = remove ? t('leave.mail_refused') : t('leave.mail_stays');
+  return [facts([
+    [t('user.signing_in'), t('leave.access_ends')],
+    [t('leave.new_mail'), forward.length > 0 ? rich('leave.mail_forwarded', { targets: texts(forward) }) : unforwarded],
+    reply !== '' && [t('leave.reply'), text(reply)],
+    groups.length > 0 && [t('leave.taken_off'), texts(groups)],
+    kept.length > 0 && [t('leave.aliases_kept'), [texts(kept), muted(t('leave.aliases_kept_hint'))]],
+    removed.length > 0 && [t('leave.aliases_removed'), texts(removed)],
+    folders_to !== '' && [t('leave.folders'), rich('leave.will_copy', { count: found.copied_messages, size: bytes(found.copied_bytes), address: text(folders_to) })],
+  ]), remove && notice('warn', folders_to ? t('leave.removed_after_copy') : t('leave.removed_without_copy'))];
+}
+
+/** @param {string} address @param {Request} request @param {Outcome | undefined} done */
+function showResult(address, { folders_to, remove }, done) {
+  return dialog(rich('leave.done', { address: text(address) }), (close) => [
+    done?.folder && notice('ok', rich('leave.copied', { count: done.messages, address: text(folders_to), folder: text(done.folder) })),
+    h('p', {}, remove ? t('user.removed') : t('leave.mailbox_stays')),
+    row(button(t('common.done'), close, { kind: 'primary', reads: true })),
+  ]);
+}
+
+/** @param {import('./mail.js').User} user @param {string} reply @param {() => unknown} changed */
+function leaveDialog({ user: address, forward, disabled }, reply, changed) {
+  const route = path`/users/${address}/leave`;
+  const domain = address.slice(address.lastIndexOf('@'));
+  /** @param {string} typed */
+  const complete = (typed) => (typed === '' || typed.includes('@') ? typed : typed + domain);
+  /** @param {Request} request @param {Outcome} found */
+  const confirm = (request, found) => formDialog({
+    title: rich('leave.question', { address: text(address) }), submit: t('leave.submit'), danger: true,
+    save: () => api.post(route, request),
+    reveal: (done) => showResult(address, request, done),
+    done: () => (request.remove ? location.replace('#/users') : changed()),
+  }, plan(request, found));
+  formDialog({
+    title: rich('leave.title', { address: text(address) }), submit: t('leave.next'),
+    async save(values) {
+      const request = {
+        forward: values.list('forward').map(complete), reply: values.text('reply'), folders_to: complete(values.text('folders_to')), remove: values.flag('remove'),
+      };
+      return { request, found: await api.post(route, { ...request, dry_run: true }) };
+    },
+    done: ({ request, found }) => confirm(request, found),
+  },
+  muted(t('leave.lead')),
+  // What a person who can still sign in has set is not carried over.
+  field('forward', t('leave.forward'), { inputmode: 'email', value: forward.filter((target) => disabled && target !== address).join(', ') }),
+  textArea('reply', t('leave.reply'), disabled ? reply : '', { placeholder: t('leave.reply_example') }),
+  field('folders_to', t('leave.folders_to'), { inputmode: 'email', hint: t('leave.folders_hint') }),
+  checkbox('remove', t('leave.remove'), false, t('leave.remove_hint')));
+}
+
+/** @param {import('./mail.js').User} user @param {() => unknown} changed */
+export function leaveButton(user, changed) {
+  return button(t('leave.open'), () => api.get(path`/users/${user.user}/vacation`)
+    .then(onThisScreen((vacation) => leaveDialog(user, vacation.enabled ? vacation.text : '', changed))));
+}
