@@ -1,0 +1,157 @@
+/* The invitations of a staff list. A user who has a password or an open invitation gets none, so a second run ends no
+ * link that was handed out, and finishes a run that was interrupted. */
+#include "deploy/admin/verbs/apply/nested.h"
+#include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/config/config.h"
+#include "frontend/auth/auth.h"
+#include "frontend/http/http_json.h"
+#include "storage/mailbox/key.h"
+
+#define RESULT_BYTES_MAX 8192
+
+extern VERB(user_invite);
+
+const struct verb_cell verb_import_invitation_cells[] = {
+    {"user", CELL_TEXT, "the address"},
+    {"name", CELL_TEXT, "as the file has it"},
+    {"to", CELL_TEXT, "where the link is mailed; without one, a program asks for the user's invitation itself"},
+    {"url", CELL_TEXT, "of a link that is not mailed; never in the API, which stores the results of jobs"},
+    {NULL},
+};
+
+/* --- the plan --- */
+
+/* Takes the entry's invitation away, unless its user needs one now. */
+static enum err invitation_confirm(struct verb *v, const struct import_entry *e, struct verb_import_found *io)
+{
+    struct verb_recovery_user u;
+    io->invited = false;
+    TRY(verb_recovery_user_find(v, e->address, &u));
+    io->invited = verb_recovery_is_open(&u) && verb_recovery_link_of_kind(&u.has, LINK_INVITATION) == NULL &&
+                  strcmp(credentials_scheme_of(u.user.row->credentials).name, "none") == 0;
+    return OK;
+}
+
+enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    if (!job->invite || e->password != NULL || !e->named || e->values[PROPERTY_DISABLED].number != 0 ||
+        (found->changes & CHANGE_HOLDER) != 0 || (!found->is_user && (found->is_alias || e->n_targets > 0))) {
+        return OK;
+    }
+    const enum err level = verb_require(v, FEATURE_RECOVERY);
+    if (level == ERR_UNSUPPORTED) {
+        e->bad = !found->is_user;
+        return e->bad ? import_bad(&job->set, e->line, "%s needs a password until all nodes run this version", e->address)
+                      : OK;
+    }
+    TRY(level);
+    if (found->is_user) {
+        return store_optional(invitation_confirm(v, e, found));
+    }
+    e->password = IMPORT_NO_PASSWORD;
+    found->invited = true;
+    return OK;
+}
+
+enum err verb_import_invitations_plan(struct verb *v, struct verb_import *job)
+{
+    SCOPED(config_fini) struct config config = {0};
+    bool mails = false;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        mails = mails || (job->found[i].invited && import_entry_at(&job->set, i)->invite_to != NULL);
+    }
+    if (!mails) {
+        return OK;
+    }
+    TRY(verb_config(v, &config));
+    if (config.api_url[0] != '\0') {
+        return OK;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        import_entry_at(&job->set, i)->invite_to = NULL;
+    }
+    return import_note(&job->set, 0, "no invitation is mailed until the operator sets api.url; you get the links");
+}
+
+/* --- inviting --- */
+
+static enum err invitation_make(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                                struct verb_nested_end *out)
+{
+    SCOPED_BUF(result, RESULT_BYTES_MAX);
+    SCOPED_JSON(members) = json_pack("{s:s*,s:s}", "to", e->invite_to, "language", verb_text(v, "language"));
+    TRY_ALLOC(members);
+    const struct verb_nested nested = {&verbs_user_invite, e->address, members, .result = &result, .name = v->name};
+    TRY(verb_nested_run(v, &nested, out));
+    if (e->invite_to != NULL) {
+        return OK;
+    }
+    SCOPED_JSON(made) = http_json_parse(buf_slice(&result), 0);
+    TRY_ALLOC(made);
+    job->found[e->index].url = arena_strdup(&job->set.arena, http_json_text(made, "url"));
+    return job->found[e->index].url == NULL ? ERR_NOMEM : OK;
+}
+
+/* One that cannot be mailed, as when a limit is reached, becomes a link to hand on. */
+static enum err entry_invite(struct verb *v, struct verb_import *job, struct import_entry *e, struct verb_nested_end *out)
+{
+    TRY(store_optional(invitation_confirm(v, e, &job->found[e->index])));
+    if (!job->found[e->index].invited) {
+        return OK;
+    }
+    if (e->invite_to != NULL && invitation_make(v, job, e, out) != OK) {
+        TRY(import_note(&job->set, e->line, "the invitation of %s is not mailed: %s", e->address, out->why));
+        e->invite_to = NULL;
+    }
+    return e->invite_to == NULL && verb_form(v) != FORM_DATA ? invitation_make(v, job, e, out) : OK;
+}
+
+/* A failure becomes a problem of the set, since the result must still show the links that were made before it. */
+static enum err entries_invite(struct verb *v, struct verb_import *job)
+{
+    enum err failed = OK;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        struct import_entry *e = import_entry_at(&job->set, i);
+        struct verb_nested_end end = {.writes = false};
+        if (failed == OK && job->found[i].invited && !e->bad) {
+            arena_reset(&v->arena);
+            failed = entry_invite(v, job, e, &end);
+            verb_progress_add(&job->progress, 1);
+            if (failed != OK) {
+                TRY(import_go_on(import_bad(&job->set, e->line, "from here on nobody is invited yet, so repeat the import: %s",
+                                            end.why[0] != '\0' ? end.why : err_text(failed))));
+            }
+        }
+        job->found[i].invited = job->found[i].invited && failed == OK;
+    }
+    return OK;
+}
+
+enum err verb_import_invite(struct verb *v, struct verb_import *job)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        n += job->found[i].invited;
+    }
+    if (n == 0) {
+        return OK;
+    }
+    job->progress = verb_progress_begin(v, "users invited", n);
+    const enum err e = entries_invite(v, job);
+    verb_progress_end(&job->progress);
+    return e;
+}
+
+void verb_import_invitation_rows(struct verb *v, const struct verb_import *job)
+{
+    for (size_t i = 0; job->found != NULL && i < job->set.n_entries; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        const struct property_value name = e->values[PROPERTY_NAME];
+        if (job->found[i].invited && !e->bad) {
+            VERB_ROW(v, {"user", .text = e->address}, {"name", .text = name.n > 0 ? name.texts[0] : NULL},
+                     {"to", .text = e->invite_to}, {"url", .text = job->found[i].url});
+        }
+    }
+}

@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""`account import --invite` (deploy/docs/operating/staff.md)."""
+# Covers: deploy/admin/account_files deploy/admin/verbs/import
+
+import json
+import pathlib
+
+import case
+import recovery_e2e
+from recovery_e2e import link_in, parsed
+from tenants_e2e import PASSWORD
+
+# Each has Jörg Müller with a private address, and nobody else who is to become a user.
+LISTS = [
+    ("utf-8-sig", "First name;Last name;E-mail;Department;Private e-mail\r\nJörg;Müller;{user};Sales;{home}\r\n;;;;\r\n"),
+    ("cp1252", "sep=;\r\nMitarbeiter 2027\r\nName;Vorname;E-Mail (geschäftlich);E-Mail privat;Department\r\nMüller;Jörg;{user};{home};Einkauf"),
+    ("utf-16", 'Name\tDisplay name\tEmail\tPersonal email\tDepartment\r\njm\t"Jörg \nMüller"\t{user}\t{home}\t\r\n'),
+    ("utf-8", "Alternate email addresses,Block credential,Department,Display name,First name,Last name,User principal name\n"
+              "{home},False,,Jörg Müller,J,M,{user}\n,True,,Gone,,,gone{user}\n,False,,Guest,,,g_x.test#EXT#@t.onmicrosoft.com\n"),
+    ("utf-8", "userPrincipalName,surname,mail,givenName,department,accountEnabled,alternateEmailAddress\nj@t.onmicrosoft.com,Müller,{user},Jörg,,True,{home}\n"),
+    ("utf-8", "First Name [Required],Last Name [Required],Email Address [Required],Password [Required],Status [READ ONLY],Recovery Email,"
+              "Home Secondary Email,Department\nJörg,Müller,{user},****,Active,{home},other@home.test,\nA,B,gone{user},****,Suspended,,,\n"),
+]
+
+
+class Staff(recovery_e2e.Case):
+    def by_ctl(self, data, *options):
+        path = pathlib.Path(self.server.folder, "staff.csv")
+        path.write_bytes(data)
+        return json.loads(self.server.ctl("account", "import", str(path), "--json", *options, check=False).stdout)
+
+    def test_lists_as_they_are_saved(self):
+        user = f"j@{self.domain}"
+        for encoding, text in LISTS:
+            with self.subTest(text):
+                found = self.by_ctl(text.format(user=user, home=self.home).encode(encoding), "--invite", "--dry-run")
+                self.assertEqual((found["problems"], found["users_added"]), ([], 1))
+                self.assertEqual(found["invitations"], [{"user": user, "name": "Jörg Müller", "to": self.home, "url": None}])
+                self.assertIn("the column 'department' is ignored", str(found["notes"]).lower())
+        for text in f"E-mail\n{user}\n", f"E-mail;Department\n{user};Sales\n", f"Name;E-mail\nJ;{user}\n":
+            self.assertIn("--invite", self.by_ctl(text.encode())["problems"][0]["message"])
+            self.assertEqual(self.by_ctl(text.encode(), "--invite", "--dry-run")["users_added"], 1)
+        self.admin.get(f"/users/{user}", want=404)
+
+    def test_each_is_invited_once_and_nobody_who_has_a_password(self):
+        bob, eve = f"bob@{self.domain}", f"eve@{self.domain}"
+        text = f"Vorname;E-Mail;Passwort;Private E-Mail\nAnn;{self.ann};****;x{self.home}\nBob;{bob};;{self.home}\nEve;{eve};;eve+x@{self.domain}\n"
+        request = {"file": text, "invite": True, "update": True, "language": "de"}
+        done = self.admin.post("/user-imports", request)
+        self.assertEqual([(i["user"], i["to"], i["url"]) for i in done["invitations"]], [(bob, self.home, None), (eve, None, None)])
+        self.assertIn("is not mailed", done["notes"][0]["message"])
+        self.assertEqual(self.admin.get(f"/users/{bob}")["name"], "Bob")
+        letter = parsed(self.remote.wait_messages(1, to=self.home)[0].data).get_content()
+        self.assertIn("Postfach", letter)
+        (left,) = self.by_ctl(text.encode(), "--invite")["invitations"]
+        self.assertNotEqual(link_in(left["url"]), link_in(letter))
+        self.admin.patch(f"/users/{eve}", {"password": PASSWORD})
+        again = self.admin.post("/user-imports", request)
+        self.assertEqual((again["invitations"], again["users_unchanged"]), ([], 3))
+        for user in self.ann, eve:
+            self.stranger.post("/login", {"address": user, "password": PASSWORD}, 200)
+
+    def test_a_workbook_is_told_how_to_become_csv(self):
+        for start in b"PK\x03\x04\x14\0\x06\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0":
+            self.assertIn("Save As", self.by_ctl(start)["problems"][0]["message"])
+            for body in start, {"file": start.decode("latin-1")}:
+                self.assertIn("Save As", self.admin.post("/user-imports", body, 422)["detail"])
+
+
+if __name__ == "__main__":
+    case.main()
