@@ -158,7 +158,7 @@ SAMPLES = {
     r"DELETE /domain-claims/": lambda s: {"domain": s.claim},
     r"GET /certificates": lambda s: {"domain": s.domain},
     r"/domains/.*/rename": lambda s: {"to": s.second_domain},
-    r"/secure": lambda s: {"dry_run": True},
+    r"/secure|/leave": lambda s: {"dry_run": True},
     r"POST /users/.*/recovery$": lambda s: {"to": "home@elsewhere.example"},
     r"/recovery/remove": lambda s: {"address": s.invited, "password": PASSWORD},
     r"/restore": lambda s: {"address": s.removed},
@@ -187,6 +187,7 @@ FREE = re.compile("|".join([
     r"/(invitation|recovery\S*) language$",
     r"/rules/\S* (name|from|to|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",
+    r"/leave (forward|reply)$", r"/user-imports language$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",
 ]))

@@ -117,6 +117,8 @@ STEPS = [
     Step("user remove old@example.test", [("old@example.test", "account=* messages=0 bytes=0", "")]),
     Step("user restore old@example.test", [("old@example.test", "", "name=old@example.test account=*")]),
     Step("user rename old@example.test young@example.test", [("old@example.test", "name=old@example.test", "name=young@example.test")]),
+    Step("user leave young@example.test", [("young@example.test", "disabled=*", "disabled=yes"), ("young@example.test", "scheme=*", "scheme=* password=off"),
+                                           ("young@example.test", "", "sessions=ended")]),
     Step("domain dmarc other.test reject", [("other.test", "mark", "reject")]),
     Step("public set --hostname mx.other.test --ports standard", [("operator", "", "hostname=mx.other.test ports=standard spf= mx= https= mta_sts=")]),
     Step("public remove operator", [("operator", "hostname=mx.other.test ports=standard spf= mx= https= mta_sts=", "")]),

@@ -10,8 +10,10 @@ import re
 import signal
 import subprocess
 
+import api
 import case
 import tokens_e2e
+from api_audit_e2e import ApiServer
 from queue_case import QueueCase, eventually, send
 from remote import Rule
 from tokens_e2e import PASSWORD
@@ -77,6 +79,7 @@ class Leave(Case):
         browser, program = self.sign_in(self.ann), self.login(self.ann)
         self.addCleanup(program.shutdown)
         made = self.token("tenant", self.tenant, by=browser)
+        self.admin.post(f"{self.at}/invitation", {})
         self.admin.post(f"{self.at}/app-passwords", {"name": "phone"})
         self.admin.put(f"{self.at}/forward", {"targets": ["home@one.test"]})
         self.admin.put(f"{self.at}/scripts/rules", {"text": 'redirect "home@one.test";', "active": True})
@@ -103,6 +106,7 @@ class Leave(Case):
         eventually(lambda: sorted(b"Ask Bob." in body for _, body in self.mail(self.bob, "INBOX")[""]) == [False, True], "the forward and the reply")
         self.admin.patch(self.at, {"disabled": False})
         self.refusal(self.ann)
+        self.assertIsNone(self.admin.get(f"{self.at}/recovery")["invited_until"])
 
     def test_what_can_be_foreseen_is_refused_before_any_change(self):
         self.fill(self.ann, "INBOX")
@@ -119,6 +123,10 @@ class Leave(Case):
             self.assertEqual(self.leave(422, forward=[target])["field"], "forward")
         for body in {"reply": "Gone.", "remove": True}, {"reply": "x" * 9000}, {"folders_to": self.bob, "folder": "Trash"}:
             self.leave(422, **body)
+        self.server.ctl("source", "add", "old", "--maildir", self.server.folder + "/%n", "--separator", "/")
+        self.server.ctl("account", "import", "-", "--source", "old", stdin=f"address,password\nfar@{self.domain},*\n")
+        self.assertEqual(self.leave(409, folders_to=f"far@{self.domain}")["code"], "remote_account")
+        self.assertEqual(self.admin.post(f"/users/far@{self.domain}/leave", {"remove": True}, 409)["code"], "remote_account")
         self.sign_in(self.ann)
 
 
@@ -162,6 +170,15 @@ class Interrupted(Case):
             self.assertEqual(len(self.mail(self.bob, user + "/")["INBOX"]), 3 + late, n)
             return late
         self.at_each_write(attempt)
+
+    def test_the_certificate_of_an_api_suffices(self):
+        self.server = ApiServer().start()
+        self.addCleanup(self.server.stop)
+        keys = dict(word.split("=") for word in self.server.identity("api-1")[1::2])
+        self.provider = api.Api(self.server, {**keys, "frontend.storage": self.server.rpc}).start().token("operator")
+        self.provider.put(f"/domains/{self.domain}", {})
+        self.fill(self.user_add(self.ann), "INBOX")
+        self.assertEqual(self.leave(by=self.provider, folders_to=self.user_add(self.bob), remove=True)["copied_messages"], 3)
 
     def test_queued_mail_keeps_the_mailbox(self):
         self.fill(self.ann, "INBOX")

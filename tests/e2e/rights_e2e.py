@@ -64,6 +64,8 @@ SAMPLES = {
     "deliver": [{"handoff": True}],
     "send": [{"handoff": True}, {"body": {}, "mails": [{"message": {}}]}],
     "directory_list": [{"what": 0}, {"what": 1}],
+    "cross_copy_start": [{"move": True}],
+    "cross_copy_end": [{"how": 1}],
     "scrub": [{"action": 9}],
     "archive_order": [{"kind": kind} for kind in range(6)],
     "audit_add": [{"lines": [{}]}],

@@ -13,8 +13,8 @@
 #define IMPORT_PASSWORD_OFF "{NONE}"
 /* The id of a user who is to have none, and to adopt the next one. */
 #define IMPORT_NO_ID "-"
-#define IMPORT_WORKBOOK \
-    "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice by File > Save As, and in " \
+#define IMPORT_WORKBOOK                                                                                                \
+    "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice by File > Save As, and in "  \
     "Numbers by File > Export To"
 
 enum import_format {
@@ -62,14 +62,14 @@ struct import_entry {
     struct import_domain *domain;
     size_t index;
     uint32_t line;
-    bool bad;             /* one of its lines is */
-    bool clear;           /* the password is "{PLAIN}..." */
-    bool unsalted;        /* it is clear, or a hash of which a guess needs no salt */
-    bool named;           /* a line without targets has it, so it must be a user or get targets; never "@domain" */
-    bool only_alias;      /* it stands in a user's `aliases`, so it must not be a user itself */
-    const char *password; /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
-    bool unended;         /* the set's `unended_line` has it */
-    const char *id;       /* the panel's, or IMPORT_NO_ID; NULL: not given */
+    bool bad;              /* one of its lines is */
+    bool clear;            /* the password is "{PLAIN}..." */
+    bool unsalted;         /* it is clear, or a hash of which a guess needs no salt */
+    bool named;            /* a line without targets has it, so it must be a user or get targets; never "@domain" */
+    bool only_alias;       /* it stands in a user's `aliases`, so it must not be a user itself */
+    const char *password;  /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
+    bool unended;          /* the set's `unended_line` has it */
+    const char *id;        /* the panel's, or IMPORT_NO_ID; NULL: not given */
     const char *invite_to; /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;

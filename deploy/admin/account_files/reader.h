@@ -19,9 +19,9 @@ enum import_field {
     FIELD_ID,
     FIELD_FIRST_NAME, /* these five only in staff lists */
     FIELD_LAST_NAME,
-    FIELD_PRINCIPAL, /* Microsoft's login, which is the address unless the row has one */
-    FIELD_PRIVATE,   /* gets the invitation */
-    FIELD_SECONDARY, /* the same, unless the row has both */
+    FIELD_PRINCIPAL,  /* Microsoft's login, which is the address unless the row has one */
+    FIELD_PRIVATE,    /* gets the invitation */
+    FIELD_SECONDARY,  /* the same, unless the row has both */
     FIELD_PROPERTIES, /* the first of them */
     FIELD_N = FIELD_PROPERTIES + PROPERTY_N,
 };

@@ -278,7 +278,8 @@ static bool header_repeats(const struct table *t)
 {
     for (size_t i = 0; i < t->record.n; i++) {
         struct import_column column = column_find(t, t->record.cells[i].text);
-        bool surplus = (column.field == FIELD_ID || column.field == FIELD_OF(PROPERTY_NAME)) && t->columns[i].field == FIELD_IGNORED;
+        bool surplus = (column.field == FIELD_ID || column.field == FIELD_OF(PROPERTY_NAME)) &&
+                       t->columns[i].field == FIELD_IGNORED;
         if (!surplus && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
             return false;
         }
@@ -295,7 +296,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
         struct slice text = t->record.cells[i].text;
         struct import_lines lines = {.rest = slice_sub(text, slice_find(text, '\n'), text.n)};
         const enum import_field field = t->columns[i].field;
-        bool any_text = field == FIELD_IGNORED || field == FIELD_OF(PROPERTY_NAME) || (field >= FIELD_ID && field < FIELD_PROPERTIES);
+        bool any_text = field == FIELD_IGNORED || field == FIELD_OF(PROPERTY_NAME) ||
+                        (field >= FIELD_ID && field < FIELD_PROPERTIES);
         while (any_text && t->record.problem == NULL && lines.rest.n > 0) {
             TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
             if (record_has_address(t, &inner)) {

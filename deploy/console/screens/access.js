@@ -125,10 +125,8 @@ function tokensCard() {
       expires: values.text('expires') || undefined,
       networks: values.text('networks') ? values.list('networks') : undefined,
     }),
-    done({ token }) {
-      secretDialog(t('tokens.secret'), token, rich('tokens.secret_hint', { header: h('code', {}, 'Authorization: Bearer') }));
-      return list.reload();
-    },
+    reveal: ({ token }) => secretDialog(t('tokens.secret'), token, rich('tokens.secret_hint', { header: h('code', {}, 'Authorization: Bearer') })),
+    done: () => list.reload(),
   },
   field('name', t('common.name'), { required: true, hint: t('tokens.name_hint') }),
   grantFields(['user', 'domain', 'tenant', 'provider', 'operator'], ['operator']),

@@ -91,10 +91,14 @@ function preview(request, result, done) {
   const ignored = notes.flatMap(({ message }) => IGNORED_COLUMN.exec(message)?.[1] ?? []);
   const others = notes.filter(({ message }) => !IGNORED_COLUMN.test(message));
   const invitees = result.invitations ?? [];
+  /** @param {any} written is missing if another process of the API has run the job, and its result is long */
+  function reveal(written) {
+    const news = [...written?.problems ?? [], ...written?.notes ?? []].filter((remark) => !notes.some((note) => note.message === remark.message));
+    return invitationsDialog(written?.invitations ?? invitees, Boolean(written), news.length > 0 && notice('warn', remarks(news)));
+  }
   formDialog({
     title: t('import.ready'), submit: t('common.import'), save: () => api.post('/user-imports', request), message: t('import.done'), done,
-    // Another process of the API does not have a job's long result.
-    reveal: invitees.length > 0 ? (written) => invitationsDialog(written?.invitations ?? invitees, Boolean(written)) : undefined,
+    reveal: invitees.length > 0 ? reveal : undefined,
   },
   facts([[t('nav.users'), counts(result, 'users')], [t('nav.aliases'), counts(result, 'aliases')],
     ignored.length > 0 && [t('import.ignored'), text(ignored.join(', '))]]),

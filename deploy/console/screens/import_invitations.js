@@ -44,8 +44,8 @@ async function linkOf(user, tries = THROTTLED_TRIES) {
   }
 }
 
-/** @param {Invitee[]} invitees @param {boolean} confirmed the import has said which of them got mail */
-export function invitationsDialog(invitees, confirmed) {
+/** @param {Invitee[]} invitees @param {boolean} confirmed the import has said which of them got mail @param {import('../lib/dom.js').Child} remarks */
+export function invitationsDialog(invitees, confirmed, remarks) {
   const unmailed = invitees.filter(({ to }) => !to);
   const mailed = invitees.length - unmailed.length;
   const links = stack(muted(t('jobs.working')));
@@ -61,6 +61,7 @@ export function invitationsDialog(invitees, confirmed) {
   }
   const element = dialog(t('invitees.title'), (close) => [
     mailed > 0 && (confirmed ? notice('ok', t('invitees.mailed', { count: mailed })) : notice('info', t('invitees.unconfirmed'))),
+    remarks,
     unmailed.length > 0 && links,
     row(button(t('common.done'), close, { kind: 'primary', reads: true })),
   ]);

@@ -33,11 +33,13 @@ export const short = {
     await keyboard.press('Escape');
     assert.equal(await focused(tab), 'BUTTON Add user');
     await keyboard.press('Space');
-    for (const [typed, key] of [['sales', 'Tab'], ['typed by hand 9', 'Tab'], ['2.5', 'Enter']]) {
+    for (const [typed, key] of [['sales', 'Tab'], ['Sales', 'Tab'], ['', 'Tab'], ['typed by hand 9', 'Tab'], ['2.5', 'Enter']]) {
       await keyboard.type(typed);
       await keyboard.press(key);
     }
     await tab.page.getByRole('status').getByText('The user is added.').waitFor();
+    await tabTo(tab, 'Done');
+    await keyboard.press('Enter');
     await tab.sees('of 2.5 GiB');
     assert.equal(await focused(tab), 'BUTTON Add user');
     await world.wait_login('sales@keyboard.example', 'typed by hand 9', true);
@@ -144,6 +146,7 @@ export const long = {
     const suggested = await tab.field('Password').inputValue();
     await tab.submit('Reset password');
     await tab.sees('The password is reset.');
+    assert.equal(await tab.secret(), suggested);
     await world.wait_login(address, suggested, true);
     await tab.sees('Only the user can turn it on.');
     await world.put(`/users/${address}/forward`, { targets: ['thief@example.com'] });

@@ -51,6 +51,7 @@ export const long = {
     await tab.press('Users');
     await tab.ask('Add user', 'Add user', { Address: address });
     await tab.sees('The user is added.');
+    await tab.press('Done');
     await tab.field('Search users').fill(LOCAL.slice(0, 12));
     await tab.press(address);
     await tab.heading(address);

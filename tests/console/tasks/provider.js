@@ -13,6 +13,7 @@ export const short = {
     await tab.press('0 users');
     await tab.ask('Add user', 'Add user', { Address: 'office' });
     await tab.sees('The user is added.');
+    await tab.press('Done');
     await tab.expecting(409, async () => {
       await tab.ask('Add user', 'Add user', { Address: 'sales' });
       await tab.top.getByRole('alert').getByText(/limit|may have/).waitFor();

@@ -59,8 +59,9 @@ static enum err target_name(struct verb *v, const char *parent, const Pb__Mailbo
     } else {
         const struct slice a = path.part[path.n - 2];
         const struct slice b = path.part[path.n - 1];
-        *out = arena_printf(&v->arena, "%s/%.*s%.*s - %.*s (%" PRIu64 ")", parent, (int)((const char *)a.p - m->name),
-                            m->name, joined_bytes(a), (const char *)a.p, joined_bytes(b), (const char *)b.p, m->mailbox);
+        *out =
+            arena_printf(&v->arena, "%s/%.*s%.*s - %.*s (%" PRIu64 ")", parent, (int)((const char *)a.p - m->name),
+                         m->name, joined_bytes(a), (const char *)a.p, joined_bytes(b), (const char *)b.p, m->mailbox);
     }
     return *out == NULL ? ERR_NOMEM : OK;
 }
@@ -253,7 +254,8 @@ static enum err copy_explain(struct verb *v, enum err e, const char *folder)
         why = "it or its copy is being changed";
         e = ERR_LOCKED;
     }
-    return verb_fail(v, e, NULL, "the folder '%s' is not copied yet: %s; no mail is removed, and a repeat copies the rest",
+    return verb_fail(v, e, NULL,
+                     "the folder '%s' is not copied yet: %s; no mail is removed, and a repeat copies the rest",
                      verb_safe(&v->arena, folder), why);
 }
 

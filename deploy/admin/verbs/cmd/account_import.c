@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/users/items.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/minmax.h"
@@ -69,6 +70,9 @@ static const struct verb_param params[] = {
      .needs = "update"},
     {"force", PARAM_FLAG, PARAM_OPTION, "import even if more than 5 % of the users, aliases or ids are missing",
      .needs = "disable_missing|prune"},
+    {"invite", PARAM_FLAG, PARAM_OPTION, "read it as a staff list, and invite those who have no password",
+     .excludes = "source|disable_missing|prune"},
+    VERB_LANGUAGE_PARAM,
     {NULL},
 };
 
@@ -96,6 +100,7 @@ static const struct verb_cell fields[] = {
     {"aliases_removed", CELL_NUMBER, "that are not active or not in the file; given with `prune`, or if there are any"},
     {"weak_hashes", CELL_NUMBER, "imported hashes that are quick to guess"},
     {"addresses_left_out", CELL_NUMBER, "for their problems"},
+    {"invitations", CELL_LIST, "only given with `invite`", verb_import_invitation_cells},
     {"problems", CELL_LIST, "what keeps an address from being imported", .cells = message_cells, .only = FORM_JSON},
     {"notes", CELL_LIST, "what does not", .cells = message_cells, .only = FORM_JSON},
     {NULL},
@@ -197,6 +202,10 @@ static void import_summary_give(struct verb *v, const struct verb_import *job, s
         VERB_FIELDS(v, {"users_renamed", .number = s.counts.users_renamed},
                     {"users_displaced", .number = s.counts.users_displaced},
                     {"aliases_removed", .number = s.counts.aliases_removed});
+    }
+    if (job->invite) {
+        verb_list(v, "invitations");
+        verb_import_invitation_rows(v, job);
     }
     messages_list(v, &job->set, "problems", true);
     messages_list(v, &job->set, "notes", false);
@@ -407,7 +416,7 @@ static enum err import_write(struct verb *v, struct verb_import *job, struct sum
     if (!job->renames_done) {
         *io_summary = summary_make(job);
     }
-    return OK;
+    return verb_import_invite(v, job);
 }
 
 /* To a program, the problems are a part of the result. */
@@ -436,7 +445,8 @@ static enum err account_import_run(struct verb *v)
                                            .scheme = verb_text(v, "scheme"),
                                            .quota_unit = verb_number(v, "quota_unit"),
                                            .follows = follows,
-                                           .may_be_cut = prune};
+                                           .may_be_cut = prune,
+                                           .staff = verb_given(v, "invite")};
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),
@@ -444,6 +454,7 @@ static enum err account_import_run(struct verb *v)
                               .disable_missing = verb_given(v, "disable_missing"),
                               .reused_names = verb_given(v, "reused_names"),
                               .prune = prune,
+                              .invite = options.staff,
                               .follows = follows,
                               .dry_run = verb_given(v, "dry_run"),
                               .messages_lock = PTHREAD_MUTEX_INITIALIZER};

@@ -28,8 +28,8 @@ static const struct verb_param params[] = {
      "where new mail goes; without it, the forward ends", .label = "ADDRESS"},
     {"reply", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
      "what senders are told; without it, the vacation reply ends", .label = "TEXT"},
-    {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "the colleague who gets a copy of all folders",
-     .label = "ADDRESS"},
+    {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
+     "the colleague who gets a copy of all folders", .label = "ADDRESS"},
     {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the colleague's folder for them; by default the address",
      .label = "NAME", .needs = "folders_to", .check = folder_check},
     {"remove", PARAM_FLAG, PARAM_OPTION, "then remove the mailbox; a forward stays as an alias"},
@@ -110,8 +110,9 @@ static enum err user_leave_run(struct verb *v)
 VERB(user_leave) = {
     .name = "user leave",
     .group = GROUP_USERS,
-    .help = "shut out a person who leaves: take the user off lists and teams, forward and answer new mail, and copy the "
-            "folders to a colleague",
+    .help =
+        "shut out a person who leaves: take the user off lists and teams, forward and answer new mail, and copy the "
+        "folders to a colleague",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

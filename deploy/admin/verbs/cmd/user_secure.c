@@ -14,15 +14,9 @@
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/users/secure.h"
 #include "deploy/admin/verbs/users/session.h"
-#include "frontend/backend/backend_caches.h"
 #include "frontend/backend/backend_node.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-
-#define WAITS_MAX 4
-
-_Static_assert(2 * VERB_SESSIONS_UPDATE_MS >= BACKEND_RESOLVED_MS,
-               "a wait outlasts the frontends' copies of a forward");
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -132,7 +126,7 @@ static enum err secure_prepare(struct verb *v, struct arena *arena, struct verb_
 /* --- passes --- */
 
 /* Queued mail is changed in the shard that is named, so the account is looked up anew: it may have moved. */
-static enum err pass_run(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
+static enum err pass_run(struct verb *v, struct verb_secure *s, void *out_queued)
 {
     const Pb__ResolvedTarget *user;
     TRY(verb_account_find(v, s->user.name, &user));
@@ -146,21 +140,6 @@ static enum err pass_run(struct verb *v, struct verb_secure *s, struct verb_queu
     }
     s->first_pass = false;
     return verb_queue_hold_stolen(v, &s->user, s->dry_run, out_queued);
-}
-
-static enum err passes_repeat(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
-{
-    for (int waits = 0; waits < WAITS_MAX; waits++) {
-        (void)verb_flush(v);
-        TRY(verb_sessions_kick(v, s->user.shard, s->user.id, s->user.name));
-        backend_pause(VERB_SESSIONS_UPDATE_MS);
-        TRY(pass_run(v, s, out_queued));
-        if (s->found == 0) {
-            return OK;
-        }
-        verb_warn(v, "something was set again meanwhile, and is ended too; the audit log has it");
-    }
-    return verb_fail(v, ERR_LOCKED, NULL, "somebody still changes the account; the audit log says who");
 }
 
 static enum err user_secure_run(struct verb *v)
@@ -177,7 +156,7 @@ static enum err user_secure_run(struct verb *v)
     }
     TRY(pass_run(v, &s, &queued));
     if (!s.dry_run) {
-        TRY(passes_repeat(v, &s, &queued));
+        TRY(verb_secure_repeat(v, &s, pass_run, &queued));
     }
     if (queued.unheld > 0) {
         verb_warn(v, "some waiting mail was forwarded to mailboxes here and cannot be held: it has other recipients "

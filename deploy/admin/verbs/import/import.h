@@ -63,6 +63,8 @@ struct verb_import_found {
     bool cut;                         /* the entry's last value is the beginning of the stored one */
     bool renaming;                    /* an earlier run has renamed its user only in the directory */
     bool refused;                     /* a write for it has met a conflict */
+    bool invited;                     /* the user gets an invitation */
+    const char *url;                  /* of that, if it is made and not mailed */
 };
 
 struct verb_import_domain {
@@ -109,7 +111,7 @@ struct verb_import_counts {
 };
 
 struct verb_import {
-    bool update, create_domains, pending, disable_missing, prune, dry_run;
+    bool update, create_domains, pending, disable_missing, prune, invite, dry_run;
     bool follows;       /* the file is the whole state of a panel's domains */
     bool has_ids;       /* the cluster keeps ids, and the origins of aliases */
     bool renames_done;  /* this is the comparison after them, so no holder leaves */
@@ -198,6 +200,17 @@ MUST_CHECK enum err verb_import_credentials(struct verb *v, const struct verb_im
                                             const char *hash, Pb__Credentials **out);
 MUST_CHECK enum err verb_import_password_update(struct verb *v, const struct verb_import *job,
                                                 const struct import_entry *e, const Pb__ReadAccountResult *has);
+
+/* --- import_invite.c --- */
+
+/* With `invite`, makes a user of an entry that lacks only a password, and says whether it is invited. */
+MUST_CHECK enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, struct import_entry *e);
+/* After all of those: notes it if nothing can be mailed. */
+MUST_CHECK enum err verb_import_invitations_plan(struct verb *v, struct verb_import *job);
+/* It comes after verb_import_apply. */
+MUST_CHECK enum err verb_import_invite(struct verb *v, struct verb_import *job);
+extern const struct verb_cell verb_import_invitation_cells[];
+void verb_import_invitation_rows(struct verb *v, const struct verb_import *job);
 
 /* --- import_scope.c --- */
 

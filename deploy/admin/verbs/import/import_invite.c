@@ -43,8 +43,9 @@ enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, str
     const enum err level = verb_require(v, FEATURE_RECOVERY);
     if (level == ERR_UNSUPPORTED) {
         e->bad = !found->is_user;
-        return e->bad ? import_bad(&job->set, e->line, "%s needs a password until all nodes run this version", e->address)
-                      : OK;
+        return e->bad
+                   ? import_bad(&job->set, e->line, "%s needs a password until all nodes run this version", e->address)
+                   : OK;
     }
     TRY(level);
     if (found->is_user) {
@@ -95,7 +96,8 @@ static enum err invitation_make(struct verb *v, struct verb_import *job, const s
 }
 
 /* One that cannot be mailed, as when a limit is reached, becomes a link to hand on. */
-static enum err entry_invite(struct verb *v, struct verb_import *job, struct import_entry *e, struct verb_nested_end *out)
+static enum err entry_invite(struct verb *v, struct verb_import *job, struct import_entry *e,
+                             struct verb_nested_end *out)
 {
     TRY(store_optional(invitation_confirm(v, e, &job->found[e->index])));
     if (!job->found[e->index].invited) {
@@ -120,7 +122,8 @@ static enum err entries_invite(struct verb *v, struct verb_import *job)
             failed = entry_invite(v, job, e, &end);
             verb_progress_add(&job->progress, 1);
             if (failed != OK) {
-                TRY(import_go_on(import_bad(&job->set, e->line, "from here on nobody is invited yet, so repeat the import: %s",
+                TRY(import_go_on(import_bad(&job->set, e->line,
+                                            "from here on nobody is invited yet, so repeat the import: %s",
                                             end.why[0] != '\0' ? end.why : err_text(failed))));
             }
         }

@@ -139,7 +139,7 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
     if (d == NULL || job->domains[d->index].foreign) {
         return target_elsewhere_look_up(v, target, found);
     }
-    if (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0)) {
+    if (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0 || (job->invite && e->named))) {
         return OK;
     }
     TRY(verb_resolve(v, target, &r));
@@ -216,7 +216,8 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
         return "is its own target, but no user: import the users first";
     }
     if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
-        return "has no password, and is no user yet; the password * makes a user who cannot log in";
+        return "has no password, and is no user yet; the password * makes a user who cannot log in, and --invite one "
+               "who chooses it";
     }
     return NULL;
 }
@@ -280,6 +281,7 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
 static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
+    TRY(verb_import_invitee_decide(v, job, e));
     bool to_itself = verb_import_names_itself(v, e);
     const char *problem = entry_problem(v, e, found, to_itself);
     if (found->unrecognised && job->prune) {
@@ -385,5 +387,6 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     TRY(verb_import_key(v, job));
     TRY(verb_import_compare(v, job));
     verb_import_weak_passwords_warn(v, job);
+    TRY(verb_import_invitations_plan(v, job));
     return verb_import_local_note(v, job);
 }

@@ -1,13 +1,11 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/context/own_arena.h"
-#include "deploy/admin/verbs/json/binding.h"
 #include "deploy/admin/verbs/leave/leave.h"
+#include "deploy/admin/verbs/recovery/secure.h"
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/identity.h"
-#include "deploy/admin/verbs/users/secure.h"
-#include "deploy/admin/verbs/users/session.h"
 #include "frontend/http/http_json.h"
 #include "storage/mailbox/key.h"
 
@@ -106,7 +104,10 @@ static enum err shut_out_pass(struct verb *v, struct verb_secure *s, void *user)
     s->found = 0;
     TRY(logins_end(v, &s->user));
     TRY(role_end(v, s->user.name));
-    TRY(verb_secure_logins(v, s));
+    TRY(verb_secure_tokens(v, s));
+    TRY(verb_secure_passwords(v, s));
+    TRY(verb_secure_recovery(v, s));
+    TRY(verb_secure_totp(v, s));
     TRY(verb_secure_scripts(v, s));
     return settings_put(v, s);
 }

@@ -19,7 +19,8 @@ static enum err caller_check(struct verb *v, const struct verb_leave *l)
         return OK;
     }
     verb_code(v, "own_account");
-    return verb_fail(v, ERR_PERM, "address", "you act with this user's rights, which would end; ask another administrator");
+    return verb_fail(v, ERR_PERM, "address",
+                     "you act with this user's rights, which would end; ask another administrator");
 }
 
 static bool is_on_source(const Pb__ReadAccountResult *row)
@@ -32,7 +33,7 @@ static enum err local_require(struct verb *v, const char *param, const Pb__ReadA
     if (!is_on_source(row)) {
         return OK;
     }
-    verb_code(v, "still_moving");
+    verb_code(v, "remote_account");
     return verb_fail(v, ERR_LOCKED, param, "the mail of %s is still on its old server; wait for the switch",
                      verb_safe(&v->arena, row->name));
 }
@@ -123,7 +124,8 @@ static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__
         return OK;
     }
     verb_code(v, "colleague_quota");
-    return verb_fail(v, ERR_LIMIT, "folders_to", "%s has no room for %" PRIu64 " messages of %s; raise that quota first",
+    return verb_fail(v, ERR_LIMIT, "folders_to",
+                     "%s has no room for %" PRIu64 " messages of %s; raise that quota first",
                      verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
 }
 

@@ -15,6 +15,10 @@ struct verb_secure {
 
 extern const struct verb_cell verb_secure_token_cells[];
 
+/* After the first pass: ends the sessions, waits for that and runs another pass, until one has found nothing. */
+typedef enum err (*verb_secure_pass)(struct verb *v, struct verb_secure *s, void *user);
+MUST_CHECK enum err verb_secure_repeat(struct verb *v, struct verb_secure *s, verb_secure_pass pass, void *user);
+
 /* --- secure_logins.c --- */
 
 /* The console's sessions, sign-in links, and the API's tokens. */

@@ -217,6 +217,9 @@ inline std::vector<Entry> shard_entries()
     Pb__OpAccountRemove gone = PB__OP_ACCOUNT_REMOVE__INIT;
     gone.account = kAlice;
     e.push_back({METHOD_ACCOUNT_REMOVE, pack(gone), kAlice, ""});
+    gone.before_modseq = UINT64_MAX;
+    e.push_back({METHOD_ACCOUNT_REMOVE, pack(gone), kAlice, ""});
+    e.back().level = LEVEL_LEAVERS;
     Pb__OpCredentialsSet cred = PB__OP_CREDENTIALS_SET__INIT;
     cred.account = kAlice;
     e.push_back({METHOD_CREDENTIALS_SET, pack(cred), kAlice, ""});

@@ -191,8 +191,26 @@ std::vector<Case> former_holder_cases()
     return {{steps[1], {}, {steps[0]}}, {steps[2], {}, {steps[0], steps[1]}}, {steps[3], {}, {steps[0], steps[1]}}};
 }
 
+Case kept_forward_case()
+{
+    char user[] = "alice@example.test";
+    char target[] = "bob@example.org";
+    char *targets[] = {target};
+    Pb__OpAliasSet forward = PB__OP_ALIAS_SET__INIT;
+    Pb__OpDirAccountRemove removal = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    forward.address = removal.name = user;
+    forward.targets = targets;
+    forward.n_targets = 1;
+    removal.keep_forward = true;
+    Entry first = {METHOD_ALIAS_SET, pack(forward), 0, ""};
+    Entry second = {METHOD_DIR_ACCOUNT_REMOVE, pack(removal), 0, ""};
+    first.level = second.level = LEVEL_LEAVERS;
+    return {second, {}, {first}};
+}
+
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
+    loop(0, kept_forward_case());
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
     each_entry([&](uint32_t shard, const Entry &e) { loop(shard, {e}); });
     for (const Case &c : append_cases()) {

@@ -1,0 +1,25 @@
+#include "deploy/admin/verbs/users/secure.h"
+
+#include "deploy/admin/verbs/users/session.h"
+#include "frontend/backend/backend_caches.h"
+#include "frontend/backend/backend_node.h"
+
+#define WAITS_MAX 4
+
+_Static_assert(2 * VERB_SESSIONS_UPDATE_MS >= BACKEND_RESOLVED_MS,
+               "a wait outlasts the frontends' copies of a forward");
+
+enum err verb_secure_repeat(struct verb *v, struct verb_secure *s, verb_secure_pass pass, void *user)
+{
+    for (int waits = 0; waits < WAITS_MAX; waits++) {
+        (void)verb_flush(v);
+        TRY(verb_sessions_kick(v, s->user.shard, s->user.id, s->user.name));
+        backend_pause(VERB_SESSIONS_UPDATE_MS);
+        TRY(pass(v, s, user));
+        if (s->found == 0) {
+            return OK;
+        }
+        verb_warn(v, "something was set again meanwhile, and is ended too; the audit log has it");
+    }
+    return verb_fail(v, ERR_LOCKED, NULL, "somebody still changes the account; the audit log says who");
+}
