@@ -60,7 +60,7 @@ class Case(tokens_e2e.Case, QueueCase):
     @contextlib.contextmanager
     def running(self, fault, *words):
         where = ["--node", self.server.rpc] if self.server.split else ["--data", self.server.data]
-        with subprocess.Popen([self.server.program, "ctl", *where, "user", "leave", *words], stdout=subprocess.DEVNULL,
+        with subprocess.Popen([self.server.program, "ctl", *where, "user", "leave", *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                               env=dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{fault}")) as ctl:
             try:
                 yield ctl
@@ -74,7 +74,7 @@ class Leave(Case):
         had = self.mail(self.ann)
         everybody, own, team = self.alias("all", self.ann, self.bob), self.alias("a.smith", self.ann), f"team@{self.domain}"
         self.server.ctl("team", "add", team, self.ann, self.bob)
-        self.server.ctl("share", "add", self.bob, self.user_add(f"guest@{self.domain}"))
+        self.server.ctl("share", "add", self.bob, self.user_add(f"guest@{self.domain}"), "--all")
         self.admin.put(f"/administrators/{self.ann}", {"role": "tenant"})
         browser, program = self.sign_in(self.ann), self.login(self.ann)
         self.addCleanup(program.shutdown)
@@ -131,7 +131,7 @@ class Leave(Case):
 
 
 class Interrupted(Case):
-    WRITES = 24  # more than a run makes
+    WRITES = 28  # more than a run makes
 
     def at_each_write(self, attempt):
         """`attempt` gets the number of a write and a leaver of its own, and says whether the run came that far."""

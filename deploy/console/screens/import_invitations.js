@@ -44,7 +44,7 @@ async function linkOf(user, tries = THROTTLED_TRIES) {
   }
 }
 
-/** @param {Invitee[]} invitees @param {boolean} confirmed the import has said which of them got mail @param {import('../lib/dom.js').Child} remarks */
+/** @param {Invitee[]} invitees @param {boolean} confirmed the import has said which of them got mail @param {import('../lib/dom.js').Leaf} remarks */
 export function invitationsDialog(invitees, confirmed, remarks) {
   const unmailed = invitees.filter(({ to }) => !to);
   const mailed = invitees.length - unmailed.length;
