@@ -116,7 +116,7 @@ class Case(api.ApiCase):
             return [parsed(self.body_of(c, uid)) for uid in self.uids(c)]
 
     def audited(self, *words):
-        eventually(lambda: all(word in str(self.provider.items(f"/audit?tenant={self.tenant}")) for word in words), f"audit lines with {words}")
+        eventually(lambda: all(word in str(self.admin.items("/audit")) for word in words), f"audit lines with {words}")
 
     def await_failure(self, to):
         eventually(lambda: "failed" in str(self.provider.items(f"/trace?to={to}")), f"the mail to {to} to fail")
@@ -137,7 +137,7 @@ class Links(Case):
             ends = list(pool.map(lambda n: self.stranger.call("POST", "/recovery/password", {"link": link, "password": f"{NEW} {n}"}).status, range(3)))
         self.assertEqual(sorted(ends), [200, 401, 401])
         self.assertEqual(self.inbox(bob, 0, f"{NEW} {ends.index(200)}"), [])
-        self.audited("user invite", "link:invitation")
+        self.audited("user invite", "invitation-link")
 
     def test_a_forgotten_password_is_set_through_the_confirmed_address(self):
         own = self.token("user", self.ann)
@@ -154,7 +154,8 @@ class Links(Case):
         self.assertCountEqual([m["Subject"] for m in self.inbox(self.ann, 2, NEW)], ["Your recovery address has changed", "Your password has changed"])
         own.post(f"{self.at}/recovery/remove", {"password": PASSWORD}, 403)
         own.post(f"{self.at}/recovery/remove", {"password": NEW})
-        self.audited("recovery add", "recovery confirm", "recovery send", "recovery password", "recovery remove")
+        self.audited("recovery add", "recovery confirm", "recovery password", "recovery remove")
+        self.assertIn("link=reset", self.server.ctl("audit", "list", "--json").stdout)
         self.assertIsNone(self.shown()["recovery_address"])
 
     def test_strangers_learn_nothing_and_end_no_link(self):

@@ -68,7 +68,7 @@ static enum err link_take(struct verb *v, struct shown_link *out)
         return link_refuse(v);
     }
     TRY(e);
-    char *login = arena_printf(&v->arena, "link:%s", verb_link_kind_name(out->link->kind));
+    char *login = arena_printf(&v->arena, "%s-link", verb_link_kind_name(out->link->kind));
     TRY_ALLOC(login);
     v->audit->words.login = login;
     return OK;
