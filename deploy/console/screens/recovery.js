@@ -61,7 +61,7 @@ function cardOf(user, title, content) {
 export function recoveryCard(user) {
   return cardOf(user, t('recovery.own_title'), (r, change) => stack(
     h('div', {}, addressLine(r, t('recovery.own_none'), row(
-      button(r.recovery_address ? t('recovery.change') : t('recovery.add'), () => change.add(r)),
+      button(r.recovery_address || r.unconfirmed ? t('recovery.change') : t('recovery.add'), () => change.add(r)),
       (r.recovery_address || r.unconfirmed) && button(t('recovery.remove'), change.remove)))),
     r.unconfirmed ? notice('info', rich('recovery.unconfirmed', { address: text(r.unconfirmed) })) : r.lapsed && notice('warn', t('recovery.lapsed_hint'))));
 }

@@ -97,7 +97,8 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const address = user.user;
   /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
-    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address), columns(foldersCard(user), addressesCard(user)),
+    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address),
+      columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
     ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],
