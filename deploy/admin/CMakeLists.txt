@@ -22,6 +22,7 @@ add_custom_command(OUTPUT ${examples_c} VERBATIM
   COMMAND ${CMAKE_COMMAND} -DOUT=${examples_c} -DFROM=${CMAKE_CURRENT_SOURCE_DIR}/api/examples.json -P ${CMAKE_CURRENT_SOURCE_DIR}/api/examples.cmake
   DEPENDS api/examples.json api/examples.cmake)
 pb_library(pb_api SOURCES ${api_sources} ${examples_c} LINK pb_console pb_verbs pb_auth pb_health pb_http)
+pb_library(pb_webhooks DIRS deploy/admin/webhooks LINK pb_verbs pb_http)
 
 pb_library(pb_survey DIRS deploy/admin/survey LINK pb_connections pb_node)
 pb_library(pb_backup_driver DIRS deploy/admin/backup LINK pb_survey pb_verbs pb_backup pb_s3)

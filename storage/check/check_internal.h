@@ -81,6 +81,7 @@ MUST_CHECK enum err check_walk(struct check_run *r, const struct key *prefix, vo
 
 MUST_CHECK enum err check_settings(struct check_run *r);
 MUST_CHECK enum err check_tokens(struct check_run *r);
+MUST_CHECK enum err check_webhooks(struct check_run *r);
 MUST_CHECK enum err check_login_names(struct check_run *r);
 MUST_CHECK enum err check_referrers(struct check_run *r);
 MUST_CHECK enum err check_tenants(struct check_run *r);

@@ -370,6 +370,7 @@ static enum err check_directory(struct check_run *r)
     TRY(check_settings(r));
     TRY(check_referrers(r));
     TRY(check_tokens(r));
+    TRY(check_webhooks(r));
     TRY(check_tenants(r));
     TRY(check_tls_counts(r));
     TRY(check_reports(r));

@@ -467,6 +467,15 @@ tests:
       - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxMailUndeliverable"}', value: 1}], expr: *firing}
       - {eval_time: 4m, exp_samples: [], expr: *firing}
 
+  - name: a webhook fails
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_webhooks_failing{job="pillarbox", instance="a"}', values: 0 0 1 1 0}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxWebhookFailing"}', value: 1}], expr: *firing}
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+
   - name: a handoff is stuck, beside copies that wait for quota all the time
     interval: 1m
     input_series:

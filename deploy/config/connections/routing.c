@@ -18,7 +18,7 @@ struct dns_config routing_dns_config(const struct config *c)
 }
 
 /* A machine without the system's file still receives mail, and sends what needs no authority. */
-static const char *authorities_path(const struct config *c)
+const char *routing_authorities(const struct config *c)
 {
     if (c->relay_authorities[0] != '\0') {
         return c->relay_authorities;
@@ -65,7 +65,7 @@ enum err routing_open(const struct config *c, struct backend *backend, struct ro
                                       .smarthosts_by_system = c->dns_smarthosts_by_system,
                                       .hostname = c->hostname,
                                       .mx_hosts = c->cluster_mx_hosts,
-                                      .authorities = authorities_path(c),
+                                      .authorities = routing_authorities(c),
                                       .smarthosts = smarthosts_of(c),
                                       .port = (uint16_t)c->relay_port,
                                       .sts_port = (uint16_t)c->relay_sts_port,

@@ -467,6 +467,13 @@ groups:
           summary: Mail has failed with nobody to tell, and is held for 30 days
           description: '`pillarbox ctl queue list --site "undeliverable mail"` shows it. Release or drop it.'
 
+      - alert: PillarboxWebhookFailing
+        expr: max without (instance) (pillarbox_webhooks_failing) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A webhook's events have waited for an hour, or were given up within a day
+          description: '`pillarbox ctl webhook list` shows which one. Mend its receiver, and send the events again.'
+
       - alert: PillarboxHandoffsStuck
         expr: max without (instance, state) (pillarbox_handoffs_oldest_seconds{state="handoff"}) > 300
         for: 1m

@@ -136,5 +136,6 @@ enum err listeners_others_check(const struct config *c, struct buf *why)
     TRY(server_places_check(storage.list, storage.n, why));
     TRY(places_add(&api, "api.admin_listen", c->api_admin_listen, why));
     TRY(server_places_check(api.list, api.n, why));
+    TRY(networks_of_key("api.webhook_networks", c->api_webhook_networks, &proxies, why));
     return networks_of_key("api.trusted_proxies", c->api_trusted_proxies, &proxies, why);
 }

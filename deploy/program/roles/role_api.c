@@ -1,6 +1,7 @@
 #include <poll.h>
 
 #include "deploy/admin/api/api.h"
+#include "deploy/admin/webhooks/sender.h"
 #include "deploy/config/config_keys.h"
 #include "deploy/config/files_limit.h"
 #include "deploy/config/open_ports.h"
@@ -45,6 +46,7 @@ struct api_role {
     struct server_place places[LISTENERS_MAX];
     size_t n_listeners;
     struct server *server;
+    struct webhook_sender *webhooks;
     struct process_reporter reporter;
 };
 
@@ -206,6 +208,7 @@ static enum err api_role_start(struct api_role *r, struct buf *why)
     r->admin = (struct admin_config){
         .ready = api_role_ready_why, .ready_without_majority = api_role_ready_without_majority, .user = r};
     TRY(api_server_start(r, why));
+    TRY(webhook_sender_open(c, r->gateways, &r->webhooks, why));
     r->reporter = (struct process_reporter){.role = PB__PROCESS__ROLE__API,
                                             .listen = r->listeners[0].address,
                                             .backend = r->backend,
@@ -219,6 +222,7 @@ static enum err api_role_start(struct api_role *r, struct buf *why)
 static void api_role_stop(struct api_role *r)
 {
     process_reporter_end(&r->reporter);
+    webhook_sender_end(r->webhooks);
     if (r->server != NULL) {
         server_drain(r->server, r->config->drain_ms);
     }
@@ -229,6 +233,7 @@ static void api_role_stop(struct api_role *r)
         (void)poll(NULL, 0, END_POLL_MS);
     }
     process_reporter_stop(&r->reporter);
+    webhook_sender_close(r->webhooks);
     api_close(r->api);
     server_stop(r->server);
     certificates_close(r->certificates);

@@ -232,6 +232,11 @@ const struct health_check health_checks[CHECKS] = {
                             "Its password may be stolen. The command says why it is held. Run `pillarbox ctl user "
                             "secure ADDRESS`, and then `pillarbox ctl queue release --from ADDRESS`.",
                             "pillarbox ctl queue status"},
+    [CHECK_WEBHOOK_FAILING] = {"webhook_failing", "PillarboxWebhookFailing", HEALTH_WARNING, "queue",
+                               "Their receivers, such as a billing system, miss changes. Mail is not affected.",
+                               "See that an API server runs. `pillarbox ctl webhook events NAME` has the receiver's "
+                               "answers, and `pillarbox ctl webhook resend NAME` sends what was given up.",
+                               "pillarbox ctl webhook list"},
     [CHECK_EXTERNAL_LOGINS_FAILING] = {"external_logins_failing", "PillarboxExternalLoginsFailing", HEALTH_WARNING,
                                        "logins", "The users whose logins it checks are told to try again later.",
                                        "The log event auth.external_failed names the user and the reason.", NULL},

@@ -55,6 +55,7 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     const uint64_t messages = health_sum(s, FIGURE_QUEUE_MESSAGES);
     const uint64_t stopped = health_sum(s, FIGURE_QUEUE_STOPPED);
     const uint64_t undeliverable = health_sum(s, FIGURE_QUEUE_UNDELIVERABLE);
+    const uint64_t webhooks = health_max(s, FIGURE_WEBHOOKS_FAILING);
     if (verb_failover(s->map) == PB__FAILOVER_STATE__FAILOVER_DRILL) {
         return;
     }
@@ -69,6 +70,10 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     if (undeliverable > 0) {
         finding_add(f, CHECK_MAIL_UNDELIVERABLE, "Mail has failed with nobody to tell, and is held: %s.",
                     findings_count(f, undeliverable, "parcel"));
+    }
+    if (webhooks > 0) {
+        finding_add(f, CHECK_WEBHOOK_FAILING, "Events of %s have waited for an hour, or were given up within a day.",
+                    findings_count(f, webhooks, "webhook"));
     }
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
         if (n->answer != NULL) {

@@ -13,6 +13,7 @@
 #include "storage/node/jobs/housekeeper/retention.h"
 #include "storage/node/jobs/housekeeper/summaries.h"
 #include "storage/node/jobs/housekeeper/trace_prune.h"
+#include "storage/node/jobs/housekeeper/webhook_gauges.h"
 
 #define REST_MS 1000
 /* After an outage below LEVEL_HANDOFF_RECEIPTS only expired dedupe records show which handoffs were delivered. Purges
@@ -52,9 +53,11 @@ static void purge_all(struct housekeeper *h)
 static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
+    uint64_t webhooks_logged_ms = clock_wall_ms(h->worker.node->clock);
     do {
         handoff_gauges_tick(&h->worker, &h->handoff_gauges_ms, &h->job.stopping);
         outbox_collect_tick(&h->worker, h->outbox, &h->job.stopping);
+        webhook_gauges_tick(&h->worker, &webhooks_logged_ms);
         if (!conditions_doubts_clock(h->worker.cluster->conditions)) {
             purge_all(h);
             retention_tick(&h->worker, &h->job.stopping);

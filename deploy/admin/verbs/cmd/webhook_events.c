@@ -1,0 +1,114 @@
+#include "deploy/admin/verbs/webhooks/webhook.h"
+#include "proto/base/hex.h"
+#include "proto/base/minmax.h"
+#include "storage/mailbox/pb.h"
+
+#define CURSOR_BYTES (sizeof(uint64_t) + WEBHOOK_EVENT_ID_BYTES)
+
+static const struct verb_param params[] = {
+    VERB_WEBHOOK_PARAM,
+    {"state", PARAM_CHOICE, PARAM_OPTION, "only events in this state", .choices = "waiting|delivered|failed"},
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"id", CELL_TEXT, "as the receiver gets it in webhook-id"},
+    {"time", CELL_TIME_MS, "when it happened"},
+    {"type", CELL_TEXT, "such as user.created"},
+    {"subject", CELL_TEXT, "the user or the domain, if it has one"},
+    {"state", CELL_TEXT, "waiting, delivered or failed"},
+    {"attempts", CELL_NUMBER, "since it happened, or was last sent again"},
+    {"last_attempt", CELL_TIME_MS, "when the last one ended", .only = FORM_JSON | FORM_DATA},
+    {"next_attempt", CELL_TIME_MS, "when the next one is due"},
+    {"status", CELL_NUMBER, "of the receiver's last HTTP answer"},
+    {"error", CELL_TEXT, "why there was no answer"},
+    {"body", CELL_TEXT, "the JSON that is posted", .only = FORM_JSON | FORM_DATA},
+    {NULL},
+};
+
+static enum err body_describe(const void *of, struct buf *out)
+{
+    return webhook_payload(of, out);
+}
+
+static enum err delivery_give(struct verb *v, const Pb__WebhookDelivery *d)
+{
+    static const char *const states[] = {NULL, "waiting", "delivered", "failed"};
+    const Pb__WebhookEvent *event = d->event;
+    const char *type = arena_slice_str(&v->arena, webhook_type_name(event->type));
+    const char *body = verb_text_of(&v->arena, body_describe, event);
+    char id[WEBHOOK_ID_TEXT_BYTES];
+    if (type == NULL || body == NULL) {
+        return ERR_NOMEM;
+    }
+    VERB_ROW(v, {"id", .text = webhook_id_text(event->id.data, id)}, {"time", .number = webhook_event_ms(event)},
+             {"type", .text = type}, {"subject", .text = event->name, .none = event->name[0] == '\0'},
+             {"state", .text = states[d->state]}, {"attempts", .number = d->attempts},
+             {"last_attempt", .number = d->attempt_ms}, {"next_attempt", .number = d->due_ms},
+             {"status", .number = d->http_status, .none = d->http_status == 0},
+             {"error", .text = d->error, .none = d->error[0] == '\0'}, {"body", .text = body});
+    return OK;
+}
+
+/* Leaves the next page's cursor in the request. */
+static enum err page_give(struct verb *v, Pb__ReadWebhookDeliveries *io, size_t *io_left)
+{
+    const Pb__ReadWebhookDeliveriesResult *page;
+    io->limit = (uint32_t)u64_min(*io_left, VERB_PAGE_ROWS_MAX);
+    TRY(verb_webhook_deliveries_read(v, io, &page));
+    if (page->next.len > CURSOR_BYTES) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; i < page->n_deliveries; i++) {
+        TRY(delivery_give(v, page->deliveries[i]));
+    }
+    *io_left -= page->n_deliveries;
+    io->after.len = page->next.len;
+    if (page->next.len > 0) {
+        memcpy(io->after.data, page->next.data, page->next.len);
+    }
+    arena_reset(&v->arena);
+    return verb_flush(v);
+}
+
+static enum err webhook_events_run(struct verb *v)
+{
+    Pb__ReadWebhookDeliveries req = PB__READ_WEBHOOK_DELIVERIES__INIT;
+    const struct slice after = slice_str(verb_text_or(v, "after", ""));
+    const Pb__Webhook *w;
+    uint8_t cursor[CURSOR_BYTES];
+    char next[2 * CURSOR_BYTES + 1] = "";
+    size_t left = verb_page_limit(v);
+    if (after.n > 2 * CURSOR_BYTES || !hex_decode(after, cursor)) {
+        return ERR_INVAL;
+    }
+    TRY(verb_webhook_get(v, &w));
+    req.webhook = w->id;
+    req.after = (ProtobufCBinaryData){after.n / 2, cursor};
+    if (verb_given(v, "state")) {
+        req.state = (Pb__WebhookDelivery__State)(WEBHOOK_WAITING + verb_number(v, "state"));
+    }
+    do {
+        TRY(page_give(v, &req, &left));
+    } while (req.after.len > 0 && left > 0);
+    if (req.after.len == 0) {
+        return OK;
+    }
+    hex_encode(pb_slice(req.after), next);
+    return verb_next(v, next);
+}
+
+VERB(webhook_events) = {
+    .name = "webhook events",
+    .group = GROUP_CUSTOMERS,
+    .help = "list a webhook's events and what has come of each, the newest first",
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_WEBHOOK,
+    .errors = {{ERR_INVAL, "no page of this list has ended there"}},
+    .run = webhook_events_run,
+    .route = "GET /v1/webhooks/{name}/events",
+    .role = ROLE_PROVIDER,
+};

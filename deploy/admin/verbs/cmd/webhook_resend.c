@@ -1,0 +1,75 @@
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/webhooks/webhook.h"
+#include "proto/base/hex.h"
+#include "storage/mailbox/pb.h"
+
+#define NO_EVENT "the webhook has no such event (see `pillarbox ctl webhook events`)"
+
+static const struct verb_param params[] = {
+    VERB_WEBHOOK_PARAM,
+    {"event", PARAM_WORD, PARAM_POSITION, "the id of an event in any state; without it, all that have failed"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"events", CELL_NUMBER, "how many will be sent"},
+    {NULL},
+};
+
+static enum err one_resend(struct verb *v, const Pb__Webhook *w, const char *event)
+{
+    Pb__OpWebhookSend op = PB__OP_WEBHOOK_SEND__INIT;
+    const Pb__OpWebhookSendResult *queued;
+    uint8_t id[WEBHOOK_EVENT_ID_BYTES];
+    if (strlen(event) != WEBHOOK_ID_TEXT_BYTES - 1 || !slice_istarts_with(slice_str(event), WEBHOOK_ID_PREFIX) ||
+        !hex_decode(slice_str(event + strlen(WEBHOOK_ID_PREFIX)), id)) {
+        return ERR_NOTFOUND;
+    }
+    op.webhook = w->id;
+    op.event = pb_bytes(slice_make(id, sizeof(id)));
+    return verb_webhook_send(v, &op, event, &queued);
+}
+
+/* Events may fail again meanwhile, so the count at the start decides the number of steps. */
+static enum err failed_resend(struct verb *v, const Pb__Webhook *w, uint64_t *out_events)
+{
+    Pb__OpWebhookSend op = PB__OP_WEBHOOK_SEND__INIT;
+    uint64_t events = 0;
+    op.webhook = w->id;
+    for (uint64_t asked = 0; asked < w->failed; asked += WEBHOOK_STEP_ROWS) {
+        const Pb__OpWebhookSendResult *queued;
+        TRY(verb_webhook_send(v, &op, "failed", &queued));
+        events += queued->events;
+    }
+    *out_events = events;
+    return OK;
+}
+
+static enum err webhook_resend_run(struct verb *v)
+{
+    const Pb__Webhook *w;
+    uint64_t events = 1;
+    TRY(verb_webhook_get(v, &w));
+    if (verb_given(v, "event")) {
+        TRY(verb_missing(v, one_resend(v, w, verb_text(v, "event")), w->name, NO_EVENT));
+    } else {
+        TRY(failed_resend(v, w, &events));
+    }
+    VERB_FIELDS(v, {"events", .number = events});
+    verb_say(v, "%" PRIu64 " %s will be sent again", events, events == 1 ? "event" : "events");
+    return OK;
+}
+
+VERB(webhook_resend) = {
+    .name = "webhook resend",
+    .group = GROUP_CUSTOMERS,
+    .help = "send one of a webhook's events again now, or all that have failed",
+    .params = params,
+    .fields = fields,
+    .traits = VERB_LONG,
+    .missing = VERB_NO_WEBHOOK,
+    .run = webhook_resend_run,
+    .route = "POST /v1/webhooks/{name}/resend",
+    .role = ROLE_PROVIDER,
+};

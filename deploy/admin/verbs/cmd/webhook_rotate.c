@@ -1,0 +1,36 @@
+#include "deploy/admin/verbs/webhooks/webhook.h"
+
+static const struct verb_param params[] = {
+    VERB_WEBHOOK_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"secret", CELL_TEXT, "the new key of the signatures"},
+    {NULL},
+};
+
+static enum err webhook_rotate_run(struct verb *v)
+{
+    const Pb__Webhook *w;
+    const char *secret;
+    TRY(verb_webhook_get(v, &w));
+    Pb__OpWebhookSet op = verb_webhook_edit(w);
+    TRY(verb_webhook_secret_make(v, &op, &secret));
+    TRY(verb_webhook_write(v, w, &op));
+    VERB_FIELDS(v, {"secret", .text = secret});
+    verb_say(v, "%s", secret);
+    return OK;
+}
+
+VERB(webhook_rotate) = {
+    .name = "webhook rotate",
+    .group = GROUP_CUSTOMERS,
+    .help = "give a webhook a new secret, and show it once; the old one also signs for a day",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_WEBHOOK,
+    .run = webhook_rotate_run,
+    .route = "POST /v1/webhooks/{name}/secret",
+    .role = ROLE_PROVIDER,
+};

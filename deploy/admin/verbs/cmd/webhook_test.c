@@ -1,0 +1,41 @@
+#include "deploy/admin/verbs/webhooks/webhook.h"
+
+static const struct verb_param params[] = {
+    VERB_WEBHOOK_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"id", CELL_TEXT, "of the event; the webhook's list of events shows what has come of it"},
+    {NULL},
+};
+
+static enum err webhook_test_run(struct verb *v)
+{
+    Pb__OpWebhookSend op = PB__OP_WEBHOOK_SEND__INIT;
+    const Pb__OpWebhookSendResult *queued;
+    const Pb__Webhook *w;
+    char id[WEBHOOK_ID_TEXT_BYTES];
+    TRY(verb_webhook_get(v, &w));
+    op.webhook = w->id;
+    op.test = true;
+    TRY(verb_webhook_send(v, &op, "test", &queued));
+    if (queued->event.len != WEBHOOK_EVENT_ID_BYTES) {
+        return ERR_CORRUPT;
+    }
+    VERB_FIELDS(v, {"id", .text = webhook_id_text(queued->event.data, id)});
+    verb_say(v, "%s", id);
+    return OK;
+}
+
+VERB(webhook_test) = {
+    .name = "webhook test",
+    .group = GROUP_CUSTOMERS,
+    .help = "queue a test event for a webhook, which is tried once, and give its id",
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_WEBHOOK,
+    .run = webhook_test_run,
+    .route = "POST /v1/webhooks/{name}/test",
+    .role = ROLE_PROVIDER,
+};

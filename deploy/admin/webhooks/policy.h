@@ -1,0 +1,11 @@
+/* Which addresses a webhook may reach, and when a failed event is tried again. Pure. */
+#pragma once
+
+#include "frontend/dns/endpoint.h"
+#include "frontend/limits/networks.h"
+
+/* The operator's networks, and with TLS also public addresses. */
+bool webhook_may_reach(const struct networks *allowed, const struct ip *ip, bool tls);
+/* The pause after that many failed attempts, which is 1 at least. 0: the pauses so far have reached total_ms, so the
+ * event is given up. Time in which nobody has tried does not count. */
+uint32_t webhook_retry_ms(uint32_t attempts, uint64_t total_ms);

@@ -1,0 +1,90 @@
+#include "deploy/admin/webhooks/post.h"
+
+#include "deploy/admin/verbs/webhooks/payload.h"
+#include "deploy/admin/webhooks/policy.h"
+#include "deploy/admin/webhooks/signature.h"
+#include "frontend/external/external_url.h"
+#include "frontend/http/http_client.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+
+#define FIELDS_BYTES_MAX 1024
+#define ANSWER_BYTES_MAX (64 * 1024)
+
+/* The request keeps only the addresses that have passed, and the client resolves nothing. So DNS cannot give one
+ * address for the check and another for the connection. */
+static enum err addresses_choose(const struct webhook_client *c, struct http_client_request *io, struct buf *why)
+{
+    size_t kept = 0;
+    http_request_resolve(io);
+    for (size_t i = 0; i < io->n_addresses; i++) {
+        if (webhook_may_reach(&c->allowed, &io->addresses[i], io->tls != NULL)) {
+            io->addresses[kept++] = io->addresses[i];
+        }
+    }
+    if (kept == 0 && io->n_addresses > 0) {
+        return EXPLAIN(
+            why, ERR_PERM, "%s",
+            io->tls != NULL
+                ? "the host is not public, and the operator has not allowed it in api.webhook_networks"
+                : "the URL needs https, since the operator has not allowed its host in api.webhook_networks");
+    }
+    io->n_addresses = kept;
+    return OK;
+}
+
+/* Only the status counts, so a body that is too large or cut off does no harm. */
+static enum err status_fetch(const struct http_client_request *r, struct dial **io_dial, uint32_t *out_status,
+                             struct buf *why)
+{
+    SCOPED_BUF(body, ANSWER_BYTES_MAX);
+    struct http_response response = {.body = &body};
+    enum err e = http_fetch_keeping(io_dial, r, &response, why);
+    if (response.status >= 200 && response.status < 600) {
+        *out_status = (uint32_t)response.status;
+        return OK;
+    }
+    TRY(e);
+    return EXPLAIN(why, ERR_PROTOCOL, "the answer is not HTTP");
+}
+
+/* A receiver may have closed a kept connection just now. */
+static enum err request_send(const struct webhook_client *c, struct http_client_request *r, struct dial **io_dial,
+                             uint32_t *out_status, struct buf *why)
+{
+    if (*io_dial != NULL) {
+        enum err e = status_fetch(r, io_dial, out_status, why);
+        if (e != ERR_CLOSED) {
+            return e;
+        }
+        buf_reset(why);
+    }
+    TRY(addresses_choose(c, r, why));
+    return status_fetch(r, io_dial, out_status, why);
+}
+
+enum err webhook_post(const struct webhook_client *c, const Pb__Webhook *w, const Pb__WebhookEvent *event,
+                      struct dial **io_dial, uint32_t *out_status, struct buf *why)
+{
+    struct external_url url;
+    char id[WEBHOOK_ID_TEXT_BYTES];
+    SCOPED_BUF(body, WEBHOOK_PAYLOAD_BYTES_MAX);
+    SCOPED_BUF(fields, FIELDS_BYTES_MAX);
+    TRY(external_url_split(w->url, &url));
+    TRY(webhook_payload(event, &body));
+    TRY(webhook_signature_fields(w, webhook_id_text(event->id.data, id), clock_wall_ms(clock_system()) / 1000,
+                                 buf_slice(&body), &fields));
+    struct http_client_request r = {.host = url.at.host,
+                                    .host_field = url.at.authority,
+                                    .port = url.at.port,
+                                    .path = url.at.path,
+                                    .tls = url.plain ? NULL : c->tls,
+                                    .fields = buf_slice(&fields),
+                                    .content = buf_slice(&body),
+                                    .content_type = "application/json",
+                                    .timeout_ms = c->timeout_ms,
+                                    .stopped = c->stopped,
+                                    .fixed_timeout = true};
+    return request_send(c, &r, io_dial, out_status, why);
+}
