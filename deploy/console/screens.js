@@ -22,6 +22,7 @@ const GROUPS = [
     { name: 'cluster', title: t('nav.cluster'), icon: 'cluster', role: 'operator' },
     { name: 'tenants', title: t('nav.tenants'), icon: 'tenant', role: 'provider' },
     { name: 'queue', title: t('nav.queue'), icon: 'queue', role: 'provider' },
+    { name: 'webhooks', title: t('nav.webhooks'), icon: 'away', role: 'provider' },
   ] },
   { title: t('nav.administration'), screens: [
     { name: 'domains', title: t('nav.domains'), icon: 'domain', role: 'domain' },

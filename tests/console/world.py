@@ -17,13 +17,14 @@ import ports
 from dns_lab import DnsLab
 from queue_case import eventually
 from remote import Remote, Rule
+from webhook_receiver import Receiver
 
 PASSWORD = "three blue letters"
 # Of that password. Imported users cost no Argon2 until they log in.
 HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
 HOST = "mail.example.net"
 SETTINGS = {"hostname": HOST, "public.hostname": HOST, "public.ports": "standard", "public.spf": "ip4:192.0.2.25", "public.https": "on",
-            "storage.undelete_retention": "7d", "storage.map_size": "16 GiB"}
+            "storage.undelete_retention": "7d", "storage.map_size": "16 GiB", "api.webhook_networks": "127.0.0.1"}
 RULES = [Rule("RCPT", "550 5.1.1 no such user", match="nobody@"), Rule("RCPT", "451 4.7.1 greylisted, try again later", match="busy@")]
 
 
@@ -91,6 +92,11 @@ class World:
     def api_at(self, url: str) -> int:
         """The port of another API process, which has this as api.url."""
         return api.Api(self.server, {"api.url": url}).start().port
+
+    def webhook_receiver(self) -> str:
+        """The URL of one that refuses the first test event."""
+        statuses = iter([503])
+        return self.stack.enter_context(Receiver(lambda event: next(statuses, 200) if event["type"] == "webhook.test" else 200)).url
 
     def publish(self, records: list[dict]) -> None:
         """Each has a name, a type and a value, as the console shows them."""
