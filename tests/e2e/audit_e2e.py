@@ -94,6 +94,11 @@ STEPS = [
     Step(f"password remove {NEW} phone", [(NEW, "name=phone protocols=imap expires=0", "")]),
     Step("token add billing --role domain --scope other.test --read-only", [("token:billing", "", "role=domain scope=other.test read_only=yes")]),
     Step("token remove {token}", [("token:walk", "role=provider", "")]),
+    Step("webhook set billing --url https://billing.test/key", [("webhook:billing", "", "host=billing.test events=all secret=new")]),
+    Step("webhook rotate billing", [("webhook:billing", "host=billing.test events=all", "host=billing.test events=all secret=new")]),
+    Step("webhook test billing", [("webhook:billing", "", "send=test")]),
+    Step("webhook resend walk {event}", [("webhook:walk", "", "send={event}")]),
+    Step("webhook remove billing", [("webhook:billing", "host=billing.test events=all", "")]),
     Step(f"admin set {NEW} --role provider", [(NEW, "", "role=provider")]),
     Step(f"admin remove {NEW}", [(NEW, "role=provider", "")]),
     Step("console link --url https://mail.example.test", [("link", "", "role=operator")]),
@@ -217,6 +222,7 @@ STEPS = [
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
 CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list", "issuer list", "password list",
+                   "webhook list", "webhook show", "webhook events",
                    "token list", "admin list", "console sessions", "alias show", "identity show", "tenant state",
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
@@ -283,6 +289,8 @@ class Walk(Audited, QueueCase):
         with open(self.facts["accounts"], "w") as f:
             f.write(f"address,password\ncsv@example.test,{HASH}\n")
         self.facts["token"] = self.ask("token", "add", "walk", "--role", "provider")["id"]
+        self.ask("webhook", "set", "walk", "--url", "https://billing.test/")
+        self.facts["event"] = self.server.ctl("webhook", "test", "walk").stdout.strip()
         self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
         self.facts["first"] = send(self.submission("alice"), "a@one.test", "b@one.test")
         send(self.submission("alice"), "later@two.test")

@@ -8,6 +8,7 @@ extern "C" {
 #include "tests/unit/storage/apply/failure_states.hh"
 #include "tests/unit/storage/apply/late_mail_requests.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
+#include "tests/unit/storage/operate/webhook_requests.hh"
 
 namespace failure_cases
 {
@@ -742,6 +743,36 @@ inline std::vector<std::pair<uint32_t, Entry>> usage_entries()
     return all;
 }
 
+/* Each entry of the directory follows the earlier ones. The webhook keeps three events, so they push each other out. */
+inline std::vector<std::pair<uint32_t, Entry>> webhook_entries()
+{
+    using namespace tenant_requests;
+    using namespace webhook_requests;
+    Shard directory(0);
+    set_up_directory(directory);
+    const uint64_t hook = directory.index;
+    const std::string id(WEBHOOK_EVENT_ID_BYTES, 'i');
+    std::vector<std::pair<uint32_t, Entry>> all;
+    std::vector<Entry> before;
+    for (const Request &r :
+         {hook_set("billing", 0, 3), event_add(id, "alice@example.test"), hook_lease(hook, 1, 1000),
+          hook_attempt(hook, id, hook + 1, 500), hook_send(hook), hook_send(hook, id),
+          hook_attempt(hook, id, hook + 5, 200), hook_send(hook, "", true), domain_give("told.test", 1),
+          user_rename("alice@example.test", "alice@told.test", 1), domain_give("told.test", 0), health_seen(false, 0),
+          health_seen(false, 0), hook_set("billing", hook, 0), events_drop(0)}) {
+        all.push_back({0, {r.method, r.op, 0, ""}});
+        all.back().second.before = before;
+        before.push_back({r.method, r.op, 0, ""});
+    }
+    for (const Request &r : {account_hold(kAlice), account_quota(kAlice, 1)}) {
+        all.push_back({1, {r.method, r.op, kAlice, ""}});
+    }
+    for (auto &e : all) {
+        e.second.level = LEVEL_WEBHOOKS;
+    }
+    return all;
+}
+
 using Loop = std::function<void(uint32_t shard, const Entry &)>;
 
 inline void each_entry(const Loop &loop)
@@ -810,6 +841,9 @@ inline void each_entry(const Loop &loop)
         loop(0, e);
     }
     for (const auto &e : usage_entries()) {
+        loop(e.first, e.second);
+    }
+    for (const auto &e : webhook_entries()) {
         loop(e.first, e.second);
     }
     for (const auto &e : audit_entries()) {

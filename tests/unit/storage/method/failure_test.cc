@@ -35,6 +35,7 @@ extern "C" {
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 #include "tests/unit/storage/operate/audit_requests.hh"
+#include "tests/unit/storage/operate/webhook_requests.hh"
 #include "tests/unit/storage/directory/token_op.hh"
 #include "tests/unit/storage/directory/tenant_requests.h"
 
@@ -267,6 +268,9 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_DMARC_COUNT, 0, {}), count).status);
         TokenOp token(1, PB__TOKEN_KIND__TOKEN_BEARER, PB__TOKEN_ROLE__TOKEN_USER, a.name);
         ASSERT_EQ(OK, directory.apply(METHOD_TOKEN_SET, &token.op.base, 0).status);
+        webhook = directory.index;
+        ASSERT_EQ(OK, tenant_requests::run(directory, webhook_requests::hook_set("billing")));
+        ASSERT_EQ(OK, tenant_requests::run(directory, webhook_requests::hook_send(webhook, "", true)));
         Pb__OpNodeSet n = PB__OP_NODE_SET__INIT;
         n.peer = const_cast<char *>("tcp://b:1");
         ASSERT_EQ(OK, directory.apply(METHOD_NODE_SET, &n.base, 0).status);
@@ -623,6 +627,13 @@ class MethodFailure : public ::testing::Test
         period.period = true;
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, period));
         add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
+        add(METHOD_WEBHOOKS, ask(&directory, METHOD_WEBHOOKS, Pb__ReadWebhooks(PB__READ_WEBHOOKS__INIT)));
+        for (bool due : {false, true}) {
+            Pb__ReadWebhookDeliveries deliveries = PB__READ_WEBHOOK_DELIVERIES__INIT;
+            deliveries.webhook = webhook;
+            deliveries.due = due;
+            add(METHOD_WEBHOOK_DELIVERIES, ask(&directory, METHOD_WEBHOOK_DELIVERIES, deliveries));
+        }
         add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));
         Pb__ReadTokens tokens = PB__READ_TOKENS__INIT;
         tokens.kind = PB__TOKEN_KIND__TOKEN_BEARER;
@@ -762,6 +773,7 @@ class MethodFailure : public ::testing::Test
     struct node_info node_of_directory = {};
     Shard s;
     Shard directory{0};
+    uint64_t webhook = 0;
     uint64_t inbox = 0;
 };
 

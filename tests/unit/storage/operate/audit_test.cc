@@ -2,9 +2,9 @@
 extern "C" {
 #include "storage/audit/audit_rows.h"
 #include "storage/method/activity.h"
+#include "storage/outbox/outbox.h"
 }
 
-#include "storage/outbox/outbox.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
 

@@ -1,0 +1,1 @@
+set(LINK pb_webhooks)
