@@ -82,10 +82,20 @@ class Events(api.ApiCase):
             self.assertEqual(e["id"], e["headers"]["webhook-id"])
             self.assertAlmostEqual(datetime.datetime.fromisoformat(e["timestamp"]).timestamp(), time.time(), delta=300)
         data = [e["data"] for e in got]
-        self.assertEqual([data[0]["tenant"], data[8]["previous_tenant"]], [{"id": acme["id"], "name": "acme", "external_id": 'C-"1"\\ä'}] * 2)
+        self.assertEqual([data[0]["tenant"], data[8]["previous_tenant"]], [{"id": acme["tenant_id"], "name": "acme", "external_id": 'C-"1"\\ä'}] * 2)
         self.assertEqual([data[0]["pending"], data[1]["pending"], data[12]["quota_bytes"], data[13]["reason"]], [True, False, 1000, "unpaid"])
         self.assertEqual([(e["body"].encode(), e["state"]) for e in self.settled("all")], [(e["body"], "delivered") for e in reversed(got)])
         self.assertEqual(len(stuck.got(1)), 1)
+
+    def test_a_hold_by_a_sending_limit_is_told(self):
+        r = self.enterContext(Receiver())
+        self.hook("holds", r.url, events=["account.held"])
+        user = self.server.add_user("eager")
+        self.server.ctl("limit", "set", user, "--recipients-hour", "1")
+        self.submission(user).sendmail(user, ["a@remote.test", "b@remote.test"], f"From: {user}\r\n\r\nHello.\r\n")
+        data = r.got(1)[0]["data"]
+        self.assertEqual((data["user"], data["tenant"]), (user, None))
+        self.assertIn("in an hour", data["reason"])
 
     def test_a_redirected_event_holds_up_no_other_is_given_up_in_sight_and_can_be_sent_again(self):
         r = self.enterContext(Receiver(lambda e: 307 if e["data"]["user"].startswith("u0") else 200))
