@@ -86,7 +86,7 @@ class Users(TenantCase):
         path = "/users/Ann@a.test"
         self.a.patch(path, {"disabled": True}, 404)
         made = self.a.put(path, {"password": "first-pw", "quota_bytes": GIB, "disabled": True}, 201)
-        self.assertEqual(made, {"user": "ann@a.test", "quota_bytes": GIB, "quota_messages": 0, "disabled": True})
+        self.assertEqual(made, {"user": "ann@a.test", "quota_bytes": GIB, "quota_messages": 0, "disabled": True, "name": None})
         self.assertEqual(self.a.patch(path, {"quota_messages": 5}), {**made, "quota_messages": 5})
         self.assertEqual(self.a.put(path, {}, 200), {**made, "quota_bytes": 0})
         self.a.patch(path, {"disabled": False})

@@ -104,7 +104,7 @@ class Rise(case.ServerCase):
         proxy = Writes(self.rpc)
         self.addCleanup(proxy.stop)
         refused = {"user index": [ALICE, "off"], "domain dmarc": ["example.test", "reject"], "sieve put": [ALICE, "-", "--name", "main"], "shard add": [],
-                   "balance stop": [], "cluster directory": ["1"]}
+                   "user name": [ALICE, "--name", "Alice"], "balance stop": [], "cluster directory": ["1"]}
         for verb, arguments in refused.items():
             r = subprocess.run([self.server.program, "ctl", "--node", f"tcp://127.0.0.1:{proxy.port}", *verb.split(), *arguments],
                                input="keep;", capture_output=True, text=True, timeout=pillarbox.CTL_S)
@@ -112,6 +112,11 @@ class Rise(case.ServerCase):
         self.assertEqual(proxy.writes, [])
         self.ctl("--node", f"tcp://127.0.0.1:{proxy.port}", "user", "disable", ALICE)
         self.assertEqual(proxy.writes, [ACCOUNT_DISABLE])
+
+    def test_an_import_leaves_out_the_names_that_the_cluster_is_too_old_for(self) -> None:
+        r = self.server.ctl("account", "import", "-", stdin="address,password,name\nnamed@example.test,*,Ann\n")
+        self.assertIn("names are left out", r.stderr)
+        self.assertIn('"name":null', self.server.ctl("user", "show", "named@example.test", "--json").stdout)
 
     def test_during_a_full_backup(self) -> None:
         self.back_up_over_the_rise()

@@ -92,6 +92,7 @@ class Signed(Tokens):
     def test_a_token_logs_in_everywhere_and_a_bad_one_nowhere(self):
         self.assertEqual(self.offered(), [list(MECHANISMS)] * 4)
         self.assertEqual(self.verdicts(self.ann, self.token), {"ok"})
+        eventually(lambda: self.json("user", "show", self.ann)["last_login"], "the last login")
         self.assertEqual(self.verdicts(self.ann, self.token[:-8] + "A" * 8), {"refused"})
         self.assertEqual(self.verdict(self.ann, ""), "refused")
         self.assertEqual(self.verdict("", self.issuer.token(self.ann, "ES256")), "ok")

@@ -54,9 +54,9 @@ class Secure(Case):
         bob = self.user_add(f"bob@{self.domain}")
         self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
         browser, token = self.sign_in(self.ann), self.token("user", self.ann)
-        link = self.admin.post("/login-links", {"role": "user", "scope": self.ann, "valid": "1h"})["link"]
         phone = browser.post(f"{self.at}/app-passwords", {"name": "phone"})["password"]
         browser.post("/me/totp/confirm", {"code": tokens_e2e.code_of(browser.post("/me/totp", {"password": PASSWORD})["secret"])})
+        link = self.admin.post("/login-links", {"role": "user", "scope": self.ann, "valid": "1h"})["link"]
         browser.put(f"{self.at}/forward", {"targets": ["fence@one.test"]})
         self.admin.put(f"{self.at}/shares/{bob}", {"folder": "INBOX", "rights": "lr"})
         self.deliver(self.ann, b"Subject: forwarded\r\n\r\n")
