@@ -42,7 +42,7 @@ function userList(filter, only) {
     /** @type {import('../lib/table.js').Column<UserRow>[]} */
     columns: [
       { title: t('common.address'), sort: 'address', cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), marks(u)] },
-      { title: t('common.name'), sort: 'name', cell: (u) => text(u.name ?? '') },
+      { title: t('common.name'), sort: 'name', cell: (u) => text(u.name ?? '–') },
       { title: t('person.last_login'), sort: 'last_login', cell: lastLogin },
       { title: t('common.messages'), kind: 'number', value: (u) => u.used_messages, cell: (u) => number(u.used_messages ?? 0) },
       { title: t('common.space'), sort: 'space', cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },

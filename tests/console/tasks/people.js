@@ -16,7 +16,9 @@ export const long = {
     await tab.press('Sign out');
     await tab.signIn('office@named.example', password);
     await tab.press('Users');
-    await tab.page.locator('tbody tr', { hasText: address }).locator('time').waitFor();
+    const lastLogin = tab.page.locator('tbody tr', { hasText: address }).locator('time');
+    for (let i = 0; i < 20 && await lastLogin.count() === 0; i++) await tab.reload(); // it is stored a second after the login
+    await lastLogin.waitFor();
     await tab.check('named-users');
     await tab.page.getByRole('searchbox').fill('änne');
     await tab.page.locator('tbody tr').nth(1).waitFor({ state: 'detached' });

@@ -46,7 +46,7 @@ static void user_row(struct verb *v, const struct verb_listed_user *a)
              {"quota_messages", .number = u->quota_messages, .hidden = hidden},
              {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u), .hidden = hidden},
              {"disabled", .flag = a->disabled, .hidden = hidden}, {"held", .flag = a->held, .hidden = hidden},
-             {"name", .text = item->display_name, .none = item->display_name[0] == '\0'},
+             {"name", .text = item->display_name, .none = item->display_name[0] == '\0', .hidden = hidden & FORM_TABLE},
              {"last_login", .seconds = a->last_login_s, .none = a->last_login_s == 0, .hidden = hidden},
              {"spelling", .text = people});
 }
