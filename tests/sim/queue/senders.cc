@@ -127,6 +127,10 @@ void Sending::submit(post::Device *d)
     Pb__OpSend op = PB__OP_SEND__INIT;
     Pb__QueueMail *m = make_mail(&parts, account, true);
     m->account = account;
+    if (level() >= LEVEL_TRACE_USERS) {
+        op.author = parts.keep<Pb__TraceAuthor>(PB__TRACE_AUTHOR__INIT);
+        op.author->account = account;
+    }
     parts.list(&op.mails, &op.n_mails, {m});
     if (is_limited(account)) {
         m->limits = parts.keep<Pb__QueueLimits>(PB__QUEUE_LIMITS__INIT);
@@ -253,6 +257,10 @@ void Sending::deliver(post::Device *d)
     origin.flags = QUEUE_FLAG_FORWARDED | (submission->proven ? 0 : QUEUE_FLAG_NO_DSN);
     source.size = static_cast<uint32_t>(submission->body.size());
     op.origin = &origin;
+    if (level() >= LEVEL_TRACE_USERS) {
+        op.author = parts.keep<Pb__TraceAuthor>(PB__TRACE_AUTHOR__INIT);
+        op.author->header_from = const_cast<char *>("orders@shop.test");
+    }
     op.body = &source;
     op.id = id.data();
     op.reverse_path = parts.text(address_of(submission->sender));
