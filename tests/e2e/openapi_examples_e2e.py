@@ -73,6 +73,7 @@ class Sent(api.ApiCase, QueueCase):
         if isinstance(value, str):
             value = "..." if name in ("token", "password", "link", "secret") and len(value) > 12 else value
             value = re.sub(r"(?<==)[\w+/=.-]{32,}", "...", value.replace(self.server.folder, "/var/lib/pillarbox"))
+            value = value.split("+")[0] if name == "version" else value
             return re.sub(rf"\b{re.escape(socket.gethostname())}\b", "mail1", value)
         return value
 
