@@ -28,7 +28,7 @@ export const long = {
 
     await tab.submit('Find', { From: 'Other shop <orders@other.example>' });
     await tab.sees('No such message was found');
-    await tab.sees('The search covers mail since');
+    await tab.sees('records go back to');
     await tab.sees('What this search can miss');
     await tab.check('missing-nothing');
   },
