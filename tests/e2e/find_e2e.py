@@ -118,7 +118,7 @@ class Find(Searching):
         self.assertEqual([m["subject"] for m in own.items("/users/tidy@a.test/deleted/messages")], ["ж" * 96, "ж" * 200 + "…", "€" * 200 + "…"])
 
 
-class Gaps(Searching):
+class Restarting(Searching):
     split = True
 
     def restart_storage(self, **settings):
@@ -129,6 +129,8 @@ class Gaps(Searching):
         eventually(lambda: s.ctl("status", check=False).returncode == 0, "storage")
         s.wait_ready()
 
+
+class Gaps(Restarting):
     def test_a_refusal_for_a_full_disk_is_stored_with_its_time_once_there_is_room(self):
         own = self.user("full@a.test")
         self.restart_storage(**{"storage.map_size": "0", "storage.reserve": "64 TiB"})
@@ -139,6 +141,20 @@ class Gaps(Searching):
         event, = self.trace(own, "from=shop.test", 1)
         self.assertEqual((event["event"], event["status"]), ("refused", "4.3.1"))
         self.assertLessEqual(event["time"], refused)
+
+
+class Upgrade(Restarting):
+    settings = {"cluster.level_max": "9"}
+
+    def test_users_get_nothing_from_before_level_10_and_the_period_says_so(self):
+        own = self.user("old@a.test")
+        self.shop("orders@shop.test", "old@a.test")
+        before, = self.trace(self.a, "from=mailer.test", 1)
+        self.assertNotIn("header_from", before)
+        self.assertEqual(own.get("/trace", want=409)["code"], "unsupported")
+        self.restart_storage(**{"cluster.level_max": "0"})
+        eventually(lambda: own.call("GET", "/trace/period").status == 200, "level 10")
+        self.assertEqual((own.items("/trace"), own.get("/trace/period")["since"]), ([], before["time"]))
 
 
 if __name__ == "__main__":
