@@ -9,9 +9,9 @@
 #include "storage/method/read.h"
 
 #define ROWS_MAX 1000
-#define LOOK_MAX 4000 /* rows read in one call, of which few may be wanted */
+#define LOOK_MAX 4000       /* rows read in one call, of which few may be wanted */
 #define TEXT_BYTES_MAX 4096 /* encoded, a character takes up to 15 */
-#define ROW_BYTES 48 /* of the columns, with the lengths */
+#define ROW_BYTES 48        /* of the columns, with the lengths */
 
 struct page {
     const struct store *store;
