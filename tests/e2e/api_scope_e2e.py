@@ -312,7 +312,7 @@ class Scopes(api.ApiCase):
         trap = "to-rival" in json.dumps(values)  # the name itself is the caller's
         if status < 300 and not trap and answer != {"items": [], "next": None} and not FREE.search(f"{route.name} {name}"):
             self.faults.append(f"{what}: {status} {answer}")
-        if name in ("after", "password", "reason", "language"):  # names sort differently, and the first call has changed what the second needs
+        if name in ("after", "password", "reason", "rename", "language"):  # names sort differently, and the first call has changed what the second needs
             return
         other_status, other = route.call(client, others)
         if status < 300 and route.method != "GET":
