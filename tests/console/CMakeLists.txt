@@ -21,6 +21,7 @@ pb_console(qr full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/qr_test.js)
 pb_console(tasks "full;e2e" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py short)
 pb_console(tasks_long long ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py long)
 pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py
+  userWritesARuleAndMailObeysIt
   anOfficeMovesInFromItsList aNewUserGetsAPasswordOrAnInvitation anEmployeeLeaves
   everyScreenIsAccessibleAndFits userForgetsThePassword userFindsALostOrder)
 pb_console(site long ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/site.js)
