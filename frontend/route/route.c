@@ -89,7 +89,7 @@ static enum err resolve_mx(struct search *s)
 {
     bool ends_here = false;
     TRY(route_resolve_mx(s->router, s->mail.to_domain, &s->mx));
-    if (((const struct route_mx *)s->mx->value)->loops && (s->query->flags & QUEUE_FLAG_ELSEWHERE) == 0) {
+    if (((const struct route_mx *)s->mx->value)->loops) {
         TRY(router_domain_ends_here(s->router, s->mail.to_domain, &ends_here));
     }
     if (!ends_here) {

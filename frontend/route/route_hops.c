@@ -2,7 +2,6 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
-#include "proto/mail/queue.h"
 
 /* Before any server gets more, so that one with many dead addresses does not hide the next. */
 #define HOPS_A_SERVER 2
@@ -238,7 +237,6 @@ static enum err write_hops(const struct choice *c, const struct candidate *candi
     }
     route->hops = hop;
     uint64_t reuse = hash_on(c->attempt->transport->smarthosts_id, slice_str(helo));
-    reuse += c->attempt->query->flags & QUEUE_FLAG_ELSEWHERE; /* another connection may lead to our own port 25 */
     uint64_t transport =
         hash_on(c->attempt->transport->smarthosts_id, slice_str(c->any_source ? "" : c->attempt->source->name));
     for (size_t i = 0; i < c->n_candidates && candidates[i].n_hops > 0; i++) {

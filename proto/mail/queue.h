@@ -45,7 +45,6 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.known_flags: the relay obeys QueueParcel.for_owner */
 #define QUEUE_FLAG_REMOTE (1u << 20)     /* it came for a remote or frozen account, and begins with its Return-Path */
 #define QUEUE_FLAG_MX (1u << 21)         /* an MX frontend has accepted it, or the mail that this DSN is about */
-#define QUEUE_FLAG_ELSEWHERE (1u << 22)  /* it fails if its MX records lead back here, as to a pending domain */
 #define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u

@@ -289,7 +289,7 @@ static enum err check_for_loop(struct relay_session *s, const struct opening *o)
         return relay_session_fail(s, "4.3.0", "%s leads back to this server, whose domains cannot be read",
                                   o->hop->host);
     }
-    s->loops = !ends_here || (o->query->flags & QUEUE_FLAG_ELSEWHERE) != 0;
+    s->loops = !ends_here;
     if (s->loops) {
         return relay_session_fail(s, "5.4.6", "%s leads back to this server, which does not have the domain",
                                   o->hop->host);

@@ -266,6 +266,7 @@ enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const s
     if (e->n_commit_shards > 0) {
         first = e->commit_shards[0];
     }
+    e->to_pending = e->to_pending || to->pending;
     enum err err = add_rcpt(e, address, options, to);
     if (err != OK) {
         *e = before;

@@ -127,6 +127,7 @@ struct smtp_envelope {
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
     bool relays;           /* false: addresses at other servers get no copy (struct smtp_missed) */
     bool submitted;
+    bool to_pending;    /* a recipient is in a pending domain */
     bool sender_proven; /* without a login: the sender may be told what becomes of the message (smtp_notify.h) */
     bool sent_copy;
     struct slice sent_bcc;   /* the fields that only that copy has */

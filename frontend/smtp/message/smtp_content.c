@@ -226,6 +226,8 @@ static enum err check_header(struct smtp_content *c)
         c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
         c->inspected = c->inspected || c->inspect.verifies;
         c->outgoing.flags |= authors.pending ? QUEUE_FLAG_PENDING : 0;
+    } else if (c->head.proven_only && s->envelope.to_pending) {
+        st = (struct smtp_status){550, "5.7.1", "this message is only for domains whose owner is proven"};
     }
     if (st.code == 250) {
         st = smtp_srs_check(s, c->head.auto_submitted);

@@ -2,6 +2,7 @@
 
 #include "frontend/sieve/calls/generated_call.h"
 #include "proto/base/minmax.h"
+#include "proto/mail/proven_domain.h"
 #include "proto/message/address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -149,6 +150,8 @@ static void field_begin(struct smtp_head *h)
     h->in_from = h->first_from_bytes == 0 && slice_ieq_str(name, "From");
     if (slice_ieq_str(name, "Received")) {
         h->received++;
+    } else if (slice_ieq_str(name, PROVEN_DOMAIN_FIELD)) {
+        h->proven_only = true;
     } else if (slice_ieq_str(name, "Date")) {
         h->has_date = true;
     } else if (slice_ieq_str(name, "Message-ID")) {

@@ -69,6 +69,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
     bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */
+    bool proven_only;    /* it has PROVEN_DOMAIN_FIELD */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */
     uint8_t id_bytes;

@@ -11,7 +11,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-#include "proto/mail/queue.h"
+#include "proto/mail/proven_domain.h"
 #include "proto/message/compose.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
@@ -39,6 +39,9 @@ static enum err header_put(const struct letter *l, const char *from, struct slic
     const struct mail_address to = mail_address_split_str(l->to);
     SCOPED_BUF(line, MESSAGE_BYTES_MAX);
     msg_date_format(clock_wall_s(clock_system()), date);
+    if (l->url != NULL) {
+        TRY(buf_append_str(out, PROVEN_DOMAIN_FIELD ": yes\r\n"));
+    }
     TRY(brand_put_from(out, l->brand, "Mail System"));
     TRY(buf_printf(out, " <%s>\r\nTo: <", from));
     TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
@@ -90,7 +93,6 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
                                   .n_to = 1,
                                   .stays = l->url == NULL,
                                   .text = buf_slice(&message),
-                                  .flags = QUEUE_FLAG_ELSEWHERE,
                                   .commit_shard = {.shard = l->about->user.shard, .stays = true}};
     return submit_text(cfg, &t, &v->arena);
 }
