@@ -123,7 +123,7 @@ optional_port() {
   console=$(optional_port 88 "the console")
 } 3>&1
 args+=(--set "managesieve.listen=${managesieve:+127.0.0.1:$managesieve}" --set "https.listen=${https:+127.0.0.1:$https}"
-  --set "api.listen=${console:+127.0.0.1:$console}")
+  --set "api.listen=${console:+127.0.0.1:$console}" --set "api.url=${console:+http://127.0.0.1:$console}")
 
 if [ -n "$smarthost" ]; then
   outside="goes through $smarthost."

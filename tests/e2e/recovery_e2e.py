@@ -8,6 +8,7 @@ import email.policy
 import imaplib
 import itertools
 import re
+import smtplib
 import tempfile
 
 import api
@@ -222,10 +223,29 @@ class Links(Case):
             self.dns.publish(f"{domain} MX 10 {mx}")
             self.invite(to=squatter)
             if mx == "mx.home.test":
-                self.remote.wait_messages(1, to=squatter)
+                sent, = self.remote.wait_messages(1, to=squatter)
+                with smtplib.SMTP(self.settings["smtp.listen"]) as smarthost:
+                    self.assertRaisesRegex(smtplib.SMTPDataError, "proven", smarthost.sendmail, "", [squatter], sent.data)
+                    smarthost.sendmail("", [self.ann], sent.data)
             else:
                 self.await_failure(squatter)
             self.assertEqual(self.provider.get(f"/users/{squatter}")["used_messages"], 0)
+
+    def test_an_invitation_ends_with_the_rights_that_made_it(self):
+        self.promote()
+        console = {"X-Pillarbox-Console": "1"}
+        cookie = self.stranger.call("POST", "/login", {"address": self.ann, "password": PASSWORD}, console).headers["Set-Cookie"]
+        session = self.api.client(headers={**console, "Cookie": cookie.split(";")[0]})
+        token = self.provider.post("/tokens", {"name": "panel", "role": "tenant", "scope": self.tenant})
+        links = [self.invite(by, self.user(f"u{i}@{self.domain}")) for i, by in enumerate((session, self.api.client(token["token"])))]
+        session.post("/logout", {})
+        for shard in "1", "2":
+            self.server.ctl("account", "move", self.ann, "--to-shard", shard)
+            self.assertEqual(self.works(*links), [True, True])
+        self.provider.post(f"{self.at}/secure", {"password": NEW})
+        self.assertEqual(self.works(*links), [False, True])
+        self.provider.delete(f"/tokens/{token['id']}")
+        self.assertEqual(self.works(*links), [False, False])
 
 
 class More(Case):

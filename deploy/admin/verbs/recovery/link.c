@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/recovery/rate.h"
 #include "deploy/admin/verbs/tokens/console_url.h"
@@ -137,6 +138,23 @@ static void row_fill(const struct verb *v, const struct verb_recovery_user *u, c
     }
 }
 
+static enum err maker_fill(struct verb *v, Pb__RecoveryLink *io)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    const Pb__ResolvedTarget *maker;
+    if (own == NULL || io->kind != LINK_INVITATION) {
+        return OK;
+    }
+    io->parent = own->kind == PB__TOKEN_KIND__TOKEN_BEARER ? own->id : own->parent;
+    if (own->mailbox[0] != '\0') {
+        TRY(verb_account_find(v, own->mailbox, &maker));
+        io->maker_account = maker->account;
+        io->maker_shard = maker->shard;
+        io->maker_version = own->mailbox_version;
+    }
+    return OK;
+}
+
 /* Anybody can ask for a reset, so a new one ends no other. */
 static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
 {
@@ -167,6 +185,7 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     token_digest_make(slice_str(text), made.digest);
     made.row.digest = pb_bytes(slice_make(made.digest, sizeof(made.digest)));
     row_fill(v, u, io, &made.row);
+    TRY(maker_fill(v, &made.row));
     io->expires_s = made.row.expires_s;
     io->url = arena_printf(&v->arena, "%s#account=%s", page, text);
     TRY_ALLOC(io->url);

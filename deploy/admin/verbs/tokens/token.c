@@ -80,6 +80,15 @@ static enum err token_get(struct verb *v, Pb__TokenKind kind, uint64_t id, const
     return OK;
 }
 
+enum err verb_token_parent_check(struct verb *v, uint64_t id)
+{
+    Pb__ReadTokens req = PB__READ_TOKENS__INIT;
+    const Pb__ReadTokensResult *r;
+    req.id = id;
+    TRY(tokens_read(v, &req, &r));
+    return r->n_tokens > 0 ? OK : ERR_AUTH;
+}
+
 bool verb_token_allows_client(const Pb__Token *t, const char *client)
 {
     struct networks allowed;
@@ -101,7 +110,7 @@ bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version)
     return !user->disabled && c != NULL && (version == 0 || version >= u64_max(c->since, c->password_since));
 }
 
-static enum err token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version)
+enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version)
 {
     const Pb__ReadAccountResult *row;
     enum err e = verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &row);
@@ -121,10 +130,10 @@ enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
         return ERR_AUTH;
     }
     if (state->mailbox != NULL) {
-        TRY(token_user_check(v, state->mailbox, state->token->mailbox_version));
+        TRY(verb_token_user_check(v, state->mailbox, state->token->mailbox_version));
     }
     if (state->user != NULL && (state->mailbox == NULL || state->mailbox->account != state->user->account)) {
-        return token_user_check(v, state->user, state->token->scope_version);
+        return verb_token_user_check(v, state->user, state->token->scope_version);
     }
     return OK;
 }

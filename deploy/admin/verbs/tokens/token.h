@@ -24,6 +24,10 @@ MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct
                                       const Pb__TokenState **out);
 /* ERR_AUTH: its user is disabled or suspended, or has had a new password since. A call for each user that it names. */
 MUST_CHECK enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state);
+/* As verb_token_user_counts, for a user who is read first. ERR_AUTH. */
+MUST_CHECK enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version);
+/* ERR_AUTH: the bearer token or the grant with this id, which is not 0, has ended. */
+MUST_CHECK enum err verb_token_parent_check(struct verb *v, uint64_t id);
 /* A user's first token of this kind, by the stored address. *out is NULL if there is none. */
 MUST_CHECK enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address,
                                             const Pb__TokenState **out);
