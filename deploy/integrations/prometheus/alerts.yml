@@ -472,7 +472,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A webhook's events have waited for an hour, or were given up within a day
-          description: '`pillarbox ctl webhook list` shows which one. Mend its receiver, and send the events again.'
+          description: '`pillarbox ctl webhook list` shows which one. Fix its receiver, and send the events again.'
 
       - alert: PillarboxHandoffsStuck
         expr: max without (instance, state) (pillarbox_handoffs_oldest_seconds{state="handoff"}) > 300

@@ -17,18 +17,18 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-static enum err one_resend(struct verb *v, const Pb__Webhook *w, const char *event)
+static enum err one_resend(struct verb *v, const Pb__Webhook *w, const char *id_text)
 {
     Pb__OpWebhookSend op = PB__OP_WEBHOOK_SEND__INIT;
     const Pb__OpWebhookSendResult *queued;
     uint8_t id[WEBHOOK_EVENT_ID_BYTES];
-    if (strlen(event) != WEBHOOK_ID_TEXT_BYTES - 1 || !slice_istarts_with(slice_str(event), WEBHOOK_ID_PREFIX) ||
-        !hex_decode(slice_str(event + strlen(WEBHOOK_ID_PREFIX)), id)) {
+    if (strlen(id_text) != WEBHOOK_ID_TEXT_BYTES - 1 || !slice_istarts_with(slice_str(id_text), WEBHOOK_ID_PREFIX) ||
+        !hex_decode(slice_str(id_text + strlen(WEBHOOK_ID_PREFIX)), id)) {
         return ERR_NOTFOUND;
     }
     op.webhook = w->id;
     op.event = pb_bytes(slice_make(id, sizeof(id)));
-    return verb_webhook_send(v, &op, event, &queued);
+    return verb_webhook_send(v, &op, id_text, &queued);
 }
 
 /* Events may fail again meanwhile, so the count at the start decides the number of steps. */
