@@ -757,7 +757,8 @@ inline std::vector<std::pair<uint32_t, Entry>> webhook_entries()
     for (const Request &r :
          {hook_set("billing", 0, 3), event_add(id, "alice@example.test"), hook_lease(hook, 1, 1000),
           hook_attempt(hook, id, hook + 1, 500), hook_send(hook), hook_send(hook, id),
-          hook_attempt(hook, id, hook + 5, 200), hook_send(hook, "", true), domain_give("told.test", 1),
+          hook_attempt(hook, id, hook + 5, 200), hook_send(hook, "", true),
+          domain_give("told.test", tenant_of(directory, "one").id),
           user_rename("alice@example.test", "alice@told.test", 1), domain_give("told.test", 0), health_seen(false, 0),
           health_seen(false, 0), hook_set("billing", hook, 0), events_drop(0)}) {
         all.push_back({0, {r.method, r.op, 0, ""}});
