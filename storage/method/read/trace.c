@@ -47,10 +47,10 @@ static bool header_is_from(struct arena *scratch, const char *from, const char *
     if (mail_address_to_ascii(scratch, slice_str(header_from), &ascii) != OK) {
         return false;
     }
-    const struct slice address = slice_str(ascii);
+    const struct slice domain = slice_str(mail_address_domain(ascii));
     const size_t n = strlen(from);
-    return address.n > n && slice_ieq_str(slice_sub(address, address.n - n, address.n), from) &&
-           (address.p[address.n - n - 1] == '@' || address.p[address.n - n - 1] == '.');
+    return domain.n >= n && slice_ieq_str(slice_sub(domain, domain.n - n, domain.n), from) &&
+           (domain.n == n || domain.p[domain.n - n - 1] == '.');
 }
 
 /* An alias that forwards is responsible for the mail, but has not sent it. */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/access/access.h"
-#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "proto/message/mail_address.h"
@@ -55,11 +55,10 @@ static enum err scope_add_tenant(struct verb *v, uint64_t tenant, Pb__QueueScope
 /* The domains say only which aliases the user sees by their names, so the user's own will do. */
 static enum err scope_add_user(struct verb *v, const struct verb_principal *who, Pb__QueueScope *scope)
 {
-    struct shard_id shard;
-    struct account_id account;
+    const Pb__ResolvedTarget *user;
     TRY(verb_require(v, FEATURE_TRACE_USERS)); /* an older node would give the mail of all these domains */
-    TRY(verb_account(v, who->scope, &shard, &account));
-    scope->account = account.v;
+    TRY(verb_account_find(v, who->scope, &user));
+    scope->account = user->account;
     scope->user = (char *)(uintptr_t)who->scope;
     if (who->tenant_id != 0) {
         const enum err e = scope_add_tenant(v, who->tenant_id, scope);
