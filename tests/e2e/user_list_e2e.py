@@ -32,7 +32,7 @@ class Few(api.ApiCase):
             self.assertEqual({query: names(own.items(f"/users?limit={limit}&{query}")) for query in wanted}, wanted)
         self.assertEqual([row["held"] for row in own.items("/users")], [True, False, False, True])
         first = own.get("/users?sort=name&limit=2")
-        own.delete(f"/users/d@{DOMAIN}")
+        self.operator.delete(f"/users/d@{DOMAIN}")
         self.assertEqual(names(own.get(f"/users?sort=name&after={first['next']}")["items"]), "a b")
 
 
