@@ -12,20 +12,6 @@ const char *dir_brand_name(uint64_t tenant, char out[DIR_BRAND_NAME_BYTES])
     return out;
 }
 
-enum err dir_brand_check_owner(const struct store *s, const char *name)
-{
-    char usual[DIR_BRAND_NAME_BYTES];
-    struct dir_tenant tenant;
-    uint64_t id;
-    if (slice_u64(slice_str(name), &id) != OK || strcmp(dir_brand_name(id, usual), name) != 0) {
-        return ERR_NOTFOUND;
-    }
-    if (id == 0) {
-        return OK;
-    }
-    return dir_tenant_get(s, id, &tenant);
-}
-
 static void text_inherit(char **io, char *cluster)
 {
     if ((*io)[0] == '\0') {

@@ -8,8 +8,6 @@
 
 /* The setting's name. Tenant 0 is the cluster. */
 const char *dir_brand_name(uint64_t tenant, char out[DIR_BRAND_NAME_BYTES]);
-/* ERR_NOTFOUND: the name is neither the cluster's nor that of a tenant that exists. */
-MUST_CHECK enum err dir_brand_check_owner(const struct store *s, const char *name);
 /* Gives each empty field of a tenant's brand the cluster's value. */
 void dir_brand_inherit(Pb__Brand *io, const Pb__Brand *cluster);
 /* What applies to a domain in any spelling, without logo and key. A domain without a tenant has the cluster's brand,

@@ -5,7 +5,7 @@
 #include "proto/mail/login.h"
 #include "proto/mail/script.h"
 #include "proto/message/mail_address.h"
-#include "storage/directory/brands.h"
+#include "storage/directory/tenants.h"
 #include "storage/directory/login_names.h"
 #include "storage/directory/referrers.h"
 #include "storage/mailbox/pb.h"
@@ -144,12 +144,26 @@ enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const cha
     return OK;
 }
 
+/* The name is "0" for the cluster, or a tenant's id without zeros in front. ERR_NOTFOUND. */
+static enum err brand_check_owner(const struct store *s, const char *name)
+{
+    struct dir_tenant tenant;
+    uint64_t id;
+    if (strcmp(name, "0") == 0) {
+        return OK;
+    }
+    if (name[0] == '0' || slice_u64(slice_str(name), &id) != OK) {
+        return ERR_NOTFOUND;
+    }
+    return dir_tenant_get(s, id, &tenant);
+}
+
 enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n)
 {
     struct dir_account account;
     bool exists = true;
     if (n->kind->id == PB__SETTING_KIND__SETTING_BRAND) {
-        return dir_brand_check_owner(s, n->text);
+        return brand_check_owner(s, n->text);
     }
     if (n->form == DIR_SETTING_USER) {
         return dir_account_get(s, &n->owner, &account);

@@ -133,8 +133,9 @@ class Outage(api.ApiCase):
         self.server.kill9()
         try:
             time.sleep(1.5)  # its answer is no longer fresh
-            self.provider.get("/brand", 503)
-            self.assertEqual(self.api.client().get("/brands/default"), before)
+            begun = time.monotonic()
+            self.assertEqual(self.provider.get("/brands/default"), before)
+            self.assertLess(time.monotonic() - begun, 10)  # other routes wait for 20 s
         finally:
             self.server.start()
             self.server.processes.append(self.api.process)

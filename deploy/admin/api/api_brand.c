@@ -12,6 +12,7 @@
 #define CLUSTER_KEY "default"
 #define NO_BRAND "there is no such brand"
 #define FRESH_MS 1000
+#define PROBE_MS 2000 /* the console waits a little longer */
 #define DIGEST_BYTES 17
 #define ARENA_BYTES (4 * BRAND_LOGO_BYTES_MAX)
 
@@ -56,6 +57,16 @@ static void look_give(struct verb *v, const Pb__Brand *b)
                 verb_text_value("webmail_url", b->webmail_url), verb_text_value("logo_digest", logo_digest(b, digest)));
 }
 
+/* Fails soon if the directory does not answer, so that a page gets the cached answer in time. */
+static enum err directory_probe(struct verb *v)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = PB__SETTING_KIND__SETTING_LIMITS; /* nodes of every release know it */
+    req.name = "*";
+    return verb_exchange(v, &(struct verb_exchange){
+                                .method = METHOD_SETTINGS, .message = &req.base, .once = true, .timeout_ms = PROBE_MS});
+}
+
 /* A wrong key and a tenant that does not exist look alike. Keyed hashes are compared, so that the time tells nothing of
  * the key. */
 static enum err brand_by_key(struct verb *v, const Pb__Brand **out)
@@ -63,6 +74,7 @@ static enum err brand_by_key(struct verb *v, const Pb__Brand **out)
     const struct slice key = slice_str(verb_text(v, "key"));
     const Pb__Brand *b;
     uint64_t tenant;
+    TRY(directory_probe(v));
     if (slice_eq_str(key, CLUSTER_KEY)) {
         return verb_brand_of_tenant(v, 0, out);
     }

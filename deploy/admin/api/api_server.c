@@ -302,6 +302,14 @@ static enum err visit_job(struct visit *t)
     return http_answer_field(t->x, "Location", location);
 }
 
+static enum err visit_verb(struct visit *t)
+{
+    TRY(work_await(t, verb_work, t->call->work_bytes));
+    t->answer = t->call->answer;
+    api_answer_init(&t->call->answer);
+    return OK;
+}
+
 static enum err visit_run(struct visit *t)
 {
     if (t->route == NULL) {
@@ -315,17 +323,27 @@ static enum err visit_run(struct visit *t)
     if ((t->route->def->traits & VERB_LONG) != 0) {
         return visit_job(t);
     }
-    TRY(work_await(t, verb_work, t->call->work_bytes));
-    t->answer = t->call->answer;
-    api_answer_init(&t->call->answer);
-    return OK;
+    return visit_verb(t);
+}
+
+/* Looking up a cookie would wait long during an outage. */
+static enum err visit_run_as_stranger(struct visit *t)
+{
+    t->client = api_client_of_address(&t->address);
+    TRY(rate_take(t));
+    api_clients_count(t->api->clients, t->client, loop_mono_ms(t->loop));
+    if (outage_refuses(t)) {
+        return ERR_UNAVAILABLE;
+    }
+    TRY(api_call_new(t->api, t->route, &t->x->request, &t->address, &t->call));
+    return visit_verb(t);
 }
 
 static enum err visit_run_cached(struct visit *t)
 {
     enum err e = OK;
     if (!api_brand_recall(t->api->brands, &t->x->request, &t->answer)) {
-        e = visit_run(t);
+        e = visit_run_as_stranger(t);
         if (e != OK && t->answer.status < 400) {
             api_answer_problem(&t->answer, api_problem_of_error(e));
         }

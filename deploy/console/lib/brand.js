@@ -57,15 +57,15 @@ function show(next) {
 }
 
 /** Shows the brand of a route. Without an answer the last one stays. @param {string} route @returns {Promise<void>} */
-export async function loadBrand(route) {
+export async function loadBrand(route, remember = true) {
   const mine = ++turn;
   try {
     const answer = await api.get(route, {}, WAIT_MS);
     if (mine !== turn) return;
     show(answer);
-    localStorage.setItem(STORED, JSON.stringify(answer));
+    if (remember) localStorage.setItem(STORED, JSON.stringify(answer));
   } catch (/** @type {any} */ error) {
-    if (mine === turn && error.status === 404 && route !== CLUSTER_BRAND) await loadBrand(CLUSTER_BRAND);
+    if (mine === turn && error.status === 404 && route !== CLUSTER_BRAND) await loadBrand(CLUSTER_BRAND, remember);
   }
 }
 
@@ -82,7 +82,8 @@ function remembered() {
 export async function startBrand() {
   const last = remembered();
   const key = new URLSearchParams(location.search).get('brand') || last?.key;
-  const loading = loadBrand(key ? path`/brands/${key}` : CLUSTER_BRAND);
+  // Following another tenant's link must not leave its help and webmail links on the usual sign-in page.
+  const loading = loadBrand(key ? path`/brands/${key}` : CLUSTER_BRAND, key === last?.key);
   if (last && last.key === key) show(last);
   else await loading;
 }

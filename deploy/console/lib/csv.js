@@ -14,6 +14,8 @@ function separator() {
  */
 function quoted(value) {
   if (typeof value !== 'string') return String(value ?? '');
+  // As a number, this would lose digits.
+  if (/^(0\d+|\d{16,}|\d+e\d+)$/i.test(value)) return `"'${value}"`;
   const inert = value.replace(/^(?=[\t\r\n])|(?<=^|[,;\t\r\n])(?=[\s"]*[-=+@＝＋－＠])/g, '\'');
   return `"${inert.replaceAll('"', '""')}"`;
 }

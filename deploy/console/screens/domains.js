@@ -74,8 +74,8 @@ export function domainList(tenant) {
   const columns = [
     { title: t('common.domain'), value: (d) => d.domain,
       cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
-      d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
-      d.pending && badge('warn', t('common.pending'))] },
+        d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
+        d.pending && badge('warn', t('common.pending'))] },
     { title: t('common.tenant'), value: (d) => d.tenant,
       cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
     { title: t('nav.users'), kind: 'number', value: (d) => d.users, cell: (d) => d.users !== null && link(d, 'users') },

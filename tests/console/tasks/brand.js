@@ -24,7 +24,7 @@ async function hasBrand(tab, name) {
 
 export const long = {
   async aCustomerSeesOnlyItsBrand(tab, world) {
-    const password = await world.customer('dock', ['ann']);
+    const password = await world.customer('dock', ['ann', 'new']);
     await tab.go(await world.link('provider'));
     await tab.go('#/tenants/dock');
     await tab.press('Change branding');
@@ -49,8 +49,13 @@ export const long = {
     assert.deepEqual(await tab.page.locator('.brand-links a').evaluateAll((links) => links.map((a) => a.host)), ['web.example', 'help.example']);
     await tab.check('brand-sign-in');
 
-    await tab.page.evaluate(() => localStorage.clear());
     await tab.go('');
+    await tab.page.goto((await world.post('/users/new@dock.example/invitation', {})).url);
+    await tab.page.locator('[autocomplete=new-password]').first().waitFor();
+    await hasBrand(tab, 'Dock <Post>');
+
+    await tab.go('');
+    assert.equal(await tab.page.locator('.brand-links a').count(), 0);
     await tab.signIn('ann@dock.example', password);
     await tab.heading('My mail');
     await tab.check('brand-mail');

@@ -21,6 +21,7 @@ export const long = {
     await world.customer('listed', ['other']);
     await world.many_users('listed.example', 120);
     await world.patch('/users/user000000@listed.example', { name: '=1+1;@A1,-2 "Jörg"' });
+    await world.patch('/users/user000001@listed.example', { name: '007' });
     await tab.go(await world.link('tenant', 'listed'));
     await tab.go('#/users?domain=listed.example');
     await tab.field('Search users').fill('user');
@@ -38,6 +39,7 @@ export const long = {
     }
     const lines = await exported(tab);
     assert.deepEqual([lines.length, lines[0][0]], [121, '\ufeff']);
+    assert.match(lines[119], /"'007"/);
     assert.ok(lines[120].startsWith(`"user000000@listed.example"${LANGUAGE === 'de' ? ';' : ','}"'=1+1;'@A1,'-2 ""Jörg"""`), lines[120]);
 
     for (let n = 10; n < 70; n++) await world.put(`/aliases/a${n}@listed.example`, { targets: [`user0000${80 - n}@listed.example`] });
@@ -71,13 +73,16 @@ export const long = {
   },
 
   async aLongCellSplitsNoWordOfAnother(tab, world) {
-    const password = await world.customer('words', ['ann']);
-    await world.deliver('orders@shop.example', 'ann@words.example', 'About your order of last week '.repeat(8));
-    await world.empty_inbox('ann@words.example');
+    await world.customer('words', []);
+    await world.put('/aliases/everybody@words.example', { targets: Array.from({ length: 60 }, (_, n) => `member${n}@elsewhere.example`) });
     await tab.page.setViewportSize({ width: 1360, height: 800 });
-    await tab.signIn('ann@words.example', password);
-    await tab.press('Deleted mail');
-    await tab.sees('About your order');
-    assert.equal(await tab.page.locator('.list td:nth-child(2) bdi').evaluate((word) => word.getClientRects().length), 1);
+    await tab.go(await world.link('tenant', 'words'));
+    await tab.go('#/aliases');
+    const lines = await tab.page.locator('td:first-child bdi').evaluate((alias) => [alias.firstChild, alias.lastChild].map((word) => {
+      const range = document.createRange();
+      range.selectNode(word);
+      return range.getClientRects().length;
+    }));
+    assert.deepEqual(lines, [1, 1]);
   },
 };
