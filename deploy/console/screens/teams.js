@@ -92,7 +92,7 @@ export default async function (view) {
     /** @type {import('../lib/table.js').Column<Team>[]} */
     columns: [
       { title: t('common.address'), cell: ({ team }) => h('a', { href: path`#/teams/${team}` }, text(team)) },
-      { title: t('teams.members'), value: ({ members }) => members.join(', '), value: ({ members }) => members.join(', '), cell: memberNames },
+      { title: t('teams.members'), value: ({ members }) => members.join(', '), cell: memberNames },
     ],
   })));
 }
