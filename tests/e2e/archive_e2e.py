@@ -176,6 +176,14 @@ class Short(ArchiveCase):
 
 
 class Long(ArchiveCase):
+    def test_a_leavers_archived_mail_is_copied_whole(self):
+        self.start(1)
+        self.archive_all()
+        self.assert_has(json.loads(self.server.ctl("user", "leave", ALICE, "--folders-to", BOB, "--remove", "--json").stdout), messages=1, copied_messages=1)
+        client = self.imap(BOB)
+        client.must(f'SELECT "{ALICE}/INBOX"')
+        self.assertIn(MAIL[ALICE], b"".join(client.must("FETCH 1 BODY.PEEK[]")))
+
     def test_only_an_operator_gets_the_status_from_the_api(self):
         self.start(1)
         self.archive_all()

@@ -117,8 +117,6 @@ MUST_CHECK enum err import_row_reject(struct import_set *s, const struct import_
 
 /* Fills the row's address and name from the cells that only a staff list has, and adds it. */
 MUST_CHECK enum err import_staff_row_add(struct import_set *s, struct import_row *io);
-/* Gives the entry its private address. */
-MUST_CHECK enum err import_staff_merge(struct import_set *s, const struct import_row *r, struct import_entry *e);
 
 /* --- the readers --- */
 

@@ -253,6 +253,24 @@ static enum err id_merge(struct import_set *s, const struct import_row *r, struc
     return import_bad(s, r->line, "the id has more than %d bytes", ID_BYTES_MAX);
 }
 
+static enum err private_address_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice to = import_or(r->cells[FIELD_PRIVATE], r->cells[FIELD_SECONDARY]);
+    to = import_trim(slice_sub(to, 0, import_find_any(to, ";\n")));
+    if (to.n == 0 || slice_eq_str(to, "-") || slice_ieq_str(to, e->address)) {
+        return OK;
+    }
+    if (!mail_address_valid(to, MAIL_ADDRESS_REMOTE)) {
+        return import_bad(s, r->line, "no invitation can be sent to %s: correct the private address, or leave it empty",
+                          import_shown(s, to));
+    }
+    if (e->invite_to != NULL && !slice_ieq_str(to, e->invite_to)) {
+        return import_bad(s, r->line, "%s has another private address in line %u", e->address, e->line);
+    }
+    e->invite_to = arena_slice_str(&s->arena, to);
+    return e->invite_to == NULL ? ERR_NOMEM : OK;
+}
+
 static enum err value_merge(struct import_set *s, uint32_t line, const struct property *p, struct property_value said,
                             struct import_entry *e)
 {
@@ -340,7 +358,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(senders_merge(s, r, PROPERTY_BLOCKED, e));
     TRY(senders_merge(s, r, PROPERTY_ALLOWED, e));
     TRY(logins_merge(s, r, e));
-    TRY(import_staff_merge(s, r, e));
+    TRY(private_address_merge(s, r, e));
     if (r->vacation != NULL && e->values[PROPERTY_VACATION].n > 0) {
         return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
     }

@@ -59,21 +59,3 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     TRY(name_compose(s, io));
     return import_row_add(s, io);
 }
-
-enum err import_staff_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
-{
-    struct slice to = import_or(r->cells[FIELD_PRIVATE], r->cells[FIELD_SECONDARY]);
-    to = import_trim(slice_sub(to, 0, import_find_any(to, ";\n")));
-    if (to.n == 0 || slice_eq_str(to, "-") || slice_ieq_str(to, e->address)) {
-        return OK;
-    }
-    if (!mail_address_valid(to, MAIL_ADDRESS_REMOTE)) {
-        return import_bad(s, r->line, "no invitation can be sent to %s: correct the private address, or leave it empty",
-                          import_shown(s, to));
-    }
-    if (e->invite_to != NULL && !slice_ieq_str(to, e->invite_to)) {
-        return import_bad(s, r->line, "%s has another private address in line %u", e->address, e->line);
-    }
-    e->invite_to = arena_slice_str(&s->arena, to);
-    return e->invite_to == NULL ? ERR_NOMEM : OK;
-}

@@ -25,6 +25,7 @@ struct copy_run {
     struct verb_folder_copy accounts;
     bool writes;
     uint64_t seed;
+    uint32_t copied_uid; /* the highest of the present folder that this run has copied */
     struct verb_folder_counts counts;
     struct verb_progress progress;
 };
@@ -161,13 +162,17 @@ static bool copy_claim(struct folder_round *r, uint64_t digest)
     return true;
 }
 
-/* ERR_STALE: the copy has got messages that this round does not know, perhaps by the last step of a dead run. */
+/* ERR_STALE: the copy has got messages that this round does not know, perhaps by the last step of a dead run.
+ * ERR_LOCKED: a copy is gone again. No message is copied twice in one visit, whatever the reason. */
 static enum err messages_copy(struct verb *v, struct folder_round *r, const struct uidset *uids)
 {
     const Pb__OpCopyResult *result;
     struct backend *backend;
     SCOPED_BUF(packed, UIDS_BYTES_MAX);
     SCOPED_UIDSET(made);
+    if (uidset_at(uids, 0) <= r->run->copied_uid) {
+        return ERR_LOCKED;
+    }
     TRY(uidset_encode(uids, &packed));
     const struct copy_request req = {.from = &r->run->accounts.from,
                                      .mailbox = {r->source},
@@ -178,6 +183,7 @@ static enum err messages_copy(struct verb *v, struct folder_round *r, const stru
     TRY(verb_backend(v, &backend));
     TRY(copy_call(backend, &req, &v->arena, &result));
     TRY(uidset_decode(&made, pb_slice(result->dest_uids), 1));
+    r->run->copied_uid = uidset_max(uids);
     r->uidnext += uidset_count(&made);
     verb_progress_add(&r->run->progress, uidset_count(&made));
     return OK;
@@ -221,6 +227,7 @@ static enum err folder_rounds(struct verb *v, struct copy_run *run, const Pb__Ma
 {
     const char *name;
     TRY(target_name(v, run->accounts.parent, m, &name));
+    run->copied_uid = 0;
     for (int i = 0; i < ROUNDS_MAX; i++) {
         struct folder_round r = {.run = run, .source = m->mailbox, .name = name};
         buf_init(&r.digests, DIGESTS_BYTES_MAX);
@@ -250,7 +257,7 @@ static enum err copy_explain(struct verb *v, enum err e, const char *folder)
         why = "the colleague's mailbox is full";
     } else if (e == ERR_LIMIT) {
         why = "the colleague would have too many folders or keywords";
-    } else if (e == ERR_STALE || e == ERR_NOTFOUND) {
+    } else if (e == ERR_STALE || e == ERR_LOCKED || e == ERR_NOTFOUND) {
         why = "it or its copy is being changed";
         e = ERR_LOCKED;
     }
