@@ -31,7 +31,7 @@ export function dialog(title, content) {
  * @param {string} options.submit
  * @param {(values: import('./form.js').Values) => Promise<T>} options.save
  * @param {(result: T) => unknown} [options.done]
- * @param {(result: T) => HTMLDialogElement} [options.reveal] shows what would be lost otherwise, also on another screen. `done` waits until that is closed
+ * @param {(result: T) => HTMLDialogElement | null} [options.reveal] shows what would be lost otherwise, also on another screen. `done` waits until that is closed
  * @param {Child} [options.message]
  * @param {boolean} [options.danger]
  * @param {...Child} fields or, to ask for a confirmation, a sentence about what will happen

@@ -32,9 +32,9 @@ function changes(user, done) {
     invite: () => formDialog({
       title: rich('recovery.invite_title', { address: text(user) }), submit: t('recovery.invite'),
       save: async (values) => ({ to: values.text('to'), ...await api.post(`${route}/invitation`, { to: values.text('to'), language }) }),
-      done({ to, url, expires }) {
+      reveal: ({ to, url, expires }) => (to ? null : secretDialog(t('recovery.invitation'), url, t('recovery.pass_on', { time: dateTime(expires) }))),
+      done({ to }) {
         if (to) toast(rich('recovery.invitation_sent', { address: text(to) }));
-        else secretDialog(t('recovery.invitation'), url, t('recovery.pass_on', { time: dateTime(expires) }));
         return done();
       },
     }, addressField('to', t('recovery.send_to'), { required: false, hint: t('recovery.send_to_hint') })),
