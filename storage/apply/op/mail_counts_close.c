@@ -26,10 +26,15 @@ static enum err outbox_row_add(struct op_context *ox)
 
 static enum err mail_counts_close_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    uint64_t waiting;
     (void)request;
     (void)plan;
     (void)result;
-    ox->unrecorded = true; /* a repeat only ends one more round */
+    ox->unrecorded = true; /* a repeat only moves later counts */
+    TRY(mail_counts_waiting(&ox->store, &waiting));
+    if (waiting == 0) {
+        return OK;
+    }
     enum err e = mail_counts_round_end(&ox->store, ox->head.entry_ms);
     for (size_t moved = 0; moved < MAIL_COUNTS_CLOSE_MAX && e == OK; moved += MAIL_COUNTS_ROW_MAX) {
         e = outbox_row_add(ox);

@@ -1,17 +1,21 @@
-/* Users are added in the directory, and an account is held again and again in shard 1. A collector empties the outbox,
+/* Users are added in the directory, and an account in shard 1 gets mail and is held. A collector empties the outboxes,
  * and two senders post to a receiver that sometimes refuses. Nodes crash and leaders change at any time, and the
  * collector and the senders forget their work between any two steps. What is checked:
  *
  *     - the receiver takes exactly one event id for each change that was answered
+ *     - the tenant's usage records count each message once
  *     - on every replica the counts and the index are those of the rows */
 extern "C" {
 #include "proto/cluster/level.h"
 #include "storage/apply/context/entry.h"
 #include "storage/check/check.h"
+#include "storage/directory/usage_records.h"
+#include "storage/mailbox/mail_counts.h"
 #include "storage/webhooks/status.h"
 }
 
 #include "names.h"
+#include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/operate/webhook_requests.hh"
 
 using namespace tenant_requests;
@@ -35,7 +39,7 @@ class Billing : public cluster::World
 
     std::multiset<std::string> changed;
     std::map<std::string, std::string> taken; /* names, by event */
-    uint64_t repeats = 0;
+    uint64_t repeats = 0, delivered = 0, counted = 0;
 
   private:
     /* It repeats its entry until that is answered. */
@@ -80,7 +84,7 @@ class Billing : public cluster::World
         h.method = static_cast<uint16_t>(r.method);
         h.level = LEVEL_NOW;
         h.shard.v = shard;
-        h.account.v = a == &holder_;
+        h.account.v = a == &holder_ || a == &frontend_;
         h.entry_ms = h.issue_ms = wall_ms();
         h.request_id = rng_u128(rng());
         rng_fill(rng(), h.random, sizeof(h.random));
@@ -97,6 +101,7 @@ class Billing : public cluster::World
         cluster::Proposal p;
         p.shard = a->shard;
         p.data = a->entry;
+        p.body = a == &frontend_ ? mail_.raw : "";
         p.done = [a](enum err status, const std::string &result) {
             a->busy = false;
             if (status == OK) {
@@ -132,9 +137,41 @@ class Billing : public cluster::World
         create.account = 1;
         create.name = const_cast<char *>("held@a.test");
         create.credentials = &credentials;
-        write(&holder_, 1, request_of(METHOD_ACCOUNT_CREATE, create.base));
-        write(&adder_, 0, domain_set("a.test"),
-              [this] { write(&adder_, 0, hook_set("billing"), [this] { prepared_ = true; }); });
+        write(&holder_, 1, request_of(METHOD_ACCOUNT_CREATE, create.base), [this] { order(0); });
+    }
+
+    void order(size_t step)
+    {
+        const std::vector<Request> steps = {tenant_set("a"), domain_give("a.test", 1), hook_set("billing")};
+        prepared_ = step == steps.size();
+        if (!prepared_) {
+            write(&adder_, 0, steps[step], [this, step] { order(step + 1); });
+        }
+    }
+
+    void deliver()
+    {
+        Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+        Pb__BodySource body = PB__BODY_SOURCE__INIT;
+        Pb__Recipient to = PB__RECIPIENT__INIT, *recipients = &to;
+        to.account = op.n_recipients = 1;
+        body.size = static_cast<uint32_t>(mail_.raw.size());
+        op.recipients = &recipients;
+        op.body = &body;
+        op.record = shard_test::bin(mail_.record);
+        write(&frontend_, 1, request_of(METHOD_DELIVER, op.base), [this] { delivered++; });
+    }
+
+    void records_sum(const struct store &s)
+    {
+        Pb__ReadUsageRecords all = PB__READ_USAGE_RECORDS__INIT;
+        Pb__ReadUsageRecordsResult page;
+        all.last_day = UINT32_MAX;
+        ASSERT_EQ(OK, dir_usage_read(&s, &all, &arena_, &page));
+        counted = 0;
+        for (size_t i = 0; i < page.n_records; i++) {
+            counted += page.records[i]->mail_in;
+        }
     }
 
     bool forgets()
@@ -148,6 +185,9 @@ class Billing : public cluster::World
             const std::string name = std::to_string(now()) + "@a.test";
             write(&adder_, 0, user_add(name), [this, name] { changed.insert(name); });
         }
+        if (frontend_.entry.empty() && per_min(400)) {
+            deliver();
+        }
         if (holder_.entry.empty() && per_min(200)) {
             write(&holder_, 1, account_hold(1), [this] {
                 changed.insert("held@a.test");
@@ -159,11 +199,16 @@ class Billing : public cluster::World
     void collect(const struct store &s)
     {
         uint64_t end;
-        const Request add = outbox_events(s, &end);
-        if (end != 0) {
-            write(&collector_, 0, add, [this, end] {
+        uint64_t counts = 0;
+        const enum outbox_kind kind = chance(50) ? OUTBOX_EVENTS : OUTBOX_MAIL_COUNTS;
+        const Request add = outbox_events(s, &end, kind);
+        EXPECT_EQ(OK, mail_counts_waiting(&s, &counts));
+        if (counts > 0 && chance(30)) {
+            write(&collector_, 1, {METHOD_MAIL_COUNTS_CLOSE, ""});
+        } else if (end != 0) {
+            write(&collector_, 0, add, [this, end, kind] {
                 if (!forgets()) {
-                    write(&collector_, 1, events_drop(0, end));
+                    write(&collector_, 1, events_drop(0, end, kind));
                 }
             });
         }
@@ -204,7 +249,7 @@ class Billing : public cluster::World
         if (prepared_ && !quiet()) {
             change();
         }
-        if (prepared_ && collector_.entry.empty() && chance(1)) {
+        if (prepared_ && collector_.entry.empty() && chance(3)) {
             read(1, [this](const struct store &s) { collect(s); });
         }
         for (uint64_t sender : {0, 1}) {
@@ -219,14 +264,19 @@ class Billing : public cluster::World
 
     bool idle() override
     {
-        uint64_t end = 1;
+        uint64_t end = 1, counts_end = 1, counts = 1;
         struct webhooks all;
         bool sent = false;
-        read(1, [&](const struct store &s) { outbox_events(s, &end); });
+        read(1, [&](const struct store &s) {
+            outbox_events(s, &end);
+            outbox_events(s, &counts_end, OUTBOX_MAIL_COUNTS);
+            EXPECT_EQ(OK, mail_counts_waiting(&s, &counts));
+        });
         read(0, [&](const struct store &s) {
             sent = webhooks_get(&s, &arena_, &all) == OK && all.n == 1 && all.at[0]->waiting == 0;
+            records_sum(s);
         });
-        return end == 0 && sent &&
+        return end + counts_end + counts == 0 && sent &&
                std::all_of(actors_.begin(), actors_.end(), [](Actor *a) { return a->entry.empty(); });
     }
 
@@ -244,17 +294,18 @@ class Billing : public cluster::World
     }
 
     std::map<uint64_t, std::map<uint32_t, struct storage_fsm *>> machines_; /* by node and shard */
-    Actor adder_, holder_, collector_, senders_[2];
-    const std::vector<Actor *> actors_ = {&adder_, &holder_, &collector_, &senders_[0], &senders_[1]};
+    const shard_test::Mail mail_ = shard_test::simple_mail(1);
+    Actor adder_, frontend_, holder_, collector_, senders_[2];
+    const std::vector<Actor *> actors_ = {&adder_, &frontend_, &holder_, &collector_, &senders_[0], &senders_[1]};
     struct arena arena_;
     bool prepared_ = false;
 };
 
-TEST(DirectorySim, EachChangeReachesTheWebhookUnderOneId)
+TEST(DirectorySim, EachChangeReachesTheWebhookUnderOneIdAndEachMessageIsCountedOnce)
 {
     const char *asked = getenv("PB_SIM_SEEDS");
     const uint64_t seeds = asked != nullptr ? std::stoull(asked) : 2;
-    uint64_t events = 0, repeats = 0, elections = 0;
+    uint64_t events = 0, messages = 0, repeats = 0, elections = 0;
     for (uint64_t seed = 1; seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("seed " + std::to_string(seed));
         cluster::Options o = names::faults(seed);
@@ -267,12 +318,15 @@ TEST(DirectorySim, EachChangeReachesTheWebhookUnderOneId)
             told.insert(event.second);
         }
         EXPECT_EQ(w.changed, told);
+        EXPECT_EQ(w.delivered, w.counted);
+        messages += w.counted;
         events += told.size();
         repeats += w.repeats;
         elections += w.counts.elections;
     }
     std::cout << events << " events, " << repeats << " repeats, " << elections << " elections\n";
     EXPECT_GT(events, 20 * seeds);
+    EXPECT_GT(messages, 20 * seeds);
     EXPECT_GT(repeats, 0u);
     EXPECT_GT(elections, 4 * seeds);
 }

@@ -463,7 +463,7 @@ void World::check_empty()
             bool shard_account = key == std::string("Sa\0\0\0\0\0\0\0\0A", 11);
             bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("cCOdG", key[2]) != nullptr;
             bool noted = key.compare(0, 2, "Sg") == 0 || /* only later rows of their kind drop or replace these */
-                         (s == 0 && key[0] == 'S' && strchr("AvV", key[1]) != nullptr) ||
+                         (key[0] == 'S' && strchr(s == 0 ? "AuvV" : "Au", key[1]) != nullptr) ||
                          (s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("wWxk", key[2]) != nullptr);
             noted =
                 noted || key == "SQ" || key.compare(0, 2, "St") == 0; /* the queue's totals and traces of warnings */

@@ -731,8 +731,11 @@ inline std::vector<std::pair<uint32_t, Entry>> usage_entries()
     using namespace tenant_requests;
     std::vector<std::pair<uint32_t, Entry>> all = {{1, shard_entries()[1]}, {1, {METHOD_MAIL_COUNTS_CLOSE, "", 0, ""}}};
     std::vector<Entry> before[2];
-    for (const Request &r : {domain_give("billed.test", 1), usage_measure(1, 100), mail_count_add("billed.test"),
-                             domain_set("billed.test", true)}) {
+    Shard directory(0);
+    set_up_directory(directory);
+    const uint64_t tenant = tenant_of(directory, "one").id;
+    for (const Request &r : {domain_give("billed.test", tenant), usage_measure(tenant, 100),
+                             mail_count_add("billed.test"), domain_set("billed.test", true)}) {
         all.push_back({0, {r.method, r.op, 0, ""}});
     }
     for (auto &[shard, e] : all) {

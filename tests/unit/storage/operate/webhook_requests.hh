@@ -106,10 +106,10 @@ inline Request event_add(std::string id, std::string name)
     return request_of(METHOD_WEBHOOK_ADD, op.base);
 }
 
-inline Request events_drop(uint64_t before_ms, uint64_t before_position = 0)
+inline Request events_drop(uint64_t before_ms, uint64_t before_position = 0, enum outbox_kind kind = OUTBOX_EVENTS)
 {
     Pb__OpAuditDrop op = PB__OP_AUDIT_DROP__INIT;
-    op.kind = OUTBOX_EVENTS;
+    op.kind = kind;
     op.before_ms = before_ms;
     op.before_position = before_position;
     return request_of(METHOD_AUDIT_DROP, op.base);
@@ -132,17 +132,17 @@ inline Request account_quota(uint64_t account, uint64_t bytes)
 }
 
 /* The first events of an outbox, for the directory. *out_end: the position behind them; 0 if there are none. */
-inline Request outbox_events(const struct store &s, uint64_t *out_end)
+inline Request outbox_events(const struct store &s, uint64_t *out_end, enum outbox_kind kind = OUTBOX_EVENTS)
 {
     struct buf op;
     struct slice row;
     buf_init(&op, 1 << 20);
     *out_end = 0;
-    for (int i = 0; i < OUTBOX_BATCH_ROWS_MAX && outbox_next(&s, OUTBOX_EVENTS, *out_end, out_end, &row) == OK; i++) {
+    for (int i = 0; i < OUTBOX_BATCH_ROWS_MAX && outbox_next(&s, kind, *out_end, out_end, &row) == OK; i++) {
         EXPECT_EQ(OK, outbox_request_append(&op, row));
         ++*out_end;
     }
-    Request r = {METHOD_WEBHOOK_ADD, std::string(buf_slice(&op).p, buf_slice(&op).p + op.len)};
+    Request r = {outbox_defs[kind].add, std::string(buf_slice(&op).p, buf_slice(&op).p + op.len)};
     buf_fini(&op);
     return r;
 }
