@@ -43,13 +43,13 @@ export const long = {
   },
 
   async providerChangesAndEndsATenant(tab, world) {
-    await world.customer('leaving', ['office'], { users: 5 });
-    await world.many_users('leaving.example', 4);
-    await world.patch('/tenants/leaving', { suspended: true });
-    await world.patch('/users/office@leaving.example', { quota_bytes: 0 });
+    await world.customer('closing', ['office'], { users: 5 });
+    await world.many_users('closing.example', 4);
+    await world.patch('/tenants/closing', { suspended: true });
+    await world.patch('/users/office@closing.example', { quota_bytes: 0 });
     await tab.go(await world.link('provider'));
-    await tab.field('Search tenants').fill('leav');
-    await tab.press('leaving');
+    await tab.field('Search tenants').fill('clos');
+    await tab.press('closing');
     await tab.ask('Resume', 'Resume');
     await tab.sees('The tenant is resumed.');
     await tab.press('Change limits');
@@ -59,12 +59,12 @@ export const long = {
     await tab.sees('1 user has no limit');
     await tab.ask('Sign in as', 'Continue', { Where: { choose: 'link' } });
     assert.match(await tab.secret(), /\/#link=./);
-    await world.many_users('leaving.example', 6);
+    await world.many_users('closing.example', 6);
     await tab.press('Remove');
     await tab.sees('1 domain and 7 users');
-    await tab.submit('Remove tenant', { 'To confirm, type leaving': 'leaving' });
+    await tab.submit('Remove tenant', { 'To confirm, type closing': 'closing' });
     await tab.heading('Tenants');
-    await world.get('/tenants/leaving', 404);
-    await world.get('/domains/leaving.example', 404);
+    await world.get('/tenants/closing', 404);
+    await world.get('/domains/closing.example', 404);
   },
 };
