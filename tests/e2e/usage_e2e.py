@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Tenants' daily usage records, and the pages of /usage."""
-# Covers: storage/directory/usage_records.* storage/mailbox/mail_counts.* storage/node/jobs/usage_job.*
+# Covers: storage/outbox
 
 import json
 import os

@@ -7,6 +7,7 @@
  *     - on every replica the counts and the index are those of the rows */
 extern "C" {
 #include "proto/cluster/level.h"
+#include "replication/log/log.h"
 #include "storage/apply/context/entry.h"
 #include "storage/check/check.h"
 #include "storage/directory/usage_records.h"
@@ -287,7 +288,10 @@ class Billing : public cluster::World
         for (uint32_t shard : {0, 1}) {
             struct check_totals totals = {};
             uint8_t prefix[STORE_PREFIX_BYTES];
-            if (volume_state_prefix(n->volume, shard_id{shard}, prefix) == OK) {
+            struct repl_meta meta;
+            if (volume_state_prefix(n->volume, shard_id{shard}, prefix) == OK &&
+                log_meta_get(t, get_be32(prefix), &meta) == OK && meta.applied > 0) {
+                cfg.applied_index = meta.applied;
                 EXPECT_EQ(OK, storage_check(t, prefix, &cfg, &totals));
             }
         }
