@@ -268,7 +268,8 @@ static enum err private_address_merge(struct import_set *s, const struct import_
         return import_bad(s, r->line, "%s has another private address in line %u", e->address, e->line);
     }
     e->invite_to = arena_slice_str(&s->arena, to);
-    return e->invite_to == NULL ? ERR_NOMEM : OK;
+    TRY_ALLOC(e->invite_to);
+    return OK;
 }
 
 static enum err value_merge(struct import_set *s, uint32_t line, const struct property *p, struct property_value said,

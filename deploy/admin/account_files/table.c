@@ -346,7 +346,10 @@ static enum err record_add(struct import_set *s, struct table *t)
             TRY(import_note(s, row.line, "column %zu has no name, and is ignored", i + 1));
         }
     }
-    return t->staff ? import_staff_row_add(s, &row) : import_row_add(s, &row);
+    if (t->staff) {
+        return import_staff_row_add(s, &row);
+    }
+    return import_row_add(s, &row);
 }
 
 static enum err rows_read(struct import_set *s, struct table *t)

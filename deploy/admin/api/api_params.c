@@ -127,7 +127,10 @@ static void shown_members_drop(const struct api_route *route, const struct verb_
 static enum err body_refuse(const struct api_request *r, struct verb_binding *b, enum err e)
 {
     const char *advice = verb_workbook_advice(b->def, r->body);
-    return advice == NULL ? e : verb_bind_fail(b, "file", advice);
+    if (advice == NULL) {
+        return e;
+    }
+    return verb_bind_fail(b, "file", advice);
 }
 
 /* ERR_UNSUPPORTED: it has another type. ERR_PROTOCOL: it is no JSON object. */

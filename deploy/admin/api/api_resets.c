@@ -49,7 +49,10 @@ static enum err reset_send(struct reset *r)
     r->run.caller.config = reset_config_give;
     r->run.caller.client_address = r->client;
     v->audit->words.login = "anyone";
-    return verb_run(v, &verbs_recovery_send, args, 2) == VERB_DONE ? OK : v->reported;
+    if (verb_run(v, &verbs_recovery_send, args, 2) == VERB_DONE) {
+        return OK;
+    }
+    return v->reported;
 }
 
 /* What is no user's address stays out of the log: it may be a password. */

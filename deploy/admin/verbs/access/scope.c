@@ -271,7 +271,10 @@ enum err verb_view_page_visit(struct verb *v, Pb__ReadDirectoryList__What what, 
         }
         left -= size_min(left, r->n_items);
     }
-    return w.ended ? OK : verb_next(v, w.after);
+    if (w.ended) {
+        return OK;
+    }
+    return verb_next(v, w.after);
 }
 
 static enum err walk_params_take(struct verb *v, const char *after, struct name_walk *w)

@@ -64,7 +64,8 @@ static enum err target_name(struct verb *v, const char *parent, const Pb__Mailbo
             arena_printf(&v->arena, "%s/%.*s%.*s - %.*s (%" PRIu64 ")", parent, (int)((const char *)a.p - m->name),
                          m->name, joined_bytes(a), (const char *)a.p, joined_bytes(b), (const char *)b.p, m->mailbox);
     }
-    return *out == NULL ? ERR_NOMEM : OK;
+    TRY_ALLOC(*out);
+    return OK;
 }
 
 static enum err id_take(struct verb *v, const Pb__MailboxInfo *m, void *out_id)
@@ -86,7 +87,10 @@ static enum err target_make(struct verb *v, const struct account_ref *to, const 
     create.no_rights = true;
     TRY(verb_call(v, to->shard, to->id, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, NULL));
     const enum err e = verb_call(v, to->shard, to->id, METHOD_MAILBOX_CREATE, &create.base, NULL);
-    return e == ERR_EXISTS ? OK : e;
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
 }
 
 static enum err target_find(struct verb *v, const struct copy_run *run, const char *name, uint64_t *out_id)

@@ -19,7 +19,10 @@ static bool day_parse(struct slice text, uint64_t *out)
 
 static enum err day_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    return day_parse(slice_str(text), out) ? OK : verb_refuse(v, p->name, "a day is written like 2030-01-31");
+    if (day_parse(slice_str(text), out)) {
+        return OK;
+    }
+    return verb_refuse(v, p->name, "a day is written like 2030-01-31");
 }
 
 static const struct verb_param params[] = {
@@ -65,7 +68,7 @@ static enum err days_choose(struct verb *v, Pb__ReadUsageRecords *req)
 {
     const struct slice after = slice_str(verb_text_or(v, "after", ""));
     const size_t dot = slice_find(after, '.');
-    uint64_t day = verb_given(v, "from") ? verb_number(v, "from") : 0;
+    uint64_t day = verb_number(v, "from");
     req->last_day = verb_given(v, "to") ? (uint32_t)verb_number(v, "to") : UINT32_MAX;
     if (day > req->last_day) {
         return verb_refuse(v, "to", "the last day is before the first");

@@ -82,7 +82,10 @@ static enum err leave_steps(struct verb *v, struct verb_leave *l)
     }
     verb_list(v, "teams");
     TRY(verb_leave_teams(v, l));
-    return l->dry_run ? OK : verb_leave_mail(v, l);
+    if (l->dry_run) {
+        return OK;
+    }
+    return verb_leave_mail(v, l);
 }
 
 static enum err user_leave_run(struct verb *v)
@@ -96,7 +99,9 @@ static enum err user_leave_run(struct verb *v)
     if (l.remove && verb_account_read(v, l.user.shard, l.user.id, &row) == ERR_NOTFOUND) {
         verb_list(v, "aliases");
         verb_list(v, "teams");
-        TRY(l.dry_run ? OK : verb_leave_name_remove(v, &l));
+        if (!l.dry_run) {
+            TRY(verb_leave_name_remove(v, &l));
+        }
     } else {
         TRY(leave_steps(v, &l));
     }

@@ -210,7 +210,10 @@ static enum err sorted_page_cut(struct verb *v, struct report *r)
     }
     buf_truncate(&r->users, taken * sizeof(*all));
     snprintf(next, sizeof(next), "%zu", first + taken);
-    return first + taken < n ? verb_next(v, next) : OK;
+    if (first + taken < n) {
+        return verb_next(v, next);
+    }
+    return OK;
 }
 
 static void report_give(struct verb *v, const struct report *r)

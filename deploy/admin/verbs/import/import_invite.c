@@ -92,7 +92,8 @@ static enum err invitation_make(struct verb *v, struct verb_import *job, const s
     SCOPED_JSON(made) = http_json_parse(buf_slice(&result), 0);
     TRY_ALLOC(made);
     job->found[e->index].url = arena_strdup(&job->set.arena, http_json_text(made, "url"));
-    return job->found[e->index].url == NULL ? ERR_NOMEM : OK;
+    TRY_ALLOC(job->found[e->index].url);
+    return OK;
 }
 
 /* One that cannot be mailed, as when a limit is reached, becomes a link to hand on. */
@@ -107,7 +108,10 @@ static enum err entry_invite(struct verb *v, struct verb_import *job, struct imp
         TRY(import_note(&job->set, e->line, "the invitation of %s is not mailed: %s", e->address, out->why));
         e->invite_to = NULL;
     }
-    return e->invite_to == NULL && verb_form(v) != FORM_DATA ? invitation_make(v, job, e, out) : OK;
+    if (e->invite_to == NULL && verb_form(v) != FORM_DATA) {
+        return invitation_make(v, job, e, out);
+    }
+    return OK;
 }
 
 /* A failure becomes a problem of the set, since the result must still show the links that were made before it. */

@@ -242,7 +242,9 @@ void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job)
         const struct import_entry *e = import_entry_at(&job->set, i);
         if (e->clear && !e->bad && (verb_import_changes(job, i) & (CHANGE_USER_NEW | CHANGE_PASSWORD)) != 0 &&
             password_is_weak(slice_str(strchr(e->password, '}') + 1), slice_str(e->address))) {
-            first_line = n == 0 ? e->line : first_line;
+            if (n == 0) {
+                first_line = e->line;
+            }
             n++;
         }
     }

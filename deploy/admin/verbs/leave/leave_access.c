@@ -65,7 +65,10 @@ static enum err settings_put(struct verb *v, struct verb_secure *s)
 {
     const struct verb_nested nested = {.subject = s->user.name, .name = v->name};
     TRY(forward_put(v, nested));
-    return verb_given(v, "reply") ? reply_put(v, nested) : verb_secure_vacation(v, s);
+    if (verb_given(v, "reply")) {
+        return reply_put(v, nested);
+    }
+    return verb_secure_vacation(v, s);
 }
 
 /* --- the ways in --- */
@@ -83,7 +86,10 @@ static enum err logins_end(struct verb *v, const struct account_ref *account)
         TRY(verb_user_disabled_write(v, &user, true));
     }
     none.password_off = true;
-    return user.row->credentials->password_off ? OK : verb_user_credentials_set(v, &user, &none);
+    if (user.row->credentials->password_off) {
+        return OK;
+    }
+    return verb_user_credentials_set(v, &user, &none);
 }
 
 static enum err role_end(struct verb *v, const char *user)

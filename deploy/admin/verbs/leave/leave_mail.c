@@ -63,5 +63,8 @@ enum err verb_leave_mail(struct verb *v, struct verb_leave *l)
     if (l->copy.parent != NULL) {
         TRY(verb_audit_access(v, l->user.name, arena_printf(&v->arena, "folders_to=%s", l->copy.to.name)));
     }
-    return l->remove ? copy_and_remove(v, l) : folders_copy(v, l);
+    if (l->remove) {
+        return copy_and_remove(v, l);
+    }
+    return folders_copy(v, l);
 }

@@ -44,7 +44,10 @@ static enum err maker_check(struct verb *v, const Pb__RecoveryLink *link)
     if (link->parent != 0) {
         TRY(verb_token_parent_check(v, link->parent));
     }
-    return maker.account != 0 ? verb_token_user_check(v, &maker, link->maker_version) : OK;
+    if (maker.account != 0) {
+        return verb_token_user_check(v, &maker, link->maker_version);
+    }
+    return OK;
 }
 
 /* stored may be NULL. */
@@ -166,7 +169,10 @@ enum err verb_recovery_address_counts(struct verb *v, const struct verb_recovery
 
 const char *verb_recovery_words(struct verb *v, const Pb__RecoveryAddress *a)
 {
-    return a == NULL ? "" : arena_printf(&v->arena, "recovery=%s", a->address);
+    if (a == NULL) {
+        return "";
+    }
+    return arena_printf(&v->arena, "recovery=%s", a->address);
 }
 
 enum err verb_recovery_warn(struct verb *v, const char *name)

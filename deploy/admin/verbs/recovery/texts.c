@@ -54,5 +54,8 @@ enum err verb_texts_put(struct buf *out, const char *language, const char *key, 
     if (e == ERR_NOTFOUND) {
         e = language_put(out, "en", key, values);
     }
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_CORRUPT;
+    }
+    return e;
 }

@@ -49,7 +49,10 @@ static enum err scope_add_tenant(struct verb *v, uint64_t tenant, Pb__QueueScope
         }
         after = page->next;
     } while (after[0] != '\0');
-    return pb__queue_scope__get_packed_size(scope) > SCOPE_BYTES_MAX ? ERR_LIMIT : OK;
+    if (pb__queue_scope__get_packed_size(scope) > SCOPE_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
 }
 
 /* The domains say only which aliases the user sees by their names, so the user's own will do. */

@@ -64,7 +64,10 @@ uint64_t verb_rules_version(const struct verb_rules *r)
 
 const char *verb_rules_other_script(const struct verb_rules *r)
 {
-    return r->active != NULL && r->active != r->own ? r->active->name : NULL;
+    if (r->active != NULL && r->active != r->own) {
+        return r->active->name;
+    }
+    return NULL;
 }
 
 static bool rules_run(const struct verb_rules *r)

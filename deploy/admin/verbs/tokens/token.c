@@ -86,7 +86,10 @@ enum err verb_token_parent_check(struct verb *v, uint64_t id)
     const Pb__ReadTokensResult *r;
     req.id = id;
     TRY(tokens_read(v, &req, &r));
-    return r->n_tokens > 0 ? OK : ERR_AUTH;
+    if (r->n_tokens > 0) {
+        return OK;
+    }
+    return ERR_AUTH;
 }
 
 bool verb_token_allows_client(const Pb__Token *t, const char *client)

@@ -230,7 +230,10 @@ enum err verb_totp_restrict(struct verb *v, const char *address, bool only)
     if (!only || !on) {
         TRY(restriction_write(v, address, false));
     }
-    return only && !on ? ERR_NOTFOUND : OK;
+    if (only && !on) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 static enum err totp_remove_edit(struct verb *v, Pb__OpSettingSet *op, void *user)

@@ -324,7 +324,10 @@ static enum err alias_leave_shown(struct verb *v, struct search *s, const char *
         return OK;
     }
     TRY(store_optional(verb_account_find(v, alias, &forwarder)));
-    return forwarder != NULL ? OK : name_push(s, &s->leaving, alias);
+    if (forwarder != NULL) {
+        return OK;
+    }
+    return name_push(s, &s->leaving, alias);
 }
 
 enum err verb_memberships_leave(struct verb *v, const char *address, struct verb_memberships_leave how)

@@ -55,7 +55,10 @@ static enum err unmark_edit(struct verb *v, Pb__OpSettingSet *op, void *team)
     }
     TRY(verb_team_members(v, team, &members));
     op->remove = true;
-    return members.n > 0 ? ERR_EXISTS : OK;
+    if (members.n > 0) {
+        return ERR_EXISTS;
+    }
+    return OK;
 }
 
 static enum err mark_change(struct verb *v, const char *team, verb_setting_edit edit, void *user)
