@@ -195,6 +195,9 @@ class Billing(Customers):
                   "/domains/köln.test": {"tenant": "r", "no_dkim": True, "alias_of": "r.test"},
                   "/aliases/Info@r.test": {"targets": ["first@r.test"]},
                   "/aliases/@r.test": {"targets": ["first@r.test"]},
+                  "/brand": {"color": "#0a7d55"},
+                  "/tenants/r/brand": {"name": "R Mail"},
+                  "/webhooks/billing": {"url": "https://billing.test/events", "events": ["account.held"]},
                   "/limits/r.test": {"messages_day": 50, "messages_hour": 0},
                   user + "/limits": {"messages_hour": 5},
                   user + "/forward": {"targets": ["away@example.org"]},
@@ -216,7 +219,7 @@ class Billing(Customers):
                 self.provider.put(path, body)
         before = self.writes()
         for path in things:
-            for client in (self.provider,) if "/limits" in path or "/tenants" in path else (self.provider, own):
+            for client in (self.provider,) if any(part in path for part in ("/limits", "/tenants", "/webhooks")) else (self.provider, own):
                 with self.subTest(path=path):
                     read = client.get(path)
                     client.put(path, read, 200)

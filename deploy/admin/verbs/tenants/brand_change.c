@@ -120,6 +120,9 @@ static enum err brand_setting_edit(struct verb *v, Pb__OpSettingSet *op, void *c
         c->edit(v, &c->made, c->user);
         TRY(key_make(v, c->owner.id, &c->made));
     }
+    if (!op->remove && brand_version(&c->made) == brand_version(old)) {
+        return ERR_EXISTS; /* nothing is to be written */
+    }
     op->setting->brand = &c->made;
     verb_audit(v, c->owner.name != NULL ? c->owner.name : "*", verb_text_of(&v->arena, brand_describe, old),
                verb_text_of(&v->arena, brand_describe, &c->made));
@@ -134,7 +137,7 @@ enum err verb_brand_change(struct verb *v, verb_brand_edit edit, void *user)
     TRY(brand_owner_find(v, &c.owner));
     const enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_BRAND, dir_brand_name(c.owner.id, name),
                                            brand_setting_edit, &c);
-    if (e == ERR_NOTFOUND && edit == NULL) {
+    if (e == ERR_EXISTS || (e == ERR_NOTFOUND && edit == NULL)) {
         return OK;
     }
     return e;
