@@ -105,7 +105,7 @@ class Brands(QueueCase, api.ApiCase):
         self.deliver(user, b"Subject: large\r\n\r\n" + b"12345678\r\n" * 18500)
         notices = [m for m in wait_inbox(inbox, 5) if m["Subject"] != "large"]
         self.assertCountEqual([m["Subject"] for m in notices], ["Your message could not be delivered", "Your outgoing mail is held",
-                                                               "Your mail filter has a problem", "Your mailbox is nearly full"])
+                                                                "Your mail filter has a problem", "Your mailbox is nearly full"])
         for m in notices:
             self.assertEqual([a.display_name for a in m["From"].addresses], [NAME])
             self.assertEqual(m.get_body().get_content().splitlines()[-4:], ["-- ", NAME, HELP, "Webmail: http://web.example.test"])

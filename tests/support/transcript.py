@@ -33,6 +33,7 @@ MASKS = [
     (YEAR + r"\d{4}T\d{6}Z", "YYYYMMDDThhmmssZ"),
     (r"\b(?:1[7-9]|2\d)\d{8}\.\d{3}\b", "SECONDS.MS"),
     (r"\b(?:1[7-9]|2\d)\d{8}\b", "SECONDS"),
+    (r"(?<=\"tenant_id\":)\d{13}\b", "ID"),
     (r"\b(rsa|ed25519)-\d{6}-[0-9a-f]{6}", r"\1-YYYYMM-xxxxxx"),
     (r'p=[\w+/=]{40,}((?:" "[\w+/=]+)*)', lambda m: "p=KEY" + '" "KEY' * m[1].count(" ")),
     (r"\b[0-9a-f]{32}\b", "x" * 32),

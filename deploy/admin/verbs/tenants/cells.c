@@ -17,7 +17,7 @@ const struct verb_cell verb_tenant_cells[] = {
     {"limits.quota_bytes", CELL_BYTES, "of the sum of its users' quotas; 0: no limit", .zero = "-",
      .title = "max_quota"},
     {"created", CELL_TIME, "when it was made", .only = FORM_JSON},
-    {"tenant_id", CELL_NUMBER, "is never given to another tenant", .only = FORM_DATA},
+    {"tenant_id", CELL_NUMBER, "is never given to another tenant", .only = FORM_JSON},
     {NULL},
 };
 
