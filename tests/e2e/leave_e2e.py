@@ -123,6 +123,7 @@ class Leave(Case):
             self.assertEqual(self.leave(422, forward=[target])["field"], "forward")
         for body in {"reply": "Gone.", "remove": True}, {"reply": "x" * 9000}, {"folders_to": self.bob, "folder": "Trash"}:
             self.leave(422, **body)
+        self.leave(422, folders_to=self.bob, folder="..")
         self.server.ctl("source", "add", "old", "--maildir", self.server.folder + "/%n", "--separator", "/")
         self.server.ctl("account", "import", "-", "--source", "old", stdin=f"address,password\nfar@{self.domain},*\n")
         self.assertEqual(self.leave(409, folders_to=f"far@{self.domain}")["code"], "remote_account")

@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/memberships.h"
 #include "deploy/admin/verbs/users/remove.h"
+#include "frontend/backend/dot_levels.h"
 #include "proto/mail/flags.h"
 #include "proto/mail/special_use.h"
 #include "storage/mailbox/name.h"
@@ -15,7 +16,7 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
 {
     struct name_path path;
     (void)out;
-    if (name_split(slice_str(text), &path) != OK || path.n != 1 || name_is_inbox(&path) ||
+    if (name_split(slice_str(text), &path) != OK || path.n != 1 || name_is_inbox(&path) || dot_level_is_in(text) ||
         special_use_of_name(slice_str(text)) != SPECIAL_USE_NONE) {
         return verb_refuse(v, p->name, "the folder needs a name without /, and none such as INBOX or Trash");
     }
