@@ -73,6 +73,16 @@ class People(Case):
         self.server.ctl("account", "import", "-", stdin=exported)
         self.assertEqual(self.shown("name"), '=Smith, "Ann"')
 
+    def test_a_name_is_no_formula_with_another_separator(self):
+        name = """Ann;=1+1; "@A1,-2;'t Hart, O'Neil;"""
+        self.provider.patch(f"/users/{self.ann}", {"name": name})
+        for form in "csv", "tsv":
+            exported = self.server.ctl("account", "export", "-", "--format", form, "--domain", self.domain).stdout
+            self.assertNotRegex(exported, r'[,;\t][ "]*[-=+@]')
+            self.provider.patch(f"/users/{self.ann}", {"name": None})
+            self.server.ctl("account", "import", "-", stdin=exported)
+            self.assertEqual(self.shown("name"), name)
+
     def test_no_name_makes_an_import_fail(self):
         d = self.domain
         self.server.ctl("account", "import", "-", stdin=f"address,password,name,targets\nbob@{d},*,{'b' * 300},\nall@{d},,All,{self.ann}\n"

@@ -87,12 +87,28 @@ static enum err record_append(struct export_layout layout, const struct record *
     return buf_append_u8(out, '\n');
 }
 
+/* NULL without memory. */
+static const char *name_guard(struct arena *a, const char *name)
+{
+    char *guarded = arena_calloc(a, strlen(name) + 1, 2);
+    for (char *to = guarded; guarded != NULL && *name != '\0'; name++) {
+        *to++ = *name;
+        if (import_needs_inner_guard(*name, name + 1)) {
+            *to++ = '\'';
+        }
+    }
+    return guarded;
+}
+
 static enum err table_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
     struct record r = {.address = e->address, .password = e->password};
     SCOPED_ARENA(cells, CELLS_BYTES_MAX);
     PROPERTY_FOREACH (p, export_properties(layout.format)) {
         r.values[p->id] = property_format(&cells, p, e->values[p->id]);
+        if (p->id == PROPERTY_NAME && r.values[p->id] != NULL) {
+            r.values[p->id] = name_guard(&cells, r.values[p->id]);
+        }
         TRY_ALLOC(r.values[p->id]);
     }
     return record_append(layout, &r, out);

@@ -131,3 +131,6 @@ MUST_CHECK enum err import_map_read(struct import_set *s, struct slice text);
 /* A spreadsheet would run a cell that begins with one of these, or an import would skip it. An export writes an
  * apostrophe before it, which an import takes off. */
 #define IMPORT_GUARDED "=+-@#'"
+/* A spreadsheet that expects another separator ignores the quotes, and begins a cell behind a comma or a semicolon. So
+ * a user's name gets that apostrophe there too. Whether one belongs between the character `before` and `rest`. */
+bool import_needs_inner_guard(char before, const char *rest);

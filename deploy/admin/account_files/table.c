@@ -321,6 +321,23 @@ static bool record_is_short(const struct table *t)
     return last >= FIELD_ADDRESS && last <= FIELD_CLEAR;
 }
 
+static enum err name_unguard(struct import_set *s, struct slice *io)
+{
+    if (slice_find(*io, '\'') == io->n) {
+        return OK;
+    }
+    char *name = arena_slice_str(&s->scratch, *io);
+    size_t n = 0;
+    TRY_ALLOC(name);
+    for (size_t i = 0; i < io->n; i++) {
+        if (i == 0 || name[i] != '\'' || !import_needs_inner_guard((char)io->p[i - 1], name + i + 1)) {
+            name[n++] = name[i];
+        }
+    }
+    *io = slice_make(name, n);
+    return OK;
+}
+
 static enum err record_add(struct import_set *s, struct table *t)
 {
     struct import_row row = {.line = t->record.line};
@@ -346,6 +363,7 @@ static enum err record_add(struct import_set *s, struct table *t)
             TRY(import_note(s, row.line, "column %zu has no name, and is ignored", i + 1));
         }
     }
+    TRY(name_unguard(s, &row.cells[FIELD_OF(PROPERTY_NAME)]));
     if (t->staff) {
         return import_staff_row_add(s, &row);
     }

@@ -203,6 +203,11 @@ size_t import_find_any(struct slice text, const char *characters)
     return i;
 }
 
+bool import_needs_inner_guard(char before, const char *rest)
+{
+    return (before == ',' || before == ';') && strspn(rest + strspn(rest, " \""), IMPORT_GUARDED) > 0;
+}
+
 bool import_text_is_plain(struct slice text, size_t bytes_max, const char *controls)
 {
     enum utf8_stop stop;
