@@ -108,6 +108,11 @@ class Leave(Case):
         self.refusal(self.ann)
         self.assertIsNone(self.admin.get(f"{self.at}/recovery")["invited_until"])
 
+    def test_no_script_of_the_person_discards_later_mail(self):
+        self.admin.put(f"{self.at}/scripts/rules", {"text": "discard;", "active": True})
+        self.leave()
+        self.assertEqual([script["active"] for script in self.admin.items(f"{self.at}/scripts")], [False])
+
     def test_what_can_be_foreseen_is_refused_before_any_change(self):
         self.fill(self.ann, "INBOX")
         stranger = self.order()[2]

@@ -278,6 +278,8 @@ class More(Case):
         self.add(second)
         self.stranger.post("/recovery/confirm", {"link": link_in(self.inbox(second, 1)[0].get_content())})
         self.assertFalse(self.shown()["lapsed"])
+        self.provider.post(f"/users/{second}/leave", {"forward": [self.user(f"carl@{domain}")]})
+        self.assertTrue(self.shown()["lapsed"])
         self.provider.delete(f"/users/{second}", (200, 204))
         self.user(second)
         self.unsent("no confirmed recovery address")

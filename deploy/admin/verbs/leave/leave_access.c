@@ -120,7 +120,7 @@ static enum err shut_out_pass(struct verb *v, struct verb_secure *s, void *user)
 
 enum err verb_leave_shut_out(struct verb *v, const struct verb_leave *l)
 {
-    struct verb_secure s = {.user = l->user};
+    struct verb_secure s = {.user = l->user, .all_scripts = true}; /* one might discard new mail */
     TRY(shut_out_pass(v, &s, NULL));
     return verb_secure_repeat(v, &s, shut_out_pass, NULL);
 }

@@ -143,6 +143,10 @@ enum err verb_recovery_address_make(struct verb *v, const struct verb_recovery_u
         own = own || t->account == u->user.account.v;
         TRY(buf_printf(&facts, "\n%" PRIu64 " %" PRIu64 " %s", t->tenant, t->account, t->remote_address));
     }
+    for (size_t i = 0; r->forwarded != NULL && i < r->forwarded->n_targets; i++) {
+        const Pb__ResolvedTarget *t = r->forwarded->targets[i];
+        TRY(buf_printf(&facts, "\n%" PRIu64 " %s", t->account, t->remote_address));
+    }
     pb__recovery_address__init(out);
     out->address = (char *)(uintptr_t)address;
     out->tenant = u->domain->tenant;

@@ -6,6 +6,7 @@
 
 struct verb_secure {
     struct account_ref user;
+    bool all_scripts; /* are switched off, and not only those that send mail */
     bool dry_run;
     bool first_pass;
     bool external;                /* another server lets the user in, whatever is stored here */

@@ -56,7 +56,7 @@ static enum err script_end(struct verb_sieve *sieve, const struct verb_running_s
     if (s->first_pass) {
         verb_running_script_row(sieve->verb, script);
     }
-    if (s->dry_run || !verb_script_sends_mail(script)) {
+    if (s->dry_run || !(s->all_scripts || verb_script_sends_mail(script))) {
         return OK;
     }
     s->found++;
