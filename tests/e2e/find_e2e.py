@@ -84,6 +84,13 @@ class Find(Searching):
         self.lacks(writer, "ruled@a.test", "away@a.test", "later.test", "copy@far.test", "Boring")
         self.lacks(away, "ruled@a.test", "own@far.test", "copy@far.test")
 
+    def test_a_sender_does_not_learn_of_a_colleagues_redirect(self):
+        asking, leaving = self.user("asking@a.test"), self.user("leaving@a.test")
+        leaving.put("/users/leaving@a.test/scripts/main", {"active": True, "text": 'keep; redirect "home@far.test";'})
+        send(self.submission("asking@a.test"), "leaving@a.test")
+        self.trace(self.a, "to=home@far.test", 2)
+        self.assertEqual({tuple(e["to"]) for e in asking.items("/trace")}, {("leaving@a.test",)})
+
     def test_events_follow_a_renamed_user_and_not_the_address(self):
         self.new_user("post@a.test")
         self.shop("x@former.test", "post@a.test")
