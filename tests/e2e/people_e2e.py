@@ -6,11 +6,13 @@ import concurrent.futures
 import http.server
 import plistlib
 import re
+import tempfile
 import threading
 import time
 
 import case
 import login_ways_e2e
+import pillarbox
 import tokens_e2e
 from login_ways_e2e import ALL, MASTER, PROTOCOLS, plain
 from queue_case import eventually
@@ -219,6 +221,27 @@ class Slowly(Case):
         self.provider.delete(f"/users/{new}")
         self.user_add(new)
         self.assertEqual([self.shown(m, new) for m in members], [None, None, 0, False])
+
+
+class Restarted(Case):
+    split = True
+
+    @classmethod
+    def setUpClass(cls):
+        key = cls.enterClassContext(tempfile.NamedTemporaryFile(buffering=0))
+        key.write(b"a secret of at least 32 characters")
+        cls.settings = {"auth.failures_per_minute_ip": 1, "auth.key_file": key.name}
+        super().setUpClass()
+
+    def test_a_guess_does_not_lock_out_a_restricted_user_who_was_known_at_the_address(self):
+        self.restrict(self.two_steps()[0])
+        s, phone = self.server, self.app_password(self.ann)
+        self.assertTrue(self.enters("imap", self.ann, phone))
+        self.assertEqual(s.processes[1].terminate(), 0)
+        s.processes[1] = pillarbox.Process("frontend", [s.program, "frontend", *s.options()], s.folder)
+        s.wait_ready()
+        self.assertFalse(self.enters("imap", f"anybody@{self.domain}", "guess"))
+        self.assertEqual([self.enters("imap", self.ann, password) for password in (phone, PASSWORD)], [True, False])
 
 
 if __name__ == "__main__":

@@ -37,6 +37,12 @@ static enum err login_keep(const struct read_context *rc, const struct verified 
     return OK;
 }
 
+/* A client's address is remembered under a key that comes from its digest (frontend/auth/auth.c). */
+static bool is_of_password(const struct verified *v)
+{
+    return v->key != get_le64(v->digest);
+}
+
 static enum err login_query(const struct read_context *rc, const struct verified *v, Pb__ReadLoginResult *answer)
 {
     struct verified known;
@@ -52,7 +58,8 @@ static enum err login_query(const struct read_context *rc, const struct verified
     answer->last_login_s = credentials->last_login_s;
     TRY(remote_get(&store, v->account, rc->wall_ms, rc->arena, &remote));
     answer->remote = !remote_served_here(remote);
-    if (v->version != 0 || credentials->app_passwords_only) { /* an older frontend may have published the password */
+    /* An older frontend may have published a password that mail programs must not use. */
+    if (v->version != 0 || (credentials->app_passwords_only && is_of_password(v))) {
         return OK;
     }
     enum verified_match match = verified_lookup(rc->logins, v, rc->now_ms, &known);
