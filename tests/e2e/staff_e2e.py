@@ -42,6 +42,23 @@ class Staff(recovery_e2e.Case):
             self.assertEqual(self.by_ctl(text.encode(), "--invite", "--dry-run")["users_added"], 1)
         self.admin.get(f"/users/{user}", want=404)
 
+    def test_two_people_cannot_have_one_address(self):
+        text = f"Name;E-Mail\nAnna Meier;am@{self.domain}\nAnna  Meier;am@{self.domain}\n;am@{self.domain}\nAxel Meier;am@{self.domain}\n"
+        (problem,) = self.by_ctl(text.encode(), "--invite", "--dry-run")["problems"]
+        self.assertEqual(problem["line"], 5)
+        self.assertIn("has another name in line 2", problem["message"])
+
+    def test_the_consoles_export_is_a_staff_list(self):
+        keys = "common.address common.name person.last_login common.messages table.used_bytes table.quota_bytes common.disabled users.held".split()
+        people = ("a", "'007", 0), ("b", "'t Hart", 0), ("c", "Gone", 1)
+        for language in "en", "de":
+            texts = json.loads((pathlib.Path(__file__).parents[2] / f"deploy/console/texts/{language}.json").read_bytes())
+            lines = [";".join(f'"{texts[key]}"' for key in keys)] + [f'"{local}@{self.domain}";"{name}";;3;9;1024;{off};0' for local, name, off in people]
+            found = self.by_ctl("\r\n".join(lines).encode("utf-8-sig"), "--invite", "--dry-run")
+            self.assertEqual([i["name"] for i in found["invitations"]], ["007", "'t Hart"])
+            for key in "common.messages", "table.quota_bytes":
+                self.assertIn(f"the column '{texts[key]}' is ignored", str(found["notes"]))
+
     def test_each_is_invited_once_and_nobody_who_has_a_password(self):
         bob, eve = f"bob@{self.domain}", f"eve@{self.domain}"
         text = f"Vorname;E-Mail;Passwort;Private E-Mail\nAnn;{self.ann};****;x{self.home}\nBob;{bob};;{self.home}\nEve;{eve};;eve+x@{self.domain}\n"

@@ -35,7 +35,7 @@ static const char *const staff_names[FIELD_N] = {
                       "privatemailaddress privatmail ",
     [FIELD_SECONDARY] = "alternateemail alternateemailaddress alternateemailaddresses alternativeemail "
                         "alternativeemailadresse alternativeemailadressen secondaryemail homesecondaryemail ",
-    [FIELD_OF(PROPERTY_DISABLED)] = "blockcredential anmeldeinformationenblockieren ",
+    [FIELD_OF(PROPERTY_DISABLED)] = "blockcredential anmeldeinformationenblockieren deaktiviert ",
     [FIELD_OF(PROPERTY_NAME)] = "name displayname fullname anzeigename vollstndigername ",
 };
 

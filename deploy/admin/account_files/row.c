@@ -276,12 +276,17 @@ static enum err value_merge(struct import_set *s, uint32_t line, const struct pr
                             struct import_entry *e)
 {
     const struct property_value had = e->values[p->id];
-    if (said.n == 0 || (p->id == PROPERTY_NAME && had.n > 0)) { /* of several names the first counts */
+    /* Of several names the first counts, but in a staff list they are two people. */
+    if (said.n == 0 || (p->id == PROPERTY_NAME && had.n > 0 && !s->options.staff)) {
         return OK;
     }
     e->values[p->id] = said;
     if (had.n == 0 || property_same(p, had, said)) {
         return OK;
+    }
+    if (p->id == PROPERTY_NAME) {
+        return import_bad(s, line, "%s has another name in line %u: each person needs their own address", e->address,
+                          e->line);
     }
     if (p->setting == PB__SETTING_KIND__SETTING_NONE) {
         return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);

@@ -230,11 +230,24 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
 
 /* --- rows --- */
 
-static struct slice cell_value(struct slice text)
+/* The console's export keeps a spreadsheet from reading the names 007 and 1e5 as numbers. */
+static bool is_guarded_number(struct slice text)
+{
+    size_t n = 1;
+    while (n < text.n && ((text.p[n] >= '0' && text.p[n] <= '9') || (n > 1 && ascii_lower(text.p[n]) == 'e'))) {
+        n++;
+    }
+    return text.n > 1 && text.p[0] == '\'' && n == text.n;
+}
+
+static struct slice cell_value(enum import_field field, struct slice text)
 {
     text = import_trim(text);
     if (slice_eq_str(text, "NULL") || slice_eq_str(text, "\\N")) { /* as databases print no value */
         return slice_str("");
+    }
+    if (field == FIELD_OF(PROPERTY_NAME) && is_guarded_number(text)) {
+        return slice_sub(text, 1, text.n);
     }
     if (text.n > 1 && text.p[0] == '\'' && strchr(IMPORT_GUARDED, text.p[1]) != NULL) {
         return slice_sub(text, 1, text.n);
@@ -261,7 +274,7 @@ static void row_fill(const struct table *t, struct import_row *row)
     size_t n = size_min(t->record.n, t->n_columns);
     bool padded[2] = {false, false}; /* without quotes, and within them */
     for (size_t i = 0; i < n; i++) {
-        row->cells[t->columns[i].field] = cell_value(cells[i].text);
+        row->cells[t->columns[i].field] = cell_value(t->columns[i].field, cells[i].text);
         row->quota_unit |= t->columns[i].unit;
         padded[cells[i].quoted] |=
             !import_is_password(t->columns[i].field) && import_trim(cells[i].text).n != cells[i].text.n;
