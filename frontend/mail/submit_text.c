@@ -4,6 +4,7 @@
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/utf8.h"
 
 #define DOWNGRADED_BYTES_MAX (16 * 1024 * 1024) /* above the longest DSN in any encoding */
@@ -66,6 +67,7 @@ static enum err text_to_sign(const struct submit_text *t, const struct submit_rc
 static enum err commit_text(const struct submit *s, const struct submit_text *t, struct slice text)
 {
     Pb__OpSend op = PB__OP_SEND__INIT;
+    Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
     struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
     req.id = t->request_id;
     op.id = (char *)(uintptr_t)t->id;
@@ -75,6 +77,11 @@ static enum err commit_text(const struct submit *s, const struct submit_text *t,
     op.settles = t->settles;
     op.n_settles = t->n_settles;
     op.remember_s = backend_has(s->cfg->backend, FEATURE_SEND_ONCE) ? t->remember_s : 0;
+    if (t->header_from != NULL && strlen(t->header_from) <= TRACE_FROM_BYTES_MAX &&
+        backend_has(s->cfg->backend, FEATURE_TRACE_USERS)) {
+        author.header_from = (char *)(uintptr_t)t->header_from;
+        op.author = &author;
+    }
     return upload_whole(s->cfg->backend, &t->commit_shard, text, &req, s->arena);
 }
 

@@ -10,8 +10,9 @@ struct submit_text {
     enum submit_kind kind; /* SUBMIT_NOTICE or SUBMIT_REPORT */
     const char *id;        /* in the mail log */
     const char *reverse_path;
-    const char *originator; /* the address of ours by whose routes it leaves */
-    const char *author;     /* an address whose domain must sign it; NULL: it is not signed */
+    const char *originator;  /* the address of ours by whose routes it leaves */
+    const char *author;      /* an address whose domain must sign it; NULL: it is not signed */
+    const char *header_from; /* the address in From, for the trace; may be NULL */
     const char *const *to;
     size_t n_to;
     bool stays;        /* it is about the recipients' own accounts, so it does not follow their forwards */

@@ -257,6 +257,7 @@ class More(Case):
         self.assertEqual((sent.sender, parsed(sent.data)["From"]), ("", f"Müller Mail <no-reply@{domain}>"))
         self.assertIn(url, parsed(sent.data).get_content())
         self.assertIn("?brand=", url)
+        eventually(lambda: self.home in str(self.provider.items(f"/trace?from=no-reply@{domain}")), "the trace to know its From")
         self.assertEqual(len(dkim_verify.verify([sent.data], dkim_verify.keys_of(self.server.ctl("domain", "dns", domain).stdout))[0]), 2)
 
     def test_no_log_queue_or_bounce_has_the_link(self):
@@ -353,6 +354,7 @@ class More(Case):
         admin = bare.client(self.admin.token, {"Host": "other.test"})
         self.assertEqual(admin.post(f"{self.at}/invitation", {"to": self.home}, 409)["code"], "no_api_url")
         self.assertEqual(bare.client().post("/recovery", {"address": self.ann}, 409)["code"], "no_api_url")
+        self.assertEqual([by.get(f"{self.at}/recovery")["can_add"] for by in (admin, self.admin)], [False, True])
         self.assertIn(bare.url, admin.post(f"{self.at}/invitation", {})["url"])
 
 
@@ -364,6 +366,7 @@ class Level9(api.ApiCase):
         self.provider.put("/domains/early.test", {"no_dkim": True})
         self.provider.put(at, {})
         self.assertIsNone(self.provider.get(f"{at}/recovery")["recovery_address"])
+        self.assertFalse(self.provider.get(f"{at}/recovery")["can_add"])
         self.assertEqual(self.provider.post(f"{at}/invitation", {}, 409)["code"], "unsupported")
         self.provider.post(f"{at}/secure", {"password": NEW})
 

@@ -1,4 +1,6 @@
 #include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/config/config.h"
+#include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -11,6 +13,8 @@ static const struct verb_cell fields[] = {
     {"lapsed", CELL_BOOL, "it must be added again, since it has another holder, or the user has other rights"},
     {"unconfirmed", CELL_TEXT, "an address whose link has not been used yet"},
     {"invited_until", CELL_TIME, "when the open invitation ends, if there is one"},
+    {"can_add", CELL_BOOL, "whether a recovery address can be added, which also needs api.url and level 10",
+     .only = FORM_JSON},
     {NULL},
 };
 
@@ -18,8 +22,12 @@ static enum err recovery_show_run(struct verb *v)
 {
     struct verb_recovery_user u;
     bool counts;
+    struct backend *backend;
+    SCOPED(config_fini) struct config config = {0};
     TRY(verb_recovery_user_find(v, verb_text(v, "address"), &u));
     TRY(verb_recovery_address_counts(v, &u, u.has.confirmed, &counts));
+    TRY(verb_config(v, &config));
+    TRY(verb_backend(v, &backend));
     const Pb__RecoveryLink *invitation = verb_recovery_link_of_kind(&u.has, LINK_INVITATION);
     const Pb__RecoveryLink *waiting = verb_recovery_link_of_kind(&u.has, LINK_CONFIRMATION);
     VERB_FIELDS(
@@ -27,7 +35,8 @@ static enum err recovery_show_run(struct verb *v)
         {"recovery_address", .text = u.has.confirmed != NULL ? u.has.confirmed->address : NULL},
         {"lapsed", .flag = u.has.confirmed != NULL && !counts},
         {"unconfirmed", .text = waiting != NULL && waiting->to != NULL ? waiting->to->address : NULL},
-        {"invited_until", .seconds = invitation != NULL ? invitation->expires_s : 0, .none = invitation == NULL});
+        {"invited_until", .seconds = invitation != NULL ? invitation->expires_s : 0, .none = invitation == NULL},
+        {"can_add", .flag = !u.external && config.api_url[0] != '\0' && backend_has(backend, FEATURE_RECOVERY)});
     return OK;
 }
 

@@ -89,6 +89,7 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
                                   .reverse_path = "",
                                   .originator = l->about->user.name,
                                   .author = cfg->signer != NULL ? from : NULL,
+                                  .header_from = from,
                                   .to = &to,
                                   .n_to = 1,
                                   .stays = l->url == NULL,
