@@ -6,7 +6,7 @@ import { LANGUAGE, LOCALE, translateLocators } from './language.js';
 import { require, ROOT } from './packages.js';
 
 const WAIT_MS = 60000;
-const DESKTOP = { width: 1280, height: 800 };
+export const DESKTOP = { width: 1280, height: 800 };
 const TABLET = { width: 1024, height: 700 }; // the narrowest that has the sidebar
 export const PHONE = { width: 375, height: 720 };
 

@@ -73,6 +73,14 @@ export function folderName(mailbox) {
   return FOLDERS.get(mailbox) ?? mailbox;
 }
 
+/** The inbox first, then by the names that are shown. @template {{mailbox: string}} T @param {T[]} folders */
+export function inFolderOrder(folders) {
+  /** A folder stays beside its parent. @param {T} folder */
+  const key = ({ mailbox }) => mailbox.replace(/^[^/]+/, (top) => (top === 'INBOX' ? '' : folderName(top))).replaceAll('/', '\t');
+  const { compare } = new Intl.Collator(locale);
+  return [...folders].sort((a, b) => compare(key(a), key(b)));
+}
+
 /** The API's texts begin in lower case and have no full stop. @param {string} words */
 export function sentence(words) {
   // A name at the start keeps its case.

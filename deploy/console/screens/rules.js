@@ -3,7 +3,7 @@ import { button, onThisScreen } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
-import { folderName } from '../lib/format.js';
+import { folderName, inFolderOrder } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
@@ -41,7 +41,7 @@ function changes(at, shown, reload) {
   const patch = (rule, body) => send('PATCH', route(rule.name), body);
   /** @param {Rule | null} rule @param {import('./rule_dialog.js').Store} store */
   const ask = (rule, store) => api.get(at).then(onThisScreen((/** @type {import('./mail.js').User} */ user) =>
-    ruleDialog(rule, user.mailboxes.map((m) => m.mailbox), store)));
+    ruleDialog(rule, inFolderOrder(user.mailboxes).map((m) => m.mailbox), store)));
   const other = shown.other_script;
   return {
     patch,

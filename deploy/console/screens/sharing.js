@@ -4,7 +4,7 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { addressField, select } from '../lib/form.js';
-import { folderName } from '../lib/format.js';
+import { folderName, inFolderOrder } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
@@ -39,7 +39,8 @@ function givenCard(at, shares, done) {
     title: t('sharing.add'), submit: t('sharing.share'), message: t('sharing.saved'), done,
     save: (values) => store(values.text('grantee'), values.raw('folder'), values.text('rights')).catch(noColleague('grantee')),
   },
-  select('folder', t('common.folder'), [...mailboxes.map((m) => /** @type {[string, string]} */ ([m.mailbox, folderName(m.mailbox)])), ['', t('sharing.all')]],
+  select('folder', t('common.folder'),
+    [...inFolderOrder(mailboxes).map((m) => /** @type {[string, string]} */ ([m.mailbox, folderName(m.mailbox)])), ['', t('sharing.all')]],
     { hint: t('sharing.folder_hint') }),
   addressField('grantee', t('sharing.with'), { hint: t('sharing.with_hint') }), rightsField('read'));
 

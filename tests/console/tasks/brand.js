@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
+import { DESKTOP, PHONE } from '../browser.js';
 
 /** A wide logo of some megabytes. */
 async function largeLogo(tab) {
@@ -58,6 +59,9 @@ export const long = {
     assert.equal(await tab.page.locator('.brand-links a').count(), 0);
     await tab.signIn('ann@dock.example', password);
     await tab.heading('My mail');
+    await tab.page.setViewportSize({ ...PHONE, width: 320 });
+    assert.ok((await tab.page.locator('.sidebar .brand').boundingBox()).height < 40, 'the logo and the name share a line');
+    await tab.page.setViewportSize(DESKTOP);
     await tab.check('brand-mail');
     await tab.go(await world.link('tenant', 'dock'));
     await tab.heading('Domains');
