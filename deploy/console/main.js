@@ -9,7 +9,7 @@ import { forgetLists } from './lib/list_state.js';
 import { loadMe, me } from './lib/session.js';
 import { t } from './lib/texts.js';
 import { showOutage } from './outage.js';
-import { showForgotten, showLink } from './recovery.js';
+import { lostLink, showForgotten, showLink } from './recovery.js';
 import { showShell, titleOf } from './shell.js';
 import { showSignIn } from './sign_in.js';
 
@@ -134,13 +134,19 @@ async function openLink(secret) {
   await untilAnswered(() => showLink(root, secret, { signIn: leave, enter: follow }), t('recovery.link_ended'));
 }
 
+async function start() {
+  const lost = lostLink();
+  await untilAnswered(enter, lost);
+  if (lost && showScreen) toast(lost, 'info');
+}
+
 async function follow() {
   closeDialogs();
   if (location.hash.startsWith('#link=')) await redeem(location.hash.slice('#link='.length));
   else if (location.hash.startsWith('#account=')) await openLink(location.hash.slice('#account='.length));
   else if (location.hash === '#forgot' && !showScreen) showForgotten(root);
   else if (showScreen) await showScreen();
-  else await untilAnswered(enter);
+  else await start();
 }
 
 events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomEvent} */ (event).detail));

@@ -10,6 +10,16 @@ import { plainPage } from './sign_in.js';
 
 /** @typedef {import('./lib/dom.js').Child} Child */
 
+/** The state of the history's entry while a link's page is open. The secret itself is stored nowhere. */
+const LINK_OPEN = 'link-open';
+
+/** What to say, once, if a reload has lost a link that was not used yet. */
+export function lostLink() {
+  if (history.state !== LINK_OPEN) return undefined;
+  history.replaceState(null, '');
+  return t('recovery.reloaded');
+}
+
 /** @param {HTMLElement} root @param {string} title @param {Child} lead @param {...Child} children */
 function show(root, title, lead, ...children) {
   const heading = h('h1', { tabindex: -1 }, title);
@@ -41,6 +51,7 @@ function passwordForm(link, { user, totp }, done) {
   async function save(values) {
     if (values.raw('password') !== values.raw('again')) throw fieldError('again', t('security.other_password'));
     await api.post('/recovery/password', { link, password: values.raw('password'), code: values.text('code'), language });
+    history.replaceState(null, '');
     done();
   }
   return form({ submit: t('recovery.set_password'), save, reads: true },
@@ -57,9 +68,11 @@ function passwordForm(link, { user, totp }, done) {
  */
 export async function showLink(root, link, next) {
   const about = await api.post('/recovery/check', { link });
+  history.replaceState(LINK_OPEN, '');
   const names = () => ({ user: text(about.user), address: text(about.recovery_address) });
   async function save() {
     await api.post('/recovery/confirm', { link, language });
+    history.replaceState(null, '');
     show(root, t('recovery.confirmed_title'), rich('recovery.confirm_lead', names()), row(button(t('common.continue'), next.enter, { kind: 'primary', reads: true })));
   }
   if (about.kind === 'confirmation') {

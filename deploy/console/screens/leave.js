@@ -44,8 +44,25 @@ function showResult(address, { folders_to, remove }, done) {
   ]);
 }
 
-/** @param {import('./mail.js').User} user @param {string} reply @param {() => unknown} changed */
-function leaveDialog({ user: address, forward, disabled }, reply, changed) {
+/** Undefined if it is not one of the caller's. @param {string} address */
+async function domainOf(address) {
+  const search = address.slice(address.lastIndexOf('@') + 1).toLowerCase();
+  return (await api.all('/domains', { search })).find((d) => d.domain === search || d.other_spelling === search);
+}
+
+/**
+ * The targets to fill in, as after an earlier run. Those outside the customer's domains may be the person's private addresses.
+ * @param {import('./mail.js').User} user
+ */
+async function keptTargets({ user: address, forward, disabled }) {
+  if (!disabled) return [];
+  const [own, ...domains] = await Promise.all([address, ...forward].map(domainOf));
+  return forward.filter((target, i) => target !== address && domains[i] && domains[i].tenant === own?.tenant);
+}
+
+/** @param {import('./mail.js').User} user @param {string[]} kept @param {string} reply @param {() => unknown} changed */
+function leaveDialog({ user: address, forward, disabled }, kept, reply, changed) {
+  const ending = forward.filter((target) => target !== address && !kept.includes(target));
   const route = path`/users/${address}/leave`;
   const domain = address.slice(address.lastIndexOf('@'));
   /** @param {string} typed */
@@ -68,8 +85,9 @@ function leaveDialog({ user: address, forward, disabled }, reply, changed) {
     done: ({ request, found }) => confirm(request, found),
   },
   muted(t('leave.lead')),
+  ending.length > 0 && notice('info', rich('leave.forward_ends', { targets: texts(ending) })),
+  field('forward', t('leave.forward'), { inputmode: 'email', value: kept.join(', ') }),
   // What a person who can still sign in has set is not carried over.
-  field('forward', t('leave.forward'), { inputmode: 'email', value: forward.filter((target) => disabled && target !== address).join(', ') }),
   textArea('reply', t('leave.reply'), disabled ? reply : '', { placeholder: t('leave.reply_example') }),
   field('folders_to', t('leave.folders_to'), { inputmode: 'email', hint: t('leave.folders_hint') }),
   checkbox('remove', t('leave.remove'), false, t('leave.remove_hint')));
@@ -77,6 +95,6 @@ function leaveDialog({ user: address, forward, disabled }, reply, changed) {
 
 /** @param {import('./mail.js').User} user @param {() => unknown} changed */
 export function leaveButton(user, changed) {
-  return button(t('leave.open'), () => api.get(path`/users/${user.user}/vacation`)
-    .then(onThisScreen((vacation) => leaveDialog(user, vacation.enabled ? vacation.text : '', changed))));
+  return button(t('leave.open'), () => Promise.all([keptTargets(user), api.get(path`/users/${user.user}/vacation`)])
+    .then(onThisScreen(([kept, vacation]) => leaveDialog(user, kept, vacation.enabled ? vacation.text : '', changed))));
 }

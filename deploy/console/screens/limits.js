@@ -23,8 +23,9 @@ function amount({ used, max }) {
 }
 
 /** @param {Limit} limit */
-function origin({ limit, set_by }) {
-  return set_by === '*' || set_by.endsWith(limit) ? muted(t('limits.everybody')) : text(set_by);
+function origin({ scope, limit, set_by }) {
+  const general = scope === 'total' ? t('limits.everybody') : t('limits.default');
+  return set_by === '*' || set_by.endsWith(limit) ? muted(general) : text(set_by);
 }
 
 /** @param {Limit[]} limits */

@@ -2,7 +2,7 @@
 import { copyable } from '../lib/actions.js';
 import { api, BASE, path } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
-import { bytes, date, folderName, number } from '../lib/format.js';
+import { bytes, date, folderName, inFolderOrder, number } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
 import { said } from '../lib/server_texts.js';
@@ -11,6 +11,7 @@ import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/ui.js';
 import { nameButton } from './person.js';
+import { recoveryNotice } from './recovery.js';
 import { scriptsCard } from './scripts.js';
 
 /**
@@ -65,7 +66,7 @@ export function userNotices(user) {
 
 /** @param {User} user */
 export function foldersCard(user) {
-  const largest = [...user.mailboxes].sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
+  const largest = inFolderOrder(user.mailboxes).sort((a, b) => b.bytes - a.bytes).slice(0, FOLDERS_SHOWN);
   return card({ title: user.mailboxes.length > FOLDERS_SHOWN ? t('mailbox.largest_folders') : t('mailbox.folders') },
     h('ul', { class: 'folders' }, largest.map((m) => h('li', {},
       text(folderName(m.mailbox)), meter(m.bytes, user.used_bytes, 'info'), h('span', { class: 'muted' }, bytes(m.bytes))))));
@@ -111,11 +112,13 @@ export function settingsCard({ user: address, app_passwords_only }) {
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   const address = myAddress();
-  const [user, vacation] = await Promise.all([api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`)]);
+  const [user, vacation, recovery] = await Promise.all([
+    api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`), recoveryNotice(address, view.reload)]);
   return page({ title: t('nav.mail'), lead: [user.name && [text(user.name), ' · '], text(address)], actions: nameButton(user, view.reload) },
     userNotices(user),
     vacation.active && notice('info',
       vacation.until ? t('mailbox.away_until', { date: date(vacation.until - 1) }) : t('mailbox.away'), ' ', h('a', { href: '#/away' }, t('mailbox.change_away'))),
+    recovery,
     userStats(user),
     settingsCard(user),
     columns(foldersCard(user), addressesCard(user)),

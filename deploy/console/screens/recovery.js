@@ -1,4 +1,4 @@
-// The recovery address under Security, and the invitation on a user's page.
+// The recovery address under Security and My mail, and the invitation on a user's page.
 import { button, toast } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
@@ -6,11 +6,14 @@ import { h, text } from '../lib/dom.js';
 import { addressField, field } from '../lib/form.js';
 import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
-import { may, me } from '../lib/session.js';
+import { may, me, whyLocked } from '../lib/session.js';
 import { language, rich, t } from '../lib/texts.js';
 import { badge, card, muted, notice, row, setting, stack } from '../lib/ui.js';
 
-/** @typedef {{available: boolean, recovery_address: string | null, lapsed: boolean, unconfirmed: string | null, invited_until: number | null}} Recovery */
+/**
+ * @typedef {{available: boolean, can_add: boolean, recovery_address: string | null, lapsed: boolean, unconfirmed: string | null,
+ *   invited_until: number | null}} Recovery
+ */
 
 const passwordField = () => field('password', t('security.current_password'), { type: 'password', required: true, autocomplete: 'current-password' });
 
@@ -64,6 +67,16 @@ export function recoveryCard(user) {
       button(r.recovery_address || r.unconfirmed ? t('recovery.change') : t('recovery.add'), () => change.add(r)),
       (r.recovery_address || r.unconfirmed) && button(t('recovery.remove'), change.remove)))),
     r.unconfirmed ? notice('info', rich('recovery.unconfirmed', { address: text(r.unconfirmed) })) : r.lapsed && notice('warn', t('recovery.lapsed_hint'))));
+}
+
+/** Asks for an address if no reset link could be sent. My mail does not fail for it. @param {string} user the caller @param {() => unknown} done */
+export async function recoveryNotice(user, done) {
+  /** @type {Recovery | null} */
+  const r = await api.get(path`/users/${user}/recovery`).catch(() => null);
+  if (!r?.can_add || whyLocked() || (r.recovery_address && !r.lapsed)) return null;
+  if (r.unconfirmed) return notice('info', rich('recovery.unconfirmed', { address: text(r.unconfirmed) }));
+  return notice('info', stack(h('p', {}, r.lapsed ? t('recovery.ask_again') : t('recovery.ask')),
+    row(button(t('recovery.ask_add'), () => changes(user, done).add(r)))));
 }
 
 /** @param {string} user */

@@ -6,10 +6,10 @@ import { h, text } from '../lib/dom.js';
 import { currentPassword, expiryField, field, fieldError } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { live } from '../lib/live.js';
-import { myAddress } from '../lib/session.js';
+import { may, myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
-import { badge, card, empty, muted, page, setting, when } from '../lib/ui.js';
+import { badge, card, empty, muted, notice, page, setting, when } from '../lib/ui.js';
 import { recoveryCard } from './recovery.js';
 import { twoStepSettings } from './two_steps.js';
 
@@ -32,7 +32,8 @@ function changePassword() {
   currentPassword('old_password'),
   field('password', t('security.new_password'), { ...NEW, minlength: 8, hint: t('security.new_password_hint') }),
   field('again', t('security.again'), NEW),
-  muted(t('security.change_effect')));
+  muted(t('security.change_effect')),
+  may('domain') && notice('warn', t('security.change_ends_invitations')));
 }
 
 /** @param {import('./mail.js').User} user @param {() => unknown} changed */

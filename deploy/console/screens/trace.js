@@ -2,7 +2,7 @@
 import { button } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
-import { field, fieldRow, form, select } from '../lib/form.js';
+import { field, fieldError, fieldRow, form, select } from '../lib/form.js';
 import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { may } from '../lib/session.js';
@@ -14,6 +14,7 @@ import { inFull, inShort, OUTCOMES } from './trace_words.js';
 /** @typedef {{since: number | null, refusals_since: number, header_from_since: number, incomplete?: boolean}} Period */
 
 const PAGE_EVENTS = 100;
+const ADDRESS_OR_DOMAIN = /^(?:(?:".+"|[^\s@]+)@|(?=.*\.))[\p{L}\p{M}\p{N}_-]+(?:\.[\p{L}\p{M}\p{N}_-]+)*$/u;
 
 /** The messages, newest first, each with its events from the oldest. @param {TraceEvent[]} events newest first */
 function byMessage(events) {
@@ -69,6 +70,16 @@ function gaps(own) {
   return card({ title: t('find.gaps') }, h('ul', { class: 'gaps' }, reasons.map((words) => h('li', {}, words))));
 }
 
+/**
+ * People paste "Shop <orders@shop.example>", or the address of a web site. A name alone would find nothing.
+ * @param {import('../lib/form.js').Values} values @param {string} name
+ */
+function side(values, name) {
+  const typed = values.text(name).replace(/^.*<(.+)>$/, '$1').replace(/^(?:https?:\/\/)?(?:www\.)?([^@/]+)(?:\/[^@]*)?$/i, '$1').replace(/^@/, '');
+  if (typed === '' || typed === '<>' || ADDRESS_OR_DOMAIN.test(typed)) return typed;
+  throw fieldError(name, t('find.needs_address'));
+}
+
 /** @param {import('../screens.js').View} view @param {string} [own] the reader's address, to search only that mailbox's mail */
 export function traceSearch(view, own) {
   /** @type {import('../lib/api.js').Query} */
@@ -103,9 +114,7 @@ export function traceSearch(view, own) {
   /** @param {import('../lib/form.js').Values} values */
   function save(values) {
     const id = own ? '' : values.text('message_id');
-    /** People paste "Shop <orders@shop.example>", or the address of a web site. @param {string} name */
-    const side = (name) => values.text(name).replace(/^.*<(.+)>$/, '$1').replace(/^(?:https?:\/\/)?(?:www\.)?([^@/]+)(?:\/[^@]*)?$/i, '$1');
-    query = { from: side('from'), to: side('to'), since: values.text('since'), [id.includes('@') ? 'message_id' : 'subject']: id };
+    query = { from: side(values, 'from'), to: side(values, 'to'), since: values.text('since'), [id.includes('@') ? 'message_id' : 'subject']: id };
     earlier = null;
     return results.reload();
   }

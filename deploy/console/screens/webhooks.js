@@ -69,7 +69,8 @@ function outcome(d) {
     STATES[d.state](),
     d.state !== 'delivered' && d.status !== null && muted(t('webhooks.answer', { status: d.status })),
     d.error && muted(said(d.error)),
-    d.next_attempt !== null && d.next_attempt > Date.now() / 1000 && muted(t('webhooks.next', { time: relative(d.next_attempt) })),
+    d.next_attempt !== null && d.next_attempt > Date.now() / 1000 &&
+      muted(t('webhooks.next', { time: d.next_attempt < Date.now() / 1000 + 45 ? t('time.soon') : relative(d.next_attempt) })),
   ];
 }
 

@@ -17,6 +17,13 @@ export const long = {
     await tab.sees('The address does not exist.');
     await tab.check('missing');
 
+    for (const name of ['shop', 'Möbel Shop', 'orders@']) {
+      await tab.submit('Find', { From: name });
+      await tab.page.locator('[name=from][aria-invalid]').waitFor();
+      await tab.sees('Enter an address or a domain');
+    }
+    await tab.check('missing-hint');
+
     await tab.submit('Find', { From: 'www.shop.example' });
     await tab.sees('Messages found');
     await tab.sees('Receipts 2026');

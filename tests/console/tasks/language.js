@@ -23,6 +23,8 @@ export const short = {
     await tab.go(await world.link('tenant', 'german'));
     await tab.go(`#/users/${address}`);
     await tab.sees('Posteingang');
+    const [first, ...others] = await tab.page.locator('.folders li > :first-child').allInnerTexts();
+    assert.deepEqual([first, others], ['Posteingang', [...others].sort()]);
     await tab.ask('Speicher ändern', 'Speichern', { 'Speicher in GiB': '1.000' });
     await tab.sees('ohne Tausendertrennzeichen');
     await tab.submit('Speichern', { 'Speicher in GiB': '9' });

@@ -27,7 +27,9 @@ export const long = {
     await tab.check('office-workbook');
     await tab.press('Cancel');
     for (const [bad, words] of [[file(...people), 'The columns have no names.'], [file('E-mail;Quota', 'a@office.example;500'), 'Write one behind it'],
-      [file('E-mail;Name', 'ann;Ann'), 'Write the whole address.']]) {
+      [file('E-mail;Name', 'ann;Ann'), 'Write the whole address.'],
+      [file('E-mail;Name', 'a@office.example;Ann', 'a@office.example;Axel'), 'needs their own address'],
+      [file('E-mail;Private e-mail', 'a@office.example;a@elsewhere.example', 'a@office.example;b@elsewhere.example'), 'has another private address']]) {
       await tab.ask('Import', 'Check the file', { File: bad });
       await tab.sees(words);
       assert.doesNotMatch(await tab.top.innerText(), /`|--/);
@@ -100,7 +102,13 @@ export const long = {
     assert.equal((await world.get(`/users/${ann}/vacation`)).text, 'Please ask Bob.');
     assert.deepEqual((await world.get('/aliases/all@leaving.example')).targets, [bob]);
 
+    await world.put(`/users/${ann}/forward`, { targets: [bob, 'ann.home@elsewhere.example'] });
     await tab.reload();
+    await tab.press('Person leaves');
+    assert.equal(await tab.field('Forward new mail to').inputValue(), bob);
+    await tab.top.locator('.notice', { hasText: 'ann.home@elsewhere.example' }).waitFor();
+    await tab.check('leave-again');
+    await tab.press('Cancel');
     await tab.ask('Person leaves', 'Show summary', { 'Reply to senders': '', 'Copy all folders to': 'bob', 'Then remove the mailbox': true });
     await tab.press('Shut out');
     await tab.press('Done');

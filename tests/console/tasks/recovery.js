@@ -7,11 +7,14 @@ export const long = {
     const [address, home] = ['ann@forgetful.example', 'ann.private@elsewhere.example'];
     const old = await world.customer('forgetful', ['ann']);
     await tab.signIn(address, old);
-    await tab.press('Security');
-    await tab.press('Add an address');
+    await tab.sees('You have no recovery address.');
+    await tab.check('recovery-notice');
+    await tab.press('Add a recovery address');
     await tab.check('recovery-add');
     await tab.submit('Send link', { 'Your other address': home, 'Current password': old });
     await tab.sees(home);
+    await tab.press('Security');
+    await tab.sees('Change address');
     await tab.check('recovery-waiting');
 
     await tab.go(await world.mailed_link(home, 1));
@@ -19,6 +22,8 @@ export const long = {
     await tab.check('recovery-confirm');
     await tab.press('Confirm address');
     await tab.press('Continue');
+    await tab.heading('My mail');
+    await tab.seesNo('Add a recovery address');
     await tab.press('Security');
     await tab.sees('Confirmed');
     await tab.press('Sign out');
@@ -35,6 +40,10 @@ export const long = {
     await tab.check('recovery-asked');
 
     const link = await world.mailed_link(home, 2);
+    await tab.go(link);
+    await tab.field('New password').waitFor();
+    await tab.reload();
+    await tab.sees('Open your link again');
     await tab.go(link);
     await tab.expecting(422, async () => {
       await choose(tab, 'password');
@@ -65,5 +74,11 @@ export const long = {
     await tab.go(search + hash);
     await choose(tab, NEW);
     await world.wait_login(address, NEW, true);
+
+    await world.put(`/administrators/${address}`, { role: 'domain', scope: 'inviting.example' });
+    await tab.signIn(address, NEW);
+    await tab.press('Security');
+    await tab.press('Change password');
+    await tab.sees('The open invitations that you have made end too.');
   },
 };

@@ -82,6 +82,7 @@ export const long = {
     await world.wait_sends_as(ann, boss, false);
     await tab.go('#/domains/sendas.example/limits');
     await tab.sees('Only your provider can change these limits.');
+    await tab.sees('Each user (default)');
   },
 
   async providerLimitsAUserAndReleasesTheHold(tab, world) {
