@@ -192,8 +192,9 @@ class Sessions(Compressing):
         r = subprocess.run(["mbsync", "-Dn", "-c", store + ".rc", "-a"], capture_output=True, timeout=120)
         self.assertEqual(r.returncode, 0, r)
         self.assertRegex(r.stdout, rb"(?s)>>> (\d+) COMPRESS DEFLATE.*\n\1 OK DEFLATE active")
-        for name, was in zip(counters, before):
-            self.assertLess(self.metric(name) - was, 250_000, name)  # half of the mail; the metrics count too
+        bytes_in, bytes_out = (self.metric(name) - was for name, was in zip(counters, before))
+        bytes_out -= 2 * len(self.server.get("/metrics")[1])  # these answers count too
+        self.assertLess(max(bytes_in, bytes_out), 250_000)  # half of the mail
         self.assertEqual(len(os.listdir(os.path.join(store, "new")) + os.listdir(os.path.join(store, "cur"))), 20)
         bodies = b"".join(c.must("UID FETCH 1:* BODY.PEEK[TEXT]"))
         self.assertEqual([mail.made(100 + n, 50_000).split(b"\r\n\r\n")[1] in bodies for n in range(10)], [True] * 10)
