@@ -228,7 +228,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
                    "report list", "report print", "scrub status", "health", "archive status",
-                   "brand show", "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "usage records",
+                   "brand show", "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "tenant records",
                    "recovery show", "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list", "rule list", "team list", "team members",
                    "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}

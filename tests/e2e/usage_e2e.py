@@ -32,7 +32,7 @@ def day_ahead(days):
 
 
 def records_of(server, *words):
-    return json.loads(server.ctl("usage", "records", *words, "--json").stdout)
+    return json.loads(server.ctl("tenant", "records", *words, "--json").stdout)
 
 
 class Records(api.ApiCase):

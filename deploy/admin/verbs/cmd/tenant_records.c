@@ -95,7 +95,7 @@ static void record_give(struct verb *v, const Pb__UsageRecord *r)
              {"mail_in", .number = r->mail_in}, {"mail_out", .number = r->mail_out});
 }
 
-static enum err usage_records_run(struct verb *v)
+static enum err tenant_records_run(struct verb *v)
 {
     char day[CALENDAR_TEXT_BYTES];
     char next[VERB_CURSOR_BYTES];
@@ -123,15 +123,15 @@ static enum err usage_records_run(struct verb *v)
     return verb_next(v, next);
 }
 
-VERB(usage_records) = {
-    .name = "usage records",
+VERB(tenant_records) = {
+    .name = "tenant records",
     .group = GROUP_CUSTOMERS,
     .help = "list each tenant's mailboxes, size and mail for each day of the last 13 months",
     .params = params,
     .rows = rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,
-    .run = usage_records_run,
+    .run = tenant_records_run,
     .route = "GET /v1/usage-records",
     .role = ROLE_TENANT,
 };
