@@ -29,9 +29,9 @@ const enum method NEXT_STEPS[] = {METHOD_HANDOFF_DONE,   METHOD_HANDOFF_DONE,   
 
 /* The tables that may have rows at rest (storage/FORMAT.md). Without a relay that includes the queue, and without a
  * collector the outboxes. */
-const std::string LASTING_IN_SHARDS = {SHARD_BODY_REFS,    SHARD_DIRECTORY,  SHARD_QUEUE_INDEX, SHARD_QUEUE_TOTAL,
-                                       SHARD_CROSS_COPIES, SHARD_RESTORE,    SHARD_HOLDS,       SHARD_ARCHIVE,
-                                       SHARD_AUDIT,        SHARD_MAIL_COUNTS};
+const std::string LASTING_IN_SHARDS = {SHARD_BODY_REFS,    SHARD_DIRECTORY,   SHARD_QUEUE_INDEX,  SHARD_QUEUE_TOTAL,
+                                       SHARD_CROSS_COPIES, SHARD_RESTORE,     SHARD_HOLDS,        SHARD_ARCHIVE,
+                                       SHARD_AUDIT,        SHARD_MAIL_COUNTS, SHARD_TRACE_DROPPED};
 const std::string LASTING_IN_ACCOUNTS = {
     ACCOUNT_ROW,       ACCOUNT_SECRET,   ACCOUNT_FOLDER_LOG, ACCOUNT_SCHEDULED,  ACCOUNT_GRANTEES, ACCOUNT_SEND_COUNTS,
     ACCOUNT_MAILBOXES, ACCOUNT_NODES,    ACCOUNT_RIGHTS,     ACCOUNT_SUBSCRIBED, ACCOUNT_TREE,     ACCOUNT_EMAILS,
