@@ -6,11 +6,11 @@
 #include "proto/message/mail_address.h"
 
 enum counts_table {
-    COUNTS_ROWS = 'c',  /* round(8) day(4) domain: first ms, mail in and mail out, as le64 */
+    COUNTS_ROWS = 'c',  /* day(4) domain: first ms, mail in and mail out, as le64 */
     COUNTS_ROUND = 'r', /* one row: the current round, as le64 */
 };
 
-#define KEY_HEAD_BYTES 12
+#define KEY_HEAD_BYTES 4
 #define VALUE_BYTES 24
 
 static void table_key(struct key *k, const struct store *s, enum counts_table table)
@@ -19,16 +19,16 @@ static void table_key(struct key *k, const struct store *s, enum counts_table ta
     key_u8(k, (uint8_t)table);
 }
 
-static void count_key(struct key *k, uint64_t round, uint64_t ms, struct slice domain)
+static void count_key(struct key *k, uint64_t ms, struct slice domain)
 {
-    key_u64(k, round);
     key_u32(k, (uint32_t)(ms / DAY_MS));
     key_bytes(k, domain.p, domain.n);
 }
 
 void mail_count_key(struct key *k, const Pb__MailCount *count)
 {
-    count_key(k, count->round, count->first_ms, slice_str(count->domain));
+    key_u64(k, count->round);
+    count_key(k, count->first_ms, slice_str(count->domain));
 }
 
 static enum err round_get(const struct store *s, uint64_t *out)
@@ -47,27 +47,29 @@ enum err mail_counts_add(const struct store *s, struct slice user, enum mail_dir
     uint8_t v[VALUE_BYTES] = {0};
     uint8_t *count = v + (direction == MAIL_IN ? 8 : 16);
     struct key k;
-    uint64_t round;
     if (domain.n == 0 || domain.n > MAIL_COUNT_DOMAIN_BYTES_MAX) {
         return OK;
     }
-    TRY(round_get(s, &round));
     table_key(&k, s, COUNTS_ROWS);
-    count_key(&k, round, entry_ms, domain);
+    count_key(&k, entry_ms, domain);
     put_le64(v, entry_ms);
     TRY(store_optional(store_get_row(s, &k, v, sizeof(v))));
     put_le64(count, get_le64(count) + 1);
     return store_put_row(s, &k, v, sizeof(v));
 }
 
-/* Rounds follow the time, so that a restored shard does not repeat the numbers of rounds that it has lost. */
+/* Rounds follow the time, so that a restored shard does not repeat the numbers of rounds that it has lost. But
+ * counts that are left over get the very next number, under which the directory knows them if they were sent before. */
 enum err mail_counts_round_end(const struct store *s, uint64_t entry_ms)
 {
     struct key k;
     uint8_t v[8];
     uint64_t round;
+    bool empty;
     TRY(round_get(s, &round));
-    put_le64(v, u64_max(round + 1, entry_ms));
+    table_key(&k, s, COUNTS_ROWS);
+    TRY(store_range_empty(s, &k, &empty));
+    put_le64(v, u64_max(round + 1, empty ? entry_ms : 0));
     table_key(&k, s, COUNTS_ROUND);
     return store_put_row(s, &k, v, sizeof(v));
 }
@@ -90,7 +92,7 @@ enum err mail_counts_take(const struct store *s, struct arena *arena, Pb__MailCo
         return ERR_CORRUPT;
     }
     pb__mail_count__init(out);
-    out->round = get_be64(rest.p);
+    TRY(round_get(s, &out->round));
     out->first_ms = get_le64(value.p);
     out->mail_in = get_le64(value.p + 8);
     out->mail_out = get_le64(value.p + 16);

@@ -1,7 +1,7 @@
 /* How much mail each domain's users have received and sent in this shard, until the counts go into the outbox.
  *
- * Counting goes in rounds. A count no longer changes once its round has ended, and counts leave in the order of their
- * keys. So the directory recognises a repeated one by the last key that it has taken from the shard. */
+ * Counts leave in rounds, and within a round in the order of day and domain. So the directory recognises a repeated one
+ * by the last that it has taken from the shard. */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -17,9 +17,9 @@ enum mail_direction { MAIL_IN, MAIL_OUT };
 /* Counts one message for the domain of the user's address, which may lie in the store. */
 MUST_CHECK enum err mail_counts_add(const struct store *s, struct slice user, enum mail_direction direction,
                                     uint64_t entry_ms);
-/* Later messages are counted in a new round. */
+/* Counts that are taken later belong to a new round. */
 MUST_CHECK enum err mail_counts_round_end(const struct store *s, uint64_t entry_ms);
-/* Reads and deletes the first count. Call mail_counts_round_end before. ERR_NOTFOUND. */
+/* Reads and deletes the first count. End the round in the same entry. ERR_NOTFOUND. */
 MUST_CHECK enum err mail_counts_take(const struct store *s, struct arena *arena, Pb__MailCount *out);
 /* How many counts there are. */
 MUST_CHECK enum err mail_counts_waiting(const struct store *s, uint64_t *out);

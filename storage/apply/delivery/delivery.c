@@ -315,7 +315,8 @@ enum err delivery_store(struct op_context *ox, struct delivery *d)
     const Pb__OpDeliver *req = d->req;
     Pb__DeliverStatus *statuses = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*statuses));
     d->statuses = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*d->statuses));
-    if (statuses == NULL || d->statuses == NULL) {
+    d->names = arena_calloc(ox->arena, req->n_recipients + 1, sizeof(*d->names));
+    if (statuses == NULL || d->statuses == NULL || d->names == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < req->n_recipients; i++) {
@@ -333,6 +334,21 @@ enum err delivery_store(struct op_context *ox, struct delivery *d)
         }
         statuses[i].err = (uint32_t)e;
     }
+    return OK;
+}
+
+enum err delivery_account_name(struct op_context *ox, const struct delivery *d, size_t recipient, struct account_id a,
+                               const char **out)
+{
+    struct secret secret;
+    const char *unkept = NULL;
+    const char **name = d->names != NULL ? &d->names[recipient] : &unkept;
+    if (*name == NULL) {
+        TRY(store_required(secret_get(&ox->store, a, &secret)));
+        *name = arena_slice_str(ox->arena, secret.name);
+        TRY_ALLOC(*name);
+    }
+    *out = *name;
     return OK;
 }
 
@@ -450,10 +466,10 @@ static enum err count_mail(struct op_context *ox, const struct delivery *d)
     const Pb__OpDeliver *req = d->req;
     const char *submitter = req->origin != NULL ? req->origin->login : d->submitter;
     for (size_t i = 0; i < req->n_recipients; i++) {
-        struct secret secret;
+        const char *name;
         if (d->statuses[i]->err == OK && d->statuses[i]->mailbox != 0 && !is_sent_copy(req->recipients[i])) {
-            TRY(store_required(secret_get(&ox->store, (struct account_id){req->recipients[i]->account}, &secret)));
-            TRY(mail_counts_add(&ox->store, secret.name, MAIL_IN, ox->head.entry_ms));
+            TRY(delivery_account_name(ox, d, i, (struct account_id){req->recipients[i]->account}, &name));
+            TRY(mail_counts_add(&ox->store, slice_str(name), MAIL_IN, ox->head.entry_ms));
         }
     }
     if (submitter == NULL || req->handoff) {

@@ -18,6 +18,7 @@ struct delivery {
     bool queued;                  /* set by the caller: the queue takes the message too */
     bool exempt;                  /* set by the caller: plain copies pass the quota, and cause no warning */
     Pb__DeliverStatus **statuses; /* for each recipient, from delivery_store on */
+    const char **names;           /* likewise: what delivery_account_name has read. May be NULL */
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
@@ -42,6 +43,9 @@ static inline bool delivery_is_pending(const struct op_context *ox, const Pb__Op
 MUST_CHECK enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d);
 /* Stores the copies of the recipients that are not away. */
 MUST_CHECK enum err delivery_store(struct op_context *ox, struct delivery *d);
+/* The name of a recipient's account, which exists. It is read once, and lies in the arena. */
+MUST_CHECK enum err delivery_account_name(struct op_context *ox, const struct delivery *d, size_t recipient,
+                                          struct account_id a, const char **out);
 /* Lets copies for full mailboxes wait for room, as a handoff to this very shard, when others get the message. */
 void delivery_let_wait(const struct op_context *ox, struct delivery *d);
 /* Lists the request's handoffs together with the recipients that are away. spare: room for so many more shards. */

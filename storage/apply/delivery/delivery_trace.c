@@ -4,7 +4,6 @@
 #include "proto/mail/flags.h"
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/queue/queue_lifetime.h"
-#include "storage/mailbox/secret.h"
 
 static enum err folder_describe(struct op_context *ox, struct op_account *a, uint64_t mailbox, struct trace *io)
 {
@@ -38,17 +37,16 @@ enum err delivery_trace_describe(struct op_context *ox, const struct delivery *d
 {
     const Pb__DeliverStatus *status = d->statuses[recipient];
     struct op_account *a;
-    struct secret secret;
+    const char *name;
     io->accounts = &r->account;
     io->n_accounts = r->account != 0;
     if (ox->head.level < LEVEL_TRACE || status->err != OK) {
         return OK;
     }
     TRY(store_required(op_account_any(ox, r->account, &a)));
-    TRY(store_required(secret_get(&ox->store, a->id, &secret)));
-    if (!slice_ieq_str(secret.name, r->address)) {
-        io->account = arena_slice_str(ox->arena, secret.name);
-        TRY_ALLOC(io->account);
+    TRY(delivery_account_name(ox, d, recipient, a->id, &name));
+    if (!slice_ieq_str(slice_str(name), r->address)) {
+        io->account = name;
     }
     if (status->mailbox != 0) {
         return folder_describe(ox, a, status->mailbox, io);

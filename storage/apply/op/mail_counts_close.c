@@ -35,11 +35,12 @@ static enum err mail_counts_close_commit(struct op_context *ox, const void *requ
     if (waiting == 0) {
         return OK;
     }
-    enum err e = mail_counts_round_end(&ox->store, ox->head.entry_ms);
+    enum err e = OK;
     for (size_t moved = 0; moved < MAIL_COUNTS_CLOSE_MAX && e == OK; moved += MAIL_COUNTS_ROW_MAX) {
         e = outbox_row_add(ox);
     }
-    return store_optional(e);
+    TRY(store_optional(e));
+    return mail_counts_round_end(&ox->store, ox->head.entry_ms);
 }
 
 STORAGE_OP(mail_counts_close) = {
