@@ -10,7 +10,6 @@
 #include "storage/apply/delivery/source_mail.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/remote.h"
-#include "storage/mailbox/secret.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
@@ -334,21 +333,6 @@ enum err delivery_store(struct op_context *ox, struct delivery *d)
         }
         statuses[i].err = (uint32_t)e;
     }
-    return OK;
-}
-
-enum err delivery_account_name(struct op_context *ox, const struct delivery *d, size_t recipient, struct account_id a,
-                               const char **out)
-{
-    struct secret secret;
-    const char *unkept = NULL;
-    const char **name = d->names != NULL ? &d->names[recipient] : &unkept;
-    if (*name == NULL) {
-        TRY(store_required(secret_get(&ox->store, a, &secret)));
-        *name = arena_slice_str(ox->arena, secret.name);
-        TRY_ALLOC(*name);
-    }
-    *out = *name;
     return OK;
 }
 
