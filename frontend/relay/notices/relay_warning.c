@@ -4,19 +4,14 @@
 
 #include "frontend/backend/settings.h"
 #include "frontend/backend/upload.h"
-#include "frontend/mail/brand.h"
+#include "frontend/mail/system_message.h"
 #include "frontend/mail/upload_whole.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
-#include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "proto/message/compose.h"
-#include "proto/message/mail_address.h"
-#include "proto/message/message.h"
 
 #define MESSAGE_BYTES_MAX (256 * RELAY_WARNING_BYTES_MAX) /* a text of nothing but placeholders fits */
 #define ARENA_BYTES_MAX (1024 * 1024)
-#define SUBJECT_CHARACTERS_MAX 200
 
 static const char nearly_full_text[] = "Your mailbox is nearly full\n"
                                        "The mailbox of %{user} is %{percent} % full: it holds %{usage}.\n\n"
@@ -122,37 +117,20 @@ static enum err expand_next(const struct warning *w, struct slice *io_text, stru
 
 /* --- the message --- */
 
-static enum err put_header(const struct warning *w, struct slice subject, struct buf *out)
-{
-    char date[40];
-    struct mail_address to = mail_address_split_str(w->account->name);
-    SCOPED_BUF(line, MESSAGE_BYTES_MAX);
-    msg_date_format(clock_wall_s(clock_system()), date);
-    TRY(buf_append_str(out, "Return-Path: <>\r\n"));
-    TRY(brand_put_from(out, w->brand, "Mail System"));
-    TRY(buf_printf(out, " <MAILER-DAEMON@%s>\r\nTo: <", w->config->hostname));
-    TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
-    TRY(buf_append_str(out, ">\r\nSubject:"));
-    TRY(msg_compose_line(&line, subject, SUBJECT_CHARACTERS_MAX));
-    TRY(msg_compose_text(out, buf_slice(&line)));
-    return buf_printf(
-        out,
-        "\r\nDate: %s\r\nMessage-ID: <%s@%s>\r\nAuto-Submitted: auto-generated\r\n"
-        "X-Auto-Response-Suppress: All\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
-        "Content-Transfer-Encoding: quoted-printable\r\n\r\n",
-        date, w->notice->message->id, w->config->hostname);
-}
-
 static enum err write_message(const struct warning *w, struct buf *out)
 {
     SCOPED_BUF(text, MESSAGE_BYTES_MAX);
     for (struct slice rest = template_of(w); rest.n > 0;) {
         TRY(expand_next(w, &rest, &text));
     }
-    TRY(brand_put_signature(&text, w->brand));
-    struct slice body = buf_slice(&text);
-    TRY(put_header(w, piece_take(&body, '\n'), out));
-    return msg_compose_quoted_printable(out, body);
+    const struct system_message m = {.brand = w->brand,
+                                     .from_local = "MAILER-DAEMON",
+                                     .from_domain = w->config->hostname,
+                                     .to = w->account->name,
+                                     .id = w->notice->message->id,
+                                     .date_s = clock_wall_s(clock_system())};
+    TRY(buf_append_str(out, "Return-Path: <>\r\n"));
+    return system_message_write(&m, &text, out);
 }
 
 static enum err store_message(const struct warning *w, struct slice message, struct arena *arena)

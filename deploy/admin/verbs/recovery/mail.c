@@ -4,20 +4,17 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/recovery/texts.h"
 #include "deploy/config/config.h"
-#include "frontend/mail/brand.h"
 #include "frontend/mail/submit_text.h"
+#include "frontend/mail/system_message.h"
 #include "frontend/sign/dkim.h"
 #include "proto/base/clock.h"
-#include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/mail/proven_domain.h"
-#include "proto/message/compose.h"
 #include "proto/message/mail_address.h"
-#include "proto/message/message.h"
 
 #define MESSAGE_BYTES_MAX (32 * 1024)
-#define SUBJECT_CHARACTERS_MAX 200
+#define FROM_LOCAL "no-reply"
 #define ID_DIGITS 16
 
 struct letter {
@@ -33,29 +30,6 @@ struct letter {
 
 /* --- the message --- */
 
-static enum err header_put(const struct letter *l, const char *from, struct slice subject, struct buf *out)
-{
-    char date[40];
-    const struct mail_address to = mail_address_split_str(l->to);
-    SCOPED_BUF(line, MESSAGE_BYTES_MAX);
-    msg_date_format(clock_wall_s(clock_system()), date);
-    if (l->url != NULL) {
-        TRY(buf_append_str(out, PROVEN_DOMAIN_FIELD ": yes\r\n"));
-    }
-    TRY(brand_put_from(out, l->brand, "Mail System"));
-    TRY(buf_printf(out, " <%s>\r\nTo: <", from));
-    TRY(mail_address_write(to.local, to.domain, MAIL_QUOTE_RFC, out));
-    TRY(buf_append_str(out, ">\r\nSubject:"));
-    TRY(msg_compose_line(&line, subject, SUBJECT_CHARACTERS_MAX));
-    TRY(msg_compose_text(out, buf_slice(&line)));
-    return buf_printf(
-        out,
-        "\r\nDate: %s\r\nMessage-ID: <%s@%s>\r\nAuto-Submitted: auto-generated\r\n"
-        "X-Auto-Response-Suppress: All\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
-        "Content-Transfer-Encoding: quoted-printable\r\n\r\n",
-        date, l->id, mail_address_domain(from));
-}
-
 static enum err message_write(struct verb *v, const struct letter *l, const char *from, struct buf *out)
 {
     const struct verb_placeholder values[] = {
@@ -65,10 +39,16 @@ static enum err message_write(struct verb *v, const struct letter *l, const char
     TRY_ALLOC(key);
     TRY(verb_texts_put(&text, verb_text(v, "language"), key, values));
     TRY(buf_append_str(&text, "\r\n"));
-    TRY(brand_put_signature(&text, l->brand));
-    struct slice body = buf_slice(&text);
-    TRY(header_put(l, from, piece_take(&body, '\n'), out));
-    return msg_compose_quoted_printable(out, body);
+    if (l->url != NULL) {
+        TRY(buf_append_str(out, PROVEN_DOMAIN_FIELD ": yes\r\n"));
+    }
+    const struct system_message m = {.brand = l->brand,
+                                     .from_local = FROM_LOCAL,
+                                     .from_domain = mail_address_domain(from),
+                                     .to = l->to,
+                                     .id = l->id,
+                                     .date_s = clock_wall_s(clock_system())};
+    return system_message_write(&m, &text, out);
 }
 
 /* --- the queue --- */
@@ -78,7 +58,7 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
                              const char *domain)
 {
     const char *to = l->to;
-    const char *typed = arena_printf(&v->arena, "no-reply@%s", domain);
+    const char *typed = arena_printf(&v->arena, FROM_LOCAL "@%s", domain);
     char *from;
     SCOPED_BUF(message, MESSAGE_BYTES_MAX);
     TRY_ALLOC(typed);
