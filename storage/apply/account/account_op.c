@@ -251,9 +251,11 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
         first = *given;
         first.since = 0;
         first.password_since = 0;
+        given = &first;
+    }
+    if (ox->head.level >= LEVEL_SECURE_ACCOUNT) { /* an older replica keeps the fields that it does not know */
         first.disabled_since = 0;
         first.mail_password_since = 0;
-        given = &first;
     }
     memset(&row, 0, sizeof(row));
     row.version = ROW_VERSION;
