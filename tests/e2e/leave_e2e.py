@@ -177,6 +177,16 @@ class Interrupted(Case):
             return late
         self.at_each_write(attempt)
 
+    def test_a_repeat_copies_what_the_colleague_has_deleted_but_not_what_was_moved(self):
+        self.fill(self.ann, "INBOX", "Clients")
+        self.fill(self.bob, "INBOX")  # equal messages of his own do not stand for copies that were never made
+        self.assertEqual(self.leave(folders_to=self.bob, folder="Ann")["copied_messages"], 6)
+        with self.login(self.bob) as client:
+            client.select("Ann/Clients")
+            self.assertEqual([client.uid("MOVE", uid, to)[0] for uid, to in (("1", "Trash"), ("3", "Archive"))], ["OK"] * 2)
+        self.assertEqual(self.leave(folders_to=self.bob, folder="Ann", remove=True)["copied_messages"], 1)
+        self.assertEqual([body[:13] for _, body in self.mail(self.bob, "Ann/")["Clients"]], [b"Subject: twin"] * 2)
+
     def test_the_certificate_of_an_api_suffices(self):
         self.server = ApiServer().start()
         self.addCleanup(self.server.stop)

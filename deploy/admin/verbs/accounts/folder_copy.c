@@ -8,7 +8,9 @@
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "frontend/backend/copy.h"
 #include "proto/base/compare.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
+#include "proto/mail/flags.h"
 #include "proto/message/utf8.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "storage/mailbox/key.h"
@@ -26,6 +28,7 @@ struct copy_run {
     bool writes;
     uint64_t seed;
     uint32_t copied_uid; /* the highest of the present folder that this run has copied */
+    struct buf *owned;   /* the digests of all the new owner's messages, ascending; empty until a round needs them */
     struct verb_folder_counts counts;
     struct verb_progress progress;
 };
@@ -38,6 +41,7 @@ struct folder_round {
     uint64_t target;    /* 0: there is no copy */
     uint32_t uidnext;   /* of the copy, as far as this round knows its messages */
     struct buf digests; /* of those messages, ascending */
+    uint64_t expunged;  /* from the copy, and not yet found in another folder */
     uint64_t messages;
     uint64_t missing;
 };
@@ -129,29 +133,72 @@ static enum err digests_read(struct verb *v, const struct account_ref *account, 
     return OK;
 }
 
-static enum err copies_note(struct verb *v, const Pb__ReadDigestsResult *page, struct folder_round *r)
+static enum err digests_add(struct buf *digests, const Pb__ReadDigestsResult *page)
 {
-    (void)v;
-    r->uidnext = page->uidnext;
     for (size_t i = 0; i < page->n_digests; i++) {
         const uint64_t digest = page->digests[i] & ~MATCHED;
-        TRY(buf_append(&r->digests, &digest, sizeof(digest)));
+        TRY(buf_append(digests, &digest, sizeof(digest)));
     }
     return OK;
 }
 
-static uint64_t *copies_of(const struct folder_round *r)
+static uint64_t *copies_of(const struct buf *digests)
 {
-    return (uint64_t *)(uintptr_t)buf_slice(&r->digests).p;
+    return (uint64_t *)(uintptr_t)buf_slice(digests).p;
+}
+
+static void digests_sort(struct buf *digests)
+{
+    if (digests->len > 0) {
+        qsort(copies_of(digests), digests->len / sizeof(uint64_t), sizeof(uint64_t), compare_u64s);
+    }
+}
+
+static enum err copies_note(struct verb *v, const Pb__ReadDigestsResult *page, struct folder_round *r)
+{
+    (void)v;
+    r->uidnext = page->uidnext;
+    return digests_add(&r->digests, page);
+}
+
+static enum err owned_note(struct verb *v, const Pb__ReadDigestsResult *page, struct folder_round *r)
+{
+    (void)v;
+    return digests_add(r->run->owned, page);
+}
+
+/* Mail programs empty Trash and Junk, so what lies there is no copy. */
+static enum err owned_folder_read(struct verb *v, const Pb__MailboxInfo *m, void *round)
+{
+    struct folder_round *r = round;
+    if (m->special_use == SPECIAL_USE_TRASH || m->special_use == SPECIAL_USE_JUNK) {
+        return OK;
+    }
+    return digests_read(v, &r->run->accounts.to, m->mailbox, owned_note, r);
+}
+
+/* They are read once in a run, and each round claims them anew. */
+static enum err owned_prepare(struct verb *v, struct folder_round *r)
+{
+    const struct account_ref *to = &r->run->accounts.to;
+    struct buf *owned = r->run->owned;
+    if (owned->len == 0) {
+        TRY(verb_mailboxes(v, to->shard, to->id, NULL, owned_folder_read, r));
+        digests_sort(owned);
+    }
+    for (size_t i = 0; i < owned->len / sizeof(uint64_t); i++) {
+        copies_of(owned)[i] &= ~MATCHED;
+    }
+    return OK;
 }
 
 /* Each copy stands for one message, so equal messages need one each. Marking the last of them keeps the order. */
-static bool copy_claim(struct folder_round *r, uint64_t digest)
+static bool copy_claim(struct buf *digests, uint64_t digest)
 {
-    uint64_t *copies = copies_of(r);
+    uint64_t *copies = copies_of(digests);
     size_t low = 0;
     digest &= ~MATCHED;
-    for (size_t high = r->digests.len / sizeof(digest); low < high;) {
+    for (size_t high = digests->len / sizeof(digest); low < high;) {
         const size_t middle = low + (high - low) / 2;
         if (copies[middle] <= digest) {
             low = middle + 1;
@@ -164,6 +211,17 @@ static bool copy_claim(struct folder_round *r, uint64_t digest)
     }
     copies[low - 1] |= MATCHED;
     return true;
+}
+
+/* The new owner may have moved the copy to another folder. Those that have stayed are in both lists. */
+static bool copy_find(struct folder_round *r, uint64_t digest)
+{
+    const bool owned = r->expunged > 0 && copy_claim(r->run->owned, digest);
+    if (copy_claim(&r->digests, digest)) {
+        return true;
+    }
+    r->expunged -= owned;
+    return owned;
 }
 
 /* ERR_STALE: the copy has got messages that this round does not know, perhaps by the last step of a dead run.
@@ -198,7 +256,7 @@ static enum err originals_match(struct verb *v, const Pb__ReadDigestsResult *pag
     SCOPED_UIDSET(missing);
     uint64_t bytes = 0;
     for (size_t i = 0; i < page->n_uids; i++) {
-        if (!copy_claim(r, page->digests[i])) {
+        if (!copy_find(r, page->digests[i])) {
             TRY(uidset_add(&missing, page->uids[i]));
             bytes += page->sizes[i];
         }
@@ -219,8 +277,10 @@ static enum err round_compare(struct verb *v, struct folder_round *r)
     if (r->target != 0) {
         TRY(digests_read(v, &r->run->accounts.to, r->target, copies_note, r));
     }
-    if (r->digests.len > 0) {
-        qsort(copies_of(r), r->digests.len / sizeof(uint64_t), sizeof(uint64_t), compare_u64s);
+    digests_sort(&r->digests);
+    r->expunged = u64_minus(r->uidnext, 1 + r->digests.len / sizeof(uint64_t));
+    if (r->expunged > 0) {
+        TRY(owned_prepare(v, r));
     }
     return digests_read(v, &r->run->accounts.from, r->source, originals_match, r);
 }
@@ -278,7 +338,8 @@ static enum err folder_visit(struct verb *v, const Pb__MailboxInfo *m, void *run
 
 enum err verb_folders_compare(struct verb *v, const struct verb_folder_copy *copy, struct verb_folder_counts *out)
 {
-    struct copy_run run = {.accounts = *copy, .seed = rng_u64(rng_system())};
+    SCOPED_BUF(owned, DIGESTS_BYTES_MAX);
+    struct copy_run run = {.accounts = *copy, .owned = &owned, .seed = rng_u64(rng_system())};
     TRY(verb_mailboxes(v, copy->from.shard, copy->from.id, NULL, folder_visit, &run));
     *out = run.counts;
     return OK;
@@ -286,7 +347,8 @@ enum err verb_folders_compare(struct verb *v, const struct verb_folder_copy *cop
 
 enum err verb_folders_copy(struct verb *v, const struct verb_folder_copy *copy, struct verb_folder_counts *out)
 {
-    struct copy_run run = {.accounts = *copy, .writes = true, .seed = rng_u64(rng_system())};
+    SCOPED_BUF(owned, DIGESTS_BYTES_MAX);
+    struct copy_run run = {.accounts = *copy, .owned = &owned, .writes = true, .seed = rng_u64(rng_system())};
     const Pb__ReadAccountResult *source;
     uint64_t parent;
     TRY(verb_account_read(v, copy->from.shard, copy->from.id, &source));
