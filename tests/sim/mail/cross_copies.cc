@@ -60,6 +60,7 @@ void Post::cross_copy(const CrossCopy &what, std::function<void(const Answer &, 
     op.account = what.to->id;
     op.id = mail::bytes_of(w->id);
     op.to = mail::text(what.folder);
+    op.uidnext = what.uidnext;
     CallRef c = call_as(what.device, what.user, *what.to, METHOD_CROSS_COPY_OPEN, &op.base);
     c->done = [this, w](const Answer &a, Span) {
         if (a.status == OK && !chance(DEATH_PERCENT)) {

@@ -138,6 +138,7 @@ struct CrossCopy {
     const Account *to;
     std::string folder;
     bool move;
+    uint32_t uidnext = 0; /* not 0: only if the folder still has this one */
 };
 
 /* listing.cc */

@@ -311,20 +311,24 @@ void Sharing::pick(Device *d)
     });
 }
 
-/* The own originals to the share's Archive, or the share's to the own Junk. */
+/* The own originals to the share's Archive, or the share's to the own Junk. As a leaver's copies do, some
+ * name the UIDNEXT that they expect, which is wrong if another copy has come between. */
 void Sharing::copy_originals(Device *d)
 {
     const bool gives = chance(70);
     const Account *from = gives ? d->account : shared_with(d);
     const Account *to = gives ? shared_with(d) : d->account;
     const Place place = {to->id, gives ? "Archive" : "Junk"};
+    const Listing &known = promised_[place];
+    const uint32_t uidnext = known.empty() || chance(50) ? 0 : known.rbegin()->first + 1;
     copies_[place][from->id].most++;
-    cross_copy({d, d->account->id, from, mailbox_of(*from, "Sent"), {1, 2, 3}, to, place.second, false},
+    cross_copy({d, d->account->id, from, mailbox_of(*from, "Sent"), {1, 2, 3}, to, place.second, false, uidnext},
                [=](const Answer &a, Span s) {
                    Copies &copies = copies_[place][from->id];
                    const auto uids = mail::uids_of(mail::unpack<Pb__OpCopyResult>(a.meta)->dest_uids);
                    check_refused(d, shared_with(d), a, s);
                    EXPECT_EQ(uids.size(), a.status == OK ? ORIGINALS : 0);
+                   EXPECT_TRUE(uidnext == 0 || uids.empty() || uids[0] == uidnext) << "another copy has come between";
                    copies.least += a.status == OK;
                    copies.most -= a.status != OK && a.sure;
                    for (uint32_t i = 0; i < uids.size(); i++) {

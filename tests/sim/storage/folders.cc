@@ -214,6 +214,11 @@ void World::op_account()
             Pb__OpDirAccountRemove name = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
             op.account = a->id;
             op.erase = chance(10);
+            if (options_.level >= LEVEL_LEAVERS && chance(50)) {
+                op.before_modseq = a->modseq + below(2);
+                submit(request(a->shard, METHOD_ACCOUNT_REMOVE, a->id, &op.base));
+                op.before_modseq = 0;
+            }
             name.name = text(a->name);
             submit(request(0, METHOD_DIR_ACCOUNT_REMOVE, 0, &name.base));
             submit(request(a->shard, METHOD_ACCOUNT_REMOVE, a->id, &op.base));

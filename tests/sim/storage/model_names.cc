@@ -23,6 +23,10 @@ Outcome Model::account_remove(const Entry &e)
     auto req = unpack<Pb__OpAccountRemove>(e.op);
     Outcome o;
     AccountRef a = find(e, req->account);
+    if (a != nullptr && req->before_modseq != 0 && a->modseq >= req->before_modseq) {
+        o.status = ERR_STALE;
+        return o;
+    }
     if (a == nullptr && req->erase) {
         a = find_kept(e, req->account);
     }
