@@ -8,6 +8,7 @@ import email.policy
 import imaplib
 import itertools
 import re
+import signal
 import smtplib
 import tempfile
 
@@ -335,15 +336,38 @@ class More(Case):
         self.reset_link()
         self.assertNotIn(self.ann, self.server.ctl("queue", "status").stdout)
 
+    def other_api(self, environment):
+        other, usual = api.Api(self.server), self.server.environment
+        self.server.environment = {**usual, **environment}
+        other.launch()
+        self.server.environment = usual
+        self.addCleanup(other.stop)
+        return other.wait_ready()
+
+    def test_after_a_crash_at_any_write_either_the_link_or_the_password_works(self):
+        ends = []
+        for n in range(1, 10):
+            self.setUp()
+            self.confirm(self.home)
+            link = self.invite()
+            dying = self.other_api({"PILLARBOX_FAULT": f"ctl.write:{n}"})
+            try:
+                dying.client().post("/recovery/password", {"link": link, "password": NEW})
+                break
+            except ConnectionError:
+                self.assertEqual(dying.process.process.wait(30), -signal.SIGKILL)
+                self.server.processes.remove(dying.process)
+            ends += self.works(link)
+            self.inbox(self.ann, 1, PASSWORD if ends[-1] else NEW)
+            self.choose(link, want=200 if ends[-1] else 401)
+            self.assertIsNone(self.shown()["recovery_address"])
+        self.assertEqual(ends, [True, True, False])
+
     def test_links_expire(self):
         self.confirm(self.home)
         links = self.reset_link(), self.mailed(self.home, lambda: self.add(self.home)), self.invite()
         clock = WallClock(self.enterContext(tempfile.TemporaryDirectory()))
-        later, usual = api.Api(self.server), self.server.environment
-        self.server.environment = {**usual, **clock.environment}
-        self.stranger = later.start().client()
-        self.server.environment = usual
-        self.addCleanup(later.stop)
+        self.stranger = self.other_api(clock.environment).client()
         for ended, hours in enumerate((1, 3, 25, 169)):
             clock.move(hours * 3600)
             eventually(lambda n=ended: self.works(*links) == [False] * n + [True] * (3 - n), f"{ended} links to end")

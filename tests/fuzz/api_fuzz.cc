@@ -1,10 +1,13 @@
 /* A request of the API up to its verb's run: the route, the arguments, and the checks of their values. The input is
  * "METHOD TARGET", a line end, and the body. Each answer must be JSON. The body of `apply` is also made into a plan,
- * as far as that needs no storage. */
+ * and the link of `recovery check` is looked up, as far as that needs no storage. */
 extern "C" {
 #include "deploy/admin/api/api_auth.h"
+#include "deploy/admin/api/api_brand.h"
+#include "deploy/admin/api/api_recovery.h"
 #include "deploy/admin/api/api_result.h"
 #include "deploy/admin/verbs/apply/plan.h"
+#include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/assert.h"
@@ -17,7 +20,10 @@ static const struct api_routes *routes_get()
     static struct api_routes all;
     if (all.n == 0) {
         SCOPED_BUF(why, 1024);
-        ASSERT(api_routes_add(&all, verbs_table, &why) == OK && api_routes_add(&all, api_auth_verbs, &why) == OK);
+        const struct verb_def *const *tables[] = {verbs_table, api_auth_verbs, api_brand_verbs, api_recovery_verbs};
+        for (const auto *table : tables) {
+            ASSERT(api_routes_add(&all, table, &why) == OK);
+        }
     }
     return &all;
 }
@@ -48,6 +54,17 @@ static enum err document_plan(struct verb *v)
     return verb_plan_check_limits(v, &plan);
 }
 
+static enum err link_find(struct verb *v)
+{
+    struct slice text;
+    struct verb_recovery_user user;
+    const Pb__RecoveryLink *link;
+    TRY(verb_secret(v, "link", &text));
+    const enum err e = verb_link_find(v, text, &user, &link);
+    ASSERT(e != OK);
+    return e;
+}
+
 /* Some checks call storage, where there is no socket. */
 static void values_check(const struct api_route *route, const struct verb_binding *b, struct api_answer *out)
 {
@@ -61,6 +78,8 @@ static void values_check(const struct api_route *route, const struct verb_bindin
     def.run = [](struct verb *) { return OK; };
     if (strcmp(def.name, "apply") == 0) {
         def.run = document_plan;
+    } else if (strcmp(def.name, "recovery check") == 0) {
+        def.run = link_find;
     }
     def.media_type = nullptr;
     v.url = "ipc://";

@@ -85,7 +85,7 @@ def problems(rows: list[re.Match[str]]) -> list[str]:
         *(f"the fuzzer {name} has no row" for name in sorted(fuzzers - listed)),
         *(f"there is no fuzzer {name}" for name in sorted(listed - fuzzers)),
         *(f"there is no file {p}" for row in rows for p in patterns(row) if not any(ROOT.glob(p))),
-        *(f"a row of {row['fuzzer']} has no figures" for row in rows if " of " not in row["figures"]),
+        *(f"a row of {row['fuzzer']} has no figures" for row in rows if not re.search(" of [1-9]", row["figures"])),
     ]
 
 
