@@ -19,7 +19,9 @@ pb_console(lint full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.js)
 pb_console(texts full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.js)
 pb_console(qr full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/qr_test.js)
 pb_console(tasks "full;e2e" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py short)
-pb_console(tasks_long long ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py long)
+foreach(part 1 2 3)
+  pb_console(tasks_long_${part} long ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py long/${part}/3)
+endforeach()
 pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py
   userWritesARuleAndMailObeysIt
   anOfficeMovesInFromItsList aNewUserGetsAPasswordOrAnInvitation anEmployeeLeaves

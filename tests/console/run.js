@@ -23,7 +23,15 @@ const all = Object.assign({}, ...Object.values(groups));
 const browser = await launch();
 let failures = 0;
 
-for (const name of names.flatMap((word) => (word in groups ? Object.keys(groups[word]) : word))) {
+/** A task's name, a group, or a part of a group: "long/1/3" is its first third. */
+function tasksOf(word) {
+  const [group, part = 1, parts = 1] = word.split('/');
+  if (!(group in groups)) return [word];
+  const tasks = Object.keys(groups[group]);
+  return tasks.slice(tasks.length * (part - 1) / parts, tasks.length * part / parts);
+}
+
+for (const name of names.flatMap(tasksOf)) {
   const begun = Date.now();
   const tab = await Tab.open(browser, url);
   try {

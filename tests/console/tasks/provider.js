@@ -50,6 +50,8 @@ export const long = {
     await tab.go(await world.link('provider'));
     await tab.field('Search tenants').fill('clos');
     await tab.press('closing');
+    const days = tab.page.locator('table', { hasText: 'Messages out' });
+    assert.equal(await days.locator('tbody tr').last().locator('td').nth(1).textContent(), '5');
     await tab.ask('Resume', 'Resume');
     await tab.sees('The tenant is resumed.');
     await tab.press('Change limits');
