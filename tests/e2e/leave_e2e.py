@@ -23,6 +23,8 @@ DEEP = "/".join("abcdefghijklmnop")
 
 
 class Case(tokens_e2e.Case, QueueCase):
+    api_settings = {**tokens_e2e.Case.api_settings, "api.url": "http://mail.example.test"}
+
     def setUp(self):
         super().setUp()
         self.at = f"/users/{self.ann}"
@@ -182,10 +184,11 @@ class Interrupted(Case):
         self.fill(self.bob, "INBOX")  # equal messages of his own do not stand for copies that were never made
         self.assertEqual(self.leave(folders_to=self.bob, folder="Ann")["copied_messages"], 6)
         with self.login(self.bob) as client:
+            client.create("Trash/Done")
             client.select("Ann/Clients")
-            self.assertEqual([client.uid("MOVE", uid, to)[0] for uid, to in (("1", "Trash"), ("3", "Archive"))], ["OK"] * 2)
-        self.assertEqual(self.leave(folders_to=self.bob, folder="Ann", remove=True)["copied_messages"], 1)
-        self.assertEqual([body[:13] for _, body in self.mail(self.bob, "Ann/")["Clients"]], [b"Subject: twin"] * 2)
+            self.assertEqual([client.uid("MOVE", str(uid), to)[0] for uid, to in enumerate(("Trash", "Archive", "Trash/Done"), 1)], ["OK"] * 3)
+        self.assertEqual(self.leave(folders_to=self.bob, folder="Ann", remove=True)["copied_messages"], 2)
+        self.assertEqual([b"else" in body for _, body in self.mail(self.bob, "Ann/")["Clients"]], [False, True])
 
     def test_the_certificate_of_an_api_suffices(self):
         self.server = ApiServer().start()

@@ -9,8 +9,10 @@
 #include "frontend/backend/copy.h"
 #include "proto/base/compare.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/mail/flags.h"
+#include "proto/mail/special_use.h"
 #include "proto/message/utf8.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "storage/mailbox/key.h"
@@ -19,6 +21,7 @@
 
 #define DIGESTS_BYTES_MAX (128 * 1024 * 1024)
 #define UIDS_BYTES_MAX (16 * 1024)
+#define TRASH_BYTES_MAX (1024 * 1024)
 #define ROUNDS_MAX 20
 #define JOINED_BYTES_MAX 110 /* of each of two components that become one */
 #define MATCHED UINT64_C(1)  /* the lowest bit of a copy's digest: a message of the source has claimed the copy */
@@ -41,7 +44,8 @@ struct folder_round {
     uint64_t target;    /* 0: there is no copy */
     uint32_t uidnext;   /* of the copy, as far as this round knows its messages */
     struct buf digests; /* of those messages, ascending */
-    uint64_t expunged;  /* from the copy, and not yet found in another folder */
+    uint64_t expunged;  /* from the copy */
+    uint64_t moved;     /* those of them that were found in another folder */
     uint64_t messages;
     uint64_t missing;
 };
@@ -167,24 +171,54 @@ static enum err owned_note(struct verb *v, const Pb__ReadDigestsResult *page, st
     return digests_add(r->run->owned, page);
 }
 
-/* Mail programs empty Trash and Junk, so what lies there is no copy. */
-static enum err owned_folder_read(struct verb *v, const Pb__MailboxInfo *m, void *round)
+static bool is_trash_or_junk(uint32_t use)
 {
-    struct folder_round *r = round;
-    if (m->special_use == SPECIAL_USE_TRASH || m->special_use == SPECIAL_USE_JUNK) {
-        return OK;
-    }
-    return digests_read(v, &r->run->accounts.to, m->mailbox, owned_note, r);
+    return use == SPECIAL_USE_TRASH || use == SPECIAL_USE_JUNK;
 }
 
-/* They are read once in a run, and each round claims them anew. */
-static enum err owned_prepare(struct verb *v, struct folder_round *r)
+/* Mail programs empty these with all folders below them, so what lies there is no copy. */
+static enum err trash_note(struct verb *v, const Pb__MailboxInfo *m, void *names)
+{
+    (void)v;
+    if (!is_trash_or_junk(m->special_use) && !is_trash_or_junk(special_use_of_name(slice_str(m->name)))) {
+        return OK;
+    }
+    return buf_append(names, m->name, strlen(m->name) + 1);
+}
+
+struct owned_walk {
+    struct folder_round *round;
+    struct slice trash; /* names, each with its NUL */
+};
+
+static enum err owned_folder_read(struct verb *v, const Pb__MailboxInfo *m, void *walk)
+{
+    const struct owned_walk *w = walk;
+    for (struct slice rest = w->trash; rest.n > 0;) {
+        const struct slice top = piece_cut(&rest, '\0');
+        if (strncmp(m->name, (const char *)top.p, top.n) == 0 && (m->name[top.n] == '\0' || m->name[top.n] == '/')) {
+            return OK;
+        }
+    }
+    return digests_read(v, &w->round->run->accounts.to, m->mailbox, owned_note, w->round);
+}
+
+static enum err owned_read(struct verb *v, struct folder_round *r)
 {
     const struct account_ref *to = &r->run->accounts.to;
+    SCOPED_BUF(trash, TRASH_BYTES_MAX);
+    TRY(verb_mailbox_entries(v, to->shard, to->id, trash_note, &trash));
+    TRY(verb_mailboxes(v, to->shard, to->id, NULL, owned_folder_read, &(struct owned_walk){r, buf_slice(&trash)}));
+    digests_sort(r->run->owned);
+    return OK;
+}
+
+/* Each round claims them anew. */
+static enum err owned_prepare(struct verb *v, struct folder_round *r)
+{
     struct buf *owned = r->run->owned;
     if (owned->len == 0) {
-        TRY(verb_mailboxes(v, to->shard, to->id, NULL, owned_folder_read, r));
-        digests_sort(owned);
+        return owned_read(v, r);
     }
     for (size_t i = 0; i < owned->len / sizeof(uint64_t); i++) {
         copies_of(owned)[i] &= ~MATCHED;
@@ -216,11 +250,11 @@ static bool copy_claim(struct buf *digests, uint64_t digest)
 /* The new owner may have moved the copy to another folder. Those that have stayed are in both lists. */
 static bool copy_find(struct folder_round *r, uint64_t digest)
 {
-    const bool owned = r->expunged > 0 && copy_claim(r->run->owned, digest);
+    const bool owned = r->moved < r->expunged && copy_claim(r->run->owned, digest);
     if (copy_claim(&r->digests, digest)) {
         return true;
     }
-    r->expunged -= owned;
+    r->moved += owned;
     return owned;
 }
 
@@ -297,6 +331,9 @@ static enum err folder_rounds(struct verb *v, struct copy_run *run, const Pb__Ma
         buf_init(&r.digests, DIGESTS_BYTES_MAX);
         const enum err e = round_compare(v, &r);
         buf_fini(&r.digests);
+        if (run->writes && r.moved > 0 && (r.missing > 0 || e == ERR_STALE)) {
+            buf_reset(run->owned); /* it lacks the new copies */
+        }
         if (e == ERR_STALE) {
             continue;
         }
