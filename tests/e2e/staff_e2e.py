@@ -37,7 +37,7 @@ class Staff(recovery_e2e.Case):
                 self.assertEqual((found["problems"], found["users_added"]), ([], 1))
                 self.assertEqual(found["invitations"], [{"user": user, "name": "Jörg Müller", "to": self.home, "url": None}])
                 self.assertIn("the column 'department' is ignored", str(found["notes"]).lower())
-        for text in f"E-mail\n{user}\n", f"E-mail;Department\n{user};Sales\n", f"Name;E-mail\nJ;{user}\n":
+        for text in f"E-mail\n{user}\n", f"E-mail;Department\n{user};Sales\n", f"Name;E-mail\nJ;{user}\n", f"E-Mail;;\n{user};;\n", f"Имя;E-mail\nЯ;{user}\n":
             self.assertIn("--invite", self.by_ctl(text.encode())["problems"][0]["message"])
             self.assertEqual(self.by_ctl(text.encode(), "--invite", "--dry-run")["users_added"], 1)
         self.admin.get(f"/users/{user}", want=404)

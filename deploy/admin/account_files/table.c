@@ -27,6 +27,12 @@ static struct import_column column_find(const struct table *t, struct slice name
     return field != FIELD_IGNORED ? (struct import_column){.field = field} : import_column_find(name);
 }
 
+/* "mail" and "source" may be aliases. "E-mail;;" is several cells, read with the wrong separator. */
+static bool may_stand_alone(struct slice name)
+{
+    return !slice_iamong(name, "mail source ") && import_find_any(name, SEPARATORS) >= name.n;
+}
+
 static bool record_is_header(const struct table *t)
 {
     const struct csv_record *r = &t->record;
@@ -35,7 +41,7 @@ static bool record_is_header(const struct table *t)
         if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
             return false;
         }
-        if (!t->address_suffices || !slice_iamong(r->cells[i].text, "mail source ")) { /* which may be aliases */
+        if (!t->address_suffices || may_stand_alone(r->cells[i].text)) {
             fields |= UINT64_C(1) << column_find(t, r->cells[i].text).field;
         }
     }
