@@ -7,6 +7,8 @@
 #define AFFIX_BYTES_MAX 10 /* of digits and signs, before and after a word together */
 #define DATE_DIGITS 8
 #define SEQUENCE_BYTES_MIN 3
+#define PADDING_BYTES_MAX 3
+#define PADDED_BYTES_MIN 5
 
 /* English and German. */
 static const char common_words[] =
@@ -127,6 +129,18 @@ static bool is_sequence(struct slice text)
     return first >= SEQUENCE_BYTES_MIN && first + sequence_bytes(slice_sub(text, first, text.n)) == text.n;
 }
 
+/* A longer one with a few other characters around it, as in "Aa123456" or "123456aA". */
+static bool is_padded_sequence(struct slice text)
+{
+    for (size_t from = 0; from <= size_min(text.n, PADDING_BYTES_MAX); from++) {
+        const size_t n = sequence_bytes(slice_sub(text, from, text.n));
+        if (n >= PADDED_BYTES_MIN && text.n - n <= PADDING_BYTES_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* "abc" of "abcabcab"; the whole text, unless its beginning comes at least twice. */
 static struct slice repeated_part(struct slice text)
 {
@@ -166,10 +180,20 @@ static bool is_guessed_with_affixes(struct slice text, struct slice address)
     return false;
 }
 
+static bool is_date(struct slice text)
+{
+    size_t digits = 0;
+    size_t separators = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        digits += text.p[i] >= '0' && text.p[i] <= '9';
+        separators += text.p[i] == '.' || text.p[i] == '-' || text.p[i] == '/';
+    }
+    return digits + separators == text.n && digits <= DATE_DIGITS && separators <= 2;
+}
+
 bool password_is_weak(struct slice password, struct slice address)
 {
-    uint64_t number;
     const struct slice part = repeated_part(password);
-    return password_is_short(part) || (part.n == DATE_DIGITS && slice_u64(part, &number) == OK) ||
+    return password_is_short(part) || is_date(part) || is_padded_sequence(part) ||
            is_guessed_with_affixes(part, address);
 }

@@ -35,6 +35,12 @@ TEST(WeakPassword, what_a_guesser_tries_first_is_weak)
                                  "aaaaaaaaaaaa",
                                  "xk3xk3xk3",
                                  "passwordPassword",
+                                 "Aa123456",
+                                 "Aa@123456",
+                                 "a1234567",
+                                 "123456xK",
+                                 "24.12.1975",
+                                 "1975-12-24",
                                  "24061987"}) {
         EXPECT_TRUE(weak(password, "")) << password;
     }
