@@ -21,7 +21,10 @@ static enum err status_fill(const struct store *s, uint64_t now_ms, struct arena
     TRY(store_optional(webhook_delivery_first(s, io->id, WEBHOOK_WAITING, arena, &next)));
     io->failing = given_up_ms != 0 && u64_minus(now_ms, given_up_ms) < WEBHOOK_DAY_MS;
     if (next != NULL) {
-        const uint64_t stuck_ms = io->failing_ms != 0 ? u64_min(io->failing_ms, next->due_ms) : next->due_ms;
+        uint64_t stuck_ms = io->failing_ms != 0 ? u64_min(io->failing_ms, next->due_ms) : next->due_ms;
+        if (next->attempts > 0) { /* the receiver may take all other events */
+            stuck_ms = u64_min(stuck_ms, webhook_event_ms(next->event));
+        }
         io->failing = io->failing || u64_minus(now_ms, stuck_ms) > LATE_MS;
         io->due = next->due_ms <= now_ms && !webhook_is_leased(io, now_ms);
     }

@@ -126,6 +126,9 @@ static enum err webhook_report_commit(struct op_context *ox, const void *request
     for (size_t i = 0; i < req->n_attempts; i++) {
         TRY(store_optional(attempt_commit(ox, req->attempts[i], w)));
     }
+    if (w->waiting == 0) {
+        w->failing_ms = 0;
+    }
     if (req->lease_ms != 0) {
         w->sender = req->sender;
         w->lease_end_ms = ox->head.entry_ms + u64_min(req->lease_ms, WEBHOOK_LEASE_MS_MAX);

@@ -207,11 +207,32 @@ TEST_F(Webhooks, it_is_failing_after_an_hour_without_a_sender_or_without_a_succe
     answer(due().at(0), 500);
     add_users(1);
     for (int i = 0; i < 2; i++) {
-        EXPECT_FALSE(status().failing);
+        EXPECT_EQ(i == 1, status().failing != 0);
         directory.now_ms += 61 * 60000;
         EXPECT_TRUE(status().failing);
         answer(due().at(0), i == 0 ? 500 : 200, 60 * 60000);
     }
+    EXPECT_FALSE(status().failing);
+}
+
+TEST_F(Webhooks, it_is_failing_while_one_event_is_refused_and_others_are_taken)
+{
+    add_users(1);
+    answer(due().at(0), 500, 120 * 60000);
+    directory.now_ms += 61 * 60000;
+    add_users(1);
+    answer(due().at(0), 200);
+    EXPECT_TRUE(status().failing);
+}
+
+TEST_F(Webhooks, an_event_that_was_given_up_long_ago_makes_no_new_one_late)
+{
+    add_users(1);
+    answer(due().at(0), 500, 1000);
+    directory.now_ms += 1000;
+    answer(due().at(0), 500);
+    directory.now_ms += 2 * WEBHOOK_DAY_MS;
+    add_users(1);
     EXPECT_FALSE(status().failing);
 }
 
