@@ -11,6 +11,7 @@
 #define FIELD_COMPARE 8
 
 struct plan {
+    bool compares;
     struct op_account *account;
     struct scripts all;
     struct script script;
@@ -119,7 +120,8 @@ static enum err script_put_prepare(struct op_context *ox, const void *request, v
     if (scripts_find(&p->all, p->script.name, &same_name) == OK) {
         p->replaced = same_name->version;
     }
-    if (req->compare != NULL && (req->compare->replaced != p->replaced || req->compare->active != p->all.active)) {
+    p->compares = req->compare != NULL && ox->head.level >= LEVEL_SCRIPT_COMPARE;
+    if (p->compares && (req->compare->replaced != p->replaced || req->compare->active != p->all.active)) {
         return ERR_EXISTS;
     }
     return check_script_quotas(p);
@@ -156,7 +158,7 @@ static enum err script_put_commit(struct op_context *ox, const void *request, vo
     if (!script_is_draft(&p->script) && p->replaced != 0) {
         TRY(same_name_replace(ox, p));
     }
-    if (!script_is_draft(&p->script) && req->compare != NULL && req->compare->activate) {
+    if (!script_is_draft(&p->script) && p->compares && req->compare->activate) {
         TRY(script_active_put(&ox->store, p->account->id, p->script.version));
     }
     answer.version = p->script.version;

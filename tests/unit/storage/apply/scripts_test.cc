@@ -151,6 +151,13 @@ TEST_F(Scripts, a_put_compares_versions_up_to_its_last_piece_and_activates_only_
     EXPECT_EQ("a=192000* b=1", listing(s));
 }
 
+TEST_F(Scripts, below_its_level_a_comparison_is_ignored_as_by_an_older_replica)
+{
+    s.level = LEVEL_SCRIPT_COMPARE - 1;
+    EXPECT_EQ(OK, change(s, METHOD_SCRIPT_PUT, piece(kAlice, "a", "p", "t") + comparing(7, 7, true)));
+    EXPECT_EQ("a=1", listing(s));
+}
+
 TEST_F(Scripts, come_back_as_they_were_put_at_every_border)
 {
     for (size_t p : {0, 1, SCRIPT_DATA_BYTES, SCRIPT_PIECE_BYTES + 1}) {
