@@ -185,6 +185,12 @@ class World:
         for to in recipients:
             eventually(lambda: len(self.get(f"/trace?from={user}&to={to}")["items"]) > 1, f"an attempt for {to}")
 
+    def send_until_failed(self, user: str, to: str) -> None:
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
+            client.login(user, PASSWORD)
+            client.sendmail(user, [to], letter(user, to, "Hello", 0))
+        eventually(lambda: any(e["event"] == "failed" for e in self.get(f"/trace?from={user}")["items"]), "a copy to fail")
+
     def send_tomorrow(self, user: str, to: str) -> None:
         with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
             client.login(user, PASSWORD)

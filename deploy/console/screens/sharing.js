@@ -48,12 +48,12 @@ function givenCard(at, shares, done) {
   const edit = (s) => formDialog({
     title: text(t('sharing.edit', namesOf(s))), submit: t('common.save'), message: t('sharing.saved'), done,
     save: (values) => store(s.grantee, s.folder, values.text('rights')),
-  }, rightsField(s.rights));
+  }, rightsField(s.rights), !s.folder && muted(t('sharing.all_hint')));
 
   /** @param {Share} s */
   const end = (s) => formDialog({
     title: t('sharing.end_question'), submit: t('sharing.end'), message: t('sharing.ended'), danger: true, done,
-    save: () => api.delete(at + path`/shares/${s.grantee}`, { folder: s.folder }),
+    save: () => api.delete(at + path`/shares/${s.grantee}`, s.folder ? { folder: s.folder, recursive: true } : {}),
   }, h('p', {}, rich('sharing.end_hint', { folder: text(folderOf(s)), address: text(granteeOf(s)) })));
 
   return card({ title: t('sharing.given'), actions: button(t('sharing.add'), () => api.get(at).then(onThisScreen(add)), { icon: 'plus', kind: 'primary' }) },

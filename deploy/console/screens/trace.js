@@ -14,6 +14,8 @@ import { inFull, inShort, OUTCOMES } from './trace_words.js';
 /** @typedef {{since: number | null, refusals_since: number, header_from_since: number, incomplete?: boolean}} Period */
 
 const PAGE_EVENTS = 100;
+const STORED = ['delivered', 'junk'];
+const FAILED = ['failed', 'expired', 'dropped', 'bounced'];
 const ADDRESS_OR_DOMAIN = /^(?:(?:".+"|[^\s@]+)@|(?=.*\.))[\p{L}\p{M}\p{N}_-]+(?:\.[\p{L}\p{M}\p{N}_-]+)*$/u;
 
 /** The messages, newest first, each with its events from the oldest. @param {TraceEvent[]} events newest first */
@@ -24,11 +26,19 @@ function byMessage(events) {
   return [...messages.values()];
 }
 
-/** A badge for each state in which some recipient is now. @param {TraceEvent[]} events */
-function outcomes(events) {
-  const last = new Map(events.filter((e) => e.event in OUTCOMES && e.event !== 'account-held')
-    .flatMap((e) => (e.to.length > 0 ? e.to : ['']).map((to) => [to, OUTCOMES[e.event]])));
-  return [...new Map([...last.values()].map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
+/**
+ * The states in which copies are now. One address can stand for several copies, as that of a list does, so a final state stays.
+ * @param {TraceEvent[]} events
+ */
+function statesOf(events) {
+  const all = events.filter((e) => e.event in OUTCOMES && e.event !== 'account-held');
+  const last = new Map(all.flatMap((e) => (e.to.length > 0 ? e.to : ['']).map((to) => [to, e.event])));
+  return [...all.map((e) => e.event).filter((state) => STORED.includes(state) || FAILED.includes(state)), ...last.values()];
+}
+
+/** @param {string[]} states */
+function badges(states) {
+  return [...new Map(states.map((state) => OUTCOMES[state]).map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
 }
 
 /** @param {TraceEvent[]} events @param {string} [own] */
@@ -39,13 +49,15 @@ function messageItem(events, own) {
   const to = [...new Set(events.filter((e) => e.event !== 'dsn').flatMap((e) => (e.to.length === 0 && e.via ? [e.via] : e.to)))];
   const latest = events.filter((e) => own && e.folder).at(-1)
     ?? events.filter((e) => e.event !== 'dsn' && e.event !== 'skipped').at(-1) ?? events[0];
+  const states = statesOf(events);
+  const partly = !(own && latest.folder) && states.some((s) => STORED.includes(s)) && states.some((s) => s === 'deferred' || FAILED.includes(s));
   return h('li', {}, h('details', { class: 'message' },
     h('summary', {},
       h('span', { class: 'message-title' },
         h('strong', {}, shownFrom ? text(shownFrom) : t('find.mail_system')),
         to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), h('strong', {}, texts(to))],
-        h('span', { class: 'message-last muted' }, inShort(latest))),
-      h('span', { class: 'row' }, outcomes(events), h('span', { class: 'muted' }, when(time)))),
+        h('span', { class: 'message-last muted' }, partly ? t('trace.partly') : inShort(latest))),
+      h('span', { class: 'row' }, badges(states), h('span', { class: 'muted' }, when(time)))),
     h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
       muted(dateTime(e.time), ...(to.length > 1 && e.to.length > 0 ? [' · ', texts(e.to)] : [])), h('p', {}, inFull(e, own))))),
     facts([

@@ -39,4 +39,14 @@ export const long = {
     await tab.sees('What this search can miss');
     await tab.check('missing-nothing');
   },
+
+  async aFailedForwardDoesNotHideTheDelivery(tab, world) {
+    const password = await world.customer('partly', ['ann', 'bob']);
+    await world.put('/users/bob@partly.example/forward', { targets: ['nobody@example.com'], keep_copy: true });
+    await world.send_until_failed('ann@partly.example', 'bob@partly.example');
+    await tab.signIn('ann@partly.example', password);
+    await tab.press('Missing mail');
+    await tab.sees('It was delivered, but not to all');
+    assert.deepEqual(await tab.page.locator('summary', { hasText: 'not to all' }).locator('.badge').allTextContents(), ['Delivered', 'Not delivered']);
+  },
 };

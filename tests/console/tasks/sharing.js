@@ -59,6 +59,7 @@ export const long = {
     await tab.ask(`Change the rights of ${bob} on “Projects”`, 'Save', { Rights: { choose: 'write' } });
     await tab.sees('The share is saved.');
     assert.equal((await seen()).writable, true);
+    await world.add_folder(ann, 'Projects/Later', 10);
     await tab.ask(`Stop sharing “Projects” with ${bob}`, 'Stop sharing');
     await tab.sees('No folder of this mailbox is shared.');
     assert.equal(await seen(), null);
