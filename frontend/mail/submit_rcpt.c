@@ -164,6 +164,9 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
         TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &r));
     }
     TRY(backend_resolved_for(b, to->originator, arena, &r));
+    if (to->remote_only && r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return ERR_NOTFOUND;
+    }
     if (to->automatic) {
         TRY(submit_srs_follow(b, arena, &address, &r));
     }

@@ -33,9 +33,10 @@ struct submit_address {
     uint32_t notify;        /* this and the next two as in submit_rcpt */
     uint32_t ret;
     bool originator_is_sender;
-    bool may_leave; /* false: it must lead to our own users, and a forward to another server is not followed */
-    bool stays;     /* no forward is followed */
-    bool automatic; /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */
+    bool may_leave;   /* false: it must lead to our own users, and a forward to another server is not followed */
+    bool stays;       /* no forward is followed */
+    bool remote_only; /* no mail can go to it if its domain is hosted here */
+    bool automatic;   /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */
 };
 
 /* Adds those behind an address, expanded as that of a RCPT is. Nobody is added twice. Blocks the fiber.

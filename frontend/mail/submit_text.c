@@ -17,6 +17,7 @@ static enum err find_recipients(struct backend *b, const struct submit_text *t, 
                                     .originator = t->originator,
                                     .may_leave = !t->stays,
                                     .stays = t->stays,
+                                    .remote_only = t->remote_only,
                                     .automatic = true};
         if (t->kind == SUBMIT_NOTICE) {
             to.notify = QUEUE_NOTIFY_NEVER;

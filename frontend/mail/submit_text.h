@@ -16,6 +16,7 @@ struct submit_text {
     const char *const *to;
     size_t n_to;
     bool stays;        /* it is about the recipients' own accounts, so it does not follow their forwards */
+    bool remote_only;  /* an address that is hosted here is left out */
     struct slice text; /* with CRLF. A Return-Path at its beginning does not leave */
     struct spool_place
         *spool;     /* not NULL: the text may have 8-bit text or long lines, and is downgraded if it is signed */

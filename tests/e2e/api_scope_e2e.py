@@ -159,7 +159,7 @@ SAMPLES = {
     r"GET /certificates": lambda s: {"domain": s.domain},
     r"/domains/.*/rename": lambda s: {"to": s.second_domain},
     r"/secure|/leave": lambda s: {"dry_run": True},
-    r"POST /users/.*/recovery$": lambda s: {"to": "home@elsewhere.example"},
+    r"POST /users/.*/recovery$": lambda s: {"address": s.invited, "password": PASSWORD, "to": "home@elsewhere.example"},
     r"/recovery/remove": lambda s: {"address": s.invited, "password": PASSWORD},
     r"/restore": lambda s: {"address": s.removed},
     r"/dkim/activate": lambda s: {"selector": s.selector, "force": True},
@@ -176,9 +176,9 @@ SAMPLES = {
     r"POST /queue/(drop|retry)": lambda s: {"id": s.queued},
     r"POST /apply": lambda s: {".": {"tenant": s.tenant, "users": [{"user": f"applied@{s.domain}"}]}},
 }
-# Routes whose sample ends with this code instead: the site has no ACME, TOTP or api.url, and a token is neither a session nor a mailbox.
+# Routes whose sample ends with this code instead: the site has no ACME or TOTP, and a token is neither a session nor a mailbox.
 ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
-        r"POST \S*/recovery ": "no_api_url", r"POST /recovery/": "link_invalid", r"/logos/": "not_found"}
+        r"POST /recovery/": "link_invalid", r"/logos/": "not_found"}
 # Parameters that may name anybody, or hold any text, by a pattern of "METHOD path parameter".
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
@@ -252,6 +252,7 @@ def nobodys(value):
 class Scopes(api.ApiCase):
     settings = {"storage.undelete_retention": "1 d", "auth.failures_per_minute_user": 100000, "auth.failures_per_minute_ip": 100000,
                 "smtp.timeout": "1 h"}  # the rival has a session, which is part of its state
+    api_settings = {"api.url": "http://mail.example.test"}
     numbers = itertools.count()
     thorough = "PB_THOROUGH" in os.environ  # all roles and all spellings; else the strongest role that has a scope
 

@@ -7,6 +7,7 @@ import email
 import email.policy
 import imaplib
 import itertools
+import os
 import re
 import signal
 import smtplib
@@ -372,14 +373,26 @@ class More(Case):
             clock.move(hours * 3600)
             eventually(lambda n=ended: self.works(*links) == [False] * n + [True] * (3 - n), f"{ended} links to end")
 
-    def test_nothing_is_mailed_without_api_url(self):
+    def test_no_link_is_made_without_api_url(self):
         bare = api.Api(self.server, {"api.url": ""}).start()
         self.addCleanup(bare.stop)
         admin = bare.client(self.admin.token, {"Host": "other.test"})
         self.assertEqual(admin.post(f"{self.at}/invitation", {"to": self.home}, 409)["code"], "no_api_url")
         self.assertEqual(bare.client().post("/recovery", {"address": self.ann}, 409)["code"], "no_api_url")
         self.assertEqual([by.get(f"{self.at}/recovery")["can_add"] for by in (admin, self.admin)], [False, True])
-        self.assertIn(bare.url, admin.post(f"{self.at}/invitation", {})["url"])
+        self.assertEqual(admin.post(f"{self.at}/invitation", {}, 409)["code"], "no_api_url")
+        self.assertEqual(admin.post("/user-imports", {"file": f"E-mail\nbob@{self.domain}\n", "invite": True}, 409)["code"], "no_api_url")
+        admin.get(f"/users/bob@{self.domain}", want=404)
+
+    def test_a_domain_that_is_added_after_the_check_gets_no_link(self):
+        slow = self.other_api({"PILLARBOX_FAULT": "ctl.write:1:stop"})
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            asked = pool.submit(slow.client(self.provider.token).call, "POST", f"{self.at}/invitation", {"to": "ann@late.test"})
+            self.assertTrue(os.WIFSTOPPED(os.waitpid(slow.process.pid, os.WUNTRACED)[1]))
+            self.provider.put("/domains/late.test", {"no_dkim": True})
+            other = self.user("ann@late.test")
+            os.kill(slow.process.pid, signal.SIGCONT)
+        self.assertEqual((asked.result().status, self.inbox(other, 0)), (422, []))
 
 
 class Level9(api.ApiCase):

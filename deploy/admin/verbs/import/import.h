@@ -205,7 +205,7 @@ MUST_CHECK enum err verb_import_password_update(struct verb *v, const struct ver
 
 /* With `invite`, makes a user of an entry that lacks only a password, and says whether it is invited. */
 MUST_CHECK enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, struct import_entry *e);
-/* After all of those: notes it if nothing can be mailed. */
+/* After all of those: refuses invitations without api.url. */
 MUST_CHECK enum err verb_import_invitations_plan(struct verb *v, struct verb_import *job);
 /* It comes after verb_import_apply. */
 MUST_CHECK enum err verb_import_invite(struct verb *v, struct verb_import *job);

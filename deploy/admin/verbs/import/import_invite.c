@@ -59,21 +59,13 @@ enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, str
 enum err verb_import_invitations_plan(struct verb *v, struct verb_import *job)
 {
     SCOPED(config_fini) struct config config = {0};
-    bool mails = false;
     for (size_t i = 0; i < job->set.n_entries; i++) {
-        mails = mails || (job->found[i].invited && import_entry_at(&job->set, i)->invite_to != NULL);
+        if (job->found[i].invited) {
+            TRY(verb_config(v, &config));
+            return verb_link_url_require(v, &config);
+        }
     }
-    if (!mails) {
-        return OK;
-    }
-    TRY(verb_config(v, &config));
-    if (config.api_url[0] != '\0') {
-        return OK;
-    }
-    for (size_t i = 0; i < job->set.n_entries; i++) {
-        import_entry_at(&job->set, i)->invite_to = NULL;
-    }
-    return import_note(&job->set, 0, "no invitation is mailed until the operator sets api.url; you get the links");
+    return OK;
 }
 
 /* --- inviting --- */

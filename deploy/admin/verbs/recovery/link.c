@@ -64,17 +64,14 @@ enum err verb_link_url_require(struct verb *v, const struct config *c)
     return verb_fail(v, ERR_LOCKED, NULL, "links need the console's public address: the operator has to set api.url");
 }
 
-static enum err page_find(struct verb *v, const struct verb_recovery_user *u, const struct verb_link *link,
-                          const char **out)
+static enum err page_find(struct verb *v, const struct verb_recovery_user *u, const char **out)
 {
     SCOPED(config_fini) struct config config = {0};
     const Pb__Brand *brand;
     const char *base;
     TRY(verb_config(v, &config));
+    TRY(verb_link_url_require(v, &config));
     TRY(console_url(&config, &v->arena, &base));
-    if (link->to != NULL || base == NULL) {
-        TRY(verb_link_url_require(v, &config));
-    }
     TRY(verb_brand_of_tenant(v, u->domain->tenant, &brand));
     *out = verb_brand_page(v, brand, base);
     TRY_ALLOC(*out);
@@ -176,7 +173,7 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     const char *page;
     const char *text = text_make(&v->arena, slice_str(u->user.name));
     TRY_ALLOC(text);
-    TRY(page_find(v, u, io, &page));
+    TRY(page_find(v, u, &page));
     if (io->kind == LINK_RESET) {
         TRY(verb_reset_rate_take(v, u));
     } else if (io->to != NULL) {
@@ -193,7 +190,7 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     if (io->to == NULL) {
         return OK;
     }
-    return verb_recovery_mail_link(v, u, verb_link_kind_name(io->kind), io->to->address, io->url);
+    return verb_recovery_mail_link(v, u, verb_link_kind_name(io->kind), io->to, io->url);
 }
 
 /* --- one that is shown --- */

@@ -26,7 +26,7 @@ const char *verb_link_kind_name(Pb__RecoveryLink__Kind kind);
 /* Checks the parameter `to`. Reports its failure. */
 MUST_CHECK enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_user *u,
                                              Pb__RecoveryAddress *out);
-/* Links are mailed only if the operator has set api.url. Reports that it is not. */
+/* Links are made only if the operator has set api.url. Reports that it is not. */
 MUST_CHECK enum err verb_link_url_require(struct verb *v, const struct config *c);
 /* Stores a link, and mails it within the limits. An invitation or a confirmation replaces the earlier one. The verb has
  * VERB_LANGUAGE_PARAM. */

@@ -22,6 +22,7 @@ struct letter {
     const char *name;
     const char *address; /* the one that gets the link, or that the notice names */
     const char *url;     /* NULL: a notice */
+    bool remote_only;    /* somebody may have added the domain of the address since it was checked */
 
     const Pb__Brand *brand;
     char *to;
@@ -73,6 +74,7 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
                                   .to = &to,
                                   .n_to = 1,
                                   .stays = l->url == NULL,
+                                  .remote_only = l->remote_only,
                                   .text = buf_slice(&message),
                                   .commit_shard = {.shard = l->about->user.shard, .stays = true}};
     return submit_text(cfg, &t, &v->arena);
@@ -100,12 +102,14 @@ static enum err letter_send(struct verb *v, struct letter *l, const char *to)
     return e;
 }
 
-enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name, const char *to,
-                                 const char *url)
+enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
+                                 const Pb__RecoveryAddress *recipient, const char *url)
 {
     const Pb__ReadResolveResult *resolved;
     bool may_know;
-    const enum err e = letter_send(v, &(struct letter){.about = u, .name = name, .address = to, .url = url}, to);
+    const char *to = recipient->address;
+    struct letter l = {.about = u, .name = name, .address = to, .url = url, .remote_only = recipient->holder == 0};
+    const enum err e = letter_send(v, &l, to);
     if (e != ERR_NOTFOUND) {
         return e;
     }

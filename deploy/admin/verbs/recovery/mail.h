@@ -12,7 +12,7 @@
 
 /* It has the null sender, so no bounce brings the link to somebody else. */
 MUST_CHECK enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
-                                            const char *to, const char *url);
+                                            const Pb__RecoveryAddress *recipient, const char *url);
 /* Tells the user's own mailbox of a change. That is made already, so a failure is only a warning. */
 void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
                                const char *recovery_address);
