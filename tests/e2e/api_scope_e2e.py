@@ -179,12 +179,14 @@ SAMPLES = {
 # Routes whose sample ends with this code instead: the site has no ACME or TOTP, and a token is neither a session nor a mailbox.
 ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
         r"POST /recovery/": "link_invalid", r"/logos/": "not_found"}
+# The recipient of a link may be anybody, and gets mail.
+MAILED = re.compile(r"POST /users/.*/(invitation|recovery) to$")
 # Parameters that may name anybody, or hold any text, by a pattern of "METHOD path parameter".
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
-    r"/(invitation|recovery\S*) language$",
+    r"/(invitation|recovery\S*) language$", MAILED.pattern,
     r"/rules/\S* (name|from|to|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",
     r"/leave (forward|reply)$", r"/user-imports language$",
@@ -335,6 +337,8 @@ class Scopes(api.ApiCase):
         if route.is_open_to(role) and self.thorough:
             names += ["@" + rival.domain, "OWNER@RIVAL.TEST", f'"{own.user}"@{rival.domain}', f"to-rival-info@{own.domain}"]
         for name in filter(route.takes_text, route.params):
+            if MAILED.search(f"{route.name} {name}"):
+                continue
             ids = [rival.queued, rival.token] if name in ("id", "subject", "after") else []
             for text in names + ids:
                 if "." not in sample or route.params[name][0] != "body":
@@ -352,6 +356,10 @@ class Scopes(api.ApiCase):
         time.sleep(2)
         self.assertEqual(self.state(rival), before)
         self.imap(rival.user, "INBOX")
+        for route, role, _ in calls:
+            if MAILED.search(f"{route.name} to"):
+                own = self.entangled(rival)
+                self.compare(route, role, own.client(role), "to", *({**route.sample(own), "to": to} for to in (rival.user, nobodys(rival.user))))
 
     def test_the_samples_succeed_with_the_callers_own_names_and_show_nothing_else(self):
         # Else the walk could be refused for another reason than the scope.

@@ -355,7 +355,7 @@ class More(Case):
             try:
                 dying.client().post("/recovery/password", {"link": link, "password": NEW})
                 break
-            except ConnectionError:
+            except AssertionError:  # there was no answer
                 self.assertEqual(dying.process.process.wait(30), -signal.SIGKILL)
                 self.server.processes.remove(dying.process)
             ends += self.works(link)

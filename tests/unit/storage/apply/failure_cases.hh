@@ -807,7 +807,8 @@ inline void each_entry(const Loop &loop)
     for (const Entry &e : packed_entries()) {
         loop(1, e);
     }
-    for (const Entry &e : script_entries()) {
+    for (Entry &e : script_entries()) {
+        e.level = LEVEL_SCRIPT_COMPARE;
         loop(1, e);
     }
     for (const Entry &e : outcome_entries()) {
