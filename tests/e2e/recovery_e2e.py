@@ -362,7 +362,7 @@ class More(Case):
             self.inbox(self.ann, 1, PASSWORD if ends[-1] else NEW)
             self.choose(link, want=200 if ends[-1] else 401)
             self.assertIsNone(self.shown()["recovery_address"])
-        self.assertEqual(ends, [True, True, False])
+        self.assertEqual(ends, [True, True, False, False])  # the address, the password, the ended links, the notice
 
     def test_links_expire(self):
         self.confirm(self.home)

@@ -70,7 +70,7 @@ export const long = {
       assert.equal(await tab.page.locator('tbody tr').count(), 1);
       await tab.page.locator('tbody').getByText(filter).waitFor();
     }
-    await world.post('/queue/release', { account: 'sender@watched.example' });
+    await world.post('/queue/release', { from: 'sender@watched.example' });
   },
 
   async aLongCellSplitsNoWordOfAnother(tab, world) {
