@@ -54,12 +54,14 @@ static enum err document_plan(struct verb *v)
     return verb_plan_check_limits(v, &plan);
 }
 
+static const struct verb_binding *members;
+
 static enum err link_find(struct verb *v)
 {
     struct slice text;
     struct verb_recovery_user user;
     const Pb__RecoveryLink *link;
-    TRY(verb_secret(v, "link", &text));
+    TRY(verb_binding_secret(members, v, &v->def->params[0], &text));
     const enum err e = verb_link_find(v, text, &user, &link);
     ASSERT(e != OK);
     return e;
@@ -79,6 +81,7 @@ static void values_check(const struct api_route *route, const struct verb_bindin
     if (strcmp(def.name, "apply") == 0) {
         def.run = document_plan;
     } else if (strcmp(def.name, "recovery check") == 0) {
+        members = b;
         def.run = link_find;
     }
     def.media_type = nullptr;
