@@ -373,7 +373,7 @@ class Domains(Tokens):
 
     @classmethod
     def setUpClass(cls):
-        with mock.patch("pillarbox.Server", lambda settings: TlsServer()):
+        with mock.patch("pillarbox.Server", lambda settings, split: TlsServer()):
             super().setUpClass()
 
     def test_an_issuer_follows_a_rename_and_is_not_inherited(self):
