@@ -3,7 +3,6 @@
 # Covers: deploy/admin/verbs/health deploy/integrations/prometheus
 
 import concurrent.futures
-import itertools
 import os
 import pathlib
 import re
@@ -409,9 +408,10 @@ class Stores(ClusterCase):
         health.finds(a, "PillarboxReplicasOnOneHost", "4 shards")
         self.assertEqual(health.named(health.verdict(a), "no_redundancy"), [])
         frontend = self.frontend()
-        numbers, deadline = itertools.count(), time.monotonic() + 120
-        while not health.named(health.verdict(a), "cluster_filling") and time.monotonic() < deadline:
-            self.accepts(frontend, mail.dense(next(numbers), 2_000_000))  # a busy machine defers some
+        for n in range(100):  # about 30 fill it, and a busy machine defers some
+            if n >= 20 and health.named(health.verdict(a), "cluster_filling"):
+                break
+            self.accepts(frontend, mail.dense(n, 2_000_000))
         health.finds(a, "PillarboxClusterFilling")
         health.finds(a, "PillarboxClusterUneven")
         self.assertEqual(b.process.terminate(), 0)

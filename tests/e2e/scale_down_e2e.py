@@ -283,11 +283,20 @@ class Obstacles(StatefulSet):
         sender = Sender(self.ports[8])
         self.api.replicas = 3
         hooks = [pod.hook() for pod in self.pods[3:]]
-        eventually(lambda: self.states()[3:] == ["draining"] * 2, "the drain")
+
+        def both_are_stopped():
+            """A drain takes only seconds, and ctl can take longer."""
+            draining = [hook for pod, hook in zip(self.pods[3:], hooks) if "draining=yes" in pod.told()]
+            for hook in draining:
+                hook.send_signal(signal.SIGSTOP)
+            return draining == hooks
+        eventually(both_are_stopped, "the drain")
         hooks[1].kill()
         hooks[1].communicate()
         self.api.replicas = 4
-        self.assertIn("stays", self.ended(hooks[0], 0))
+        hooks[0].send_signal(signal.SIGCONT)
+        self.ended(hooks[0], 0)
+        self.assertEqual(self.states()[3:], ["member", "draining"])
         self.pods[4].process.kill()
         eventually(lambda: self.pods[0].metric("pillarbox_nodes_scaled_away") == self.pods[0].metric("pillarbox_nodes_down") == 1, "the alert")
         health.finds(self.pods[0], "PillarboxNodeScaledAway", "not drained: 1")
