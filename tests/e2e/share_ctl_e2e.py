@@ -343,7 +343,7 @@ class Limits(Shares):
             self.ctl("team", "add", team, member, "--folder", "Own")
             self.assertIn(f"{team}/Own", self.shared_with(member))
             self.assertIn(team, self.ctl("identity", "list", member))
-        self.assertEqual((status, write), (0, 7))
+        self.assertEqual((status, write), (0, 8))
 
     def test_anyone_is_limited_and_can_be_forbidden(self):
         one, two, guest = self.domain("open.test", "one", "two", "guest")
