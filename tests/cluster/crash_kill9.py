@@ -10,18 +10,20 @@ import time
 from crash_rig import Rig
 
 ROUNDS = 8
+ROUND_CHANGES = 40
 
 
 def main(rounds):
     def kills(rig):
-        def fault(_load):
+        def fault(load):
             time.sleep(rig.rng.uniform(0.4, 1.8))
+            load.wait_acknowledged(ROUND_CHANGES + 1)
             rig.server.kill9()
         for number in range(rounds):
             if number == rounds // 4:
                 del rig.server.settings["cluster.level_max"]  # from this round's restart on
             rig.round("kill -9", fault)
-        rig.enough(40, rare=rounds >= ROUNDS)
+        rig.enough(ROUND_CHANGES, rare=rounds >= ROUNDS)
     Rig({"cluster.level_max": "5"}).run(kills)
 
 

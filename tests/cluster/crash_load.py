@@ -11,6 +11,7 @@ import random
 import re
 import time
 
+from crash_disk import wait_for
 from crash_ledger import Journal, message
 from crash_look import look_at_box, mailboxes
 from crash_tree import Wrong, decided, inside
@@ -384,6 +385,9 @@ class Load:
     def acknowledged(self):
         """How many changes so far, by the journals of the running clients."""
         return sum(self.count(ACKNOWLEDGED).values())
+
+    def wait_acknowledged(self, changes, seconds=60):
+        wait_for(f"acknowledgement {changes}", lambda: self.acknowledged() >= changes, seconds)
 
     def refused(self):
         return sum(self.count(REFUSED).values())

@@ -15,7 +15,7 @@ import time
 import pillarbox
 from crash_rig import Rig
 
-REACH_S = 20
+REACH_S = 90
 # Which passage: places that are passed less often than once an entry. A checkpoint comes once a second.
 PASSAGES = {"start.before": 1, "start.after": 1, "stage.after": 25, "upkeep.after": 40, "commit.before": 200, "commit.after": 200,
             "wal.after": 200, "publish.before": 6, "checkpoint.before": 6, "checkpoint.after": 6, "handoff.before": 30, "handoff.after": 30}

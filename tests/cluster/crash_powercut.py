@@ -11,6 +11,7 @@ from crash_disk import NbdDisk, need
 from crash_rig import Rig
 
 ROUNDS = 5
+ROUND_CHANGES = 20
 DISK_MB = 1024
 
 
@@ -39,8 +40,9 @@ def main(rounds):
         disk.mount()
         rig = Rig({"data_dir": os.path.join(disk.path, "data")})
 
-        def fault(_load):
+        def fault(load):
             time.sleep(rig.rng.uniform(0.4, 2.0))
+            load.wait_acknowledged(ROUND_CHANGES + 1)
             disk.cut()
             rig.server.kill9()
             disk.unmount()
@@ -50,7 +52,7 @@ def main(rounds):
             first_starts(rig, disk, 1 + rounds // 2)
             for _ in range(rounds):
                 rig.round("power cut", fault)
-            rig.enough(20)
+            rig.enough(ROUND_CHANGES)
 
         try:
             rig.run(cuts)

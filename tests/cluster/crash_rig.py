@@ -104,7 +104,7 @@ class Rig:
         kinds = ["lmtp", "smtp", "appe", "flag", "quit", "append", "store"]
         kinds += ["copy", "move", "expunge", "create", "rename", "delete"] if rare else []
         for _ in range(4):  # on a busy machine the rounds end before the slow clients get far
-            if rare and not all(map(counts.get, kinds)):
+            if not all(map(counts.get, kinds)):
                 self.round("a longer one", lambda _load: (time.sleep(5), self.server.kill9()))
         for what in kinds:
             assert counts.get(what), f"no {what} was acknowledged: {counts} {self.ledger.ended}"

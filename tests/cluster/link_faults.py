@@ -391,10 +391,10 @@ class Client:
         for box in self.boxes:
             self.c.must(f"CREATE {box}")
 
-    def work(self, seconds):
+    def work(self, seconds, enough):
         end = time.monotonic() + seconds
         try:
-            while time.monotonic() < end:
+            while time.monotonic() < end + (0 if enough() else 60):
                 self.rng.choice((self.append, self.append, self.store, self.copy, self.move, self.expunge))()
                 self.commands += 1
         except BaseException as e:  # the thread's; looked at by the test
@@ -466,20 +466,23 @@ class Client:
 def load(w, seconds, seed):
     clients = [Client(w, i, seed + i) for i in range(LOAD_CLIENTS)]
     w.proxy.at_random(random.Random(seed), LOAD_CHANCE)
-    threads = [threading.Thread(target=c.work, args=(seconds,), daemon=True) for c in clients]
+
+    def enough():  # a cut costs its client up to four seconds
+        return sum(c.commands for c in clients) > 20 and len(w.proxy.fired) > 8
+    threads = [threading.Thread(target=c.work, args=(seconds, enough), daemon=True) for c in clients]
     for t in threads:
         t.start()
     for t in threads:
         t.join(seconds + 90)
-    faults = w.proxy.happened()
+    faults, loaded = w.proxy.happened(), enough()
     w.proxy.calm()
     for c in clients:
         if c.error is not None:
             raise c.error
         c.verify()
     commands = sum(c.commands for c in clients)
-    print(f"load: {commands} changes in {seconds} s, {len(faults)} faults", flush=True)
-    assert commands > 20 and len(faults) > 8, "this was no load"  # a cut costs its client up to four seconds
+    print(f"load: {commands} changes, {len(faults)} faults", flush=True)
+    assert loaded, "this was no load"
 
 
 def run(seconds, only):

@@ -15,6 +15,7 @@ from nodes_rig import Rig
 from wire import Imap
 
 BOX = "Back"
+KEPT_MIN = 20
 PURGE_S = 60
 
 
@@ -46,7 +47,7 @@ def undelete_at(c, node, user, *options):
 def bring_back(rig, c):
     """While the node that leads most dies."""
     before = {u: len(listed(c, u)) for u in USERS}
-    assert sum(before.values()) > 20, f"hardly anything was kept: {before}"
+    assert sum(before.values()) > KEPT_MIN, f"hardly anything was kept: {before}"
     leader = c.leader()
     survivor = leader % c.nodes + 1
     killer = threading.Timer(0.3, c.kill, [[leader]])
@@ -82,7 +83,9 @@ def deleted(c, door, user, count):
 
 def main():
     def play(rig):
-        for _ in range(2):
+        for number in range(6):
+            if number >= 2 and sum(len(listed(rig.cluster, u)) for u in USERS) > KEPT_MIN:
+                break
             rig.round("kill -9 of the leader", lambda c: kill_leader(rig, c))
             time.sleep(0.5)
         bring_back(rig, rig.cluster)

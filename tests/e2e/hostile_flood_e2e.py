@@ -181,6 +181,9 @@ class Commands(hostile.HostileCase):
                         pass
                     socks.append(s)
             time.sleep(7)
+            deadline = time.monotonic() + 15  # the stall begins only when the server has filled the connection's buffers
+            while self.metric("pillarbox_connections_evicted_total") < 50 and time.monotonic() < deadline:
+                time.sleep(0.2)
             self.assertGreaterEqual(self.metric("pillarbox_connections_evicted_total"), 50)
             self.let_go(socks)
         self.attack(run, 60 * MIB)
