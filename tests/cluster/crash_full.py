@@ -7,19 +7,25 @@ it is killed: with space, or on the full disk, where the next start must wait fo
 """
 # Covers: storage/kv storage/node/writer
 
+import base64
+import errno
 import os
+import smtplib
 import sys
 import tempfile
 import time
 
 from crash_disk import LoopDisk, need
+from crash_load import address
 from crash_rig import Rig
 
 ROUNDS = 6
-DISK_MB = 192
+ROUND_MB = 64  # of the disk; the store grows by 20 to 50 in a round
 RESERVES = ["0", "8 MiB"]
-STEP = 16 << 10
 NOTICED_S = 30
+FILLER = "filler"  # a user whom the load leaves alone
+FILLER_BYTES_MIN = 1 << 10
+FILLER_BYTES_MAX = 256 << 10
 
 
 class Ballast:
@@ -31,39 +37,61 @@ class Ballast:
         """Fills the disk, except for about `leave` octets."""
         with open(self.path, "ab") as f:
             try:
-                while self.disk.free() > leave:
-                    f.write(b"\0" * min(STEP, self.disk.free() - leave))
-                    f.flush()
-            except OSError:
-                pass
+                while (excess := self.disk.free() - leave) > 0:
+                    os.posix_fallocate(f.fileno(), os.path.getsize(self.path), excess)
+            except OSError as e:
+                if e.errno != errno.ENOSPC:
+                    raise
 
     def free(self):
         os.unlink(self.path)
+
+
+def filler_taken(server, size):
+    """Delivers a message that does not compress below `size` octets."""
+    octets = b"Subject: filler\r\n\r\n" + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
+    with smtplib.LMTP("127.0.0.1", server.ports["lmtp"], "client.example.test", timeout=NOTICED_S) as c:
+        try:
+            c.sendmail("load@example.test", [address(FILLER)], octets)
+            return True
+        except smtplib.SMTPRecipientsRefused as e:
+            code, text = e.recipients[address(FILLER)]
+        except smtplib.SMTPDataError as e:
+            code, text = e.args
+    assert code // 100 == 4, f"a full disk refused for good: {code} {text}"
+    return False
+
+
+def fill_store(server, ballast, load):
+    """Returns when the load is refused. A disk without free blocks is not enough: the store has free pages and has taken blocks ahead.
+    Large messages use them up, however slow the load is."""
+    size, taken, deadline = FILLER_BYTES_MAX, 0, time.monotonic() + NOTICED_S
+    while not load.refused():
+        assert taken < os.path.getsize(ballast.disk.image), "more mail was taken than the disk holds"
+        assert time.monotonic() < deadline, "the store is full, but the load is not refused"
+        ballast.fill(0)
+        if filler_taken(server, size):
+            taken, deadline = taken + size, time.monotonic() + NOTICED_S
+            size = min(size * 2, FILLER_BYTES_MAX)
+        else:
+            size = max(size // 2, FILLER_BYTES_MIN)
+            time.sleep(0.05)
 
 
 def full_round(rig, ballast, reserve, kill_full):
     rig.stop()
     rig.server.settings["storage.reserve"] = reserve
     server = rig.server
-    refused = []
 
     def fault(load):
         time.sleep(rig.rng.uniform(0.3, 0.8))
         ballast.fill(rig.rng.choice([0, 0, 100 << 10, 1 << 20]))
         time.sleep(rig.rng.uniform(0.8, 1.6))
-        # A disk without free blocks is not enough: the store's file has free pages for some seconds of mail.
-        deadline = time.monotonic() + NOTICED_S
-        while not load.refused() and time.monotonic() < deadline:
-            ballast.fill(0)
-            time.sleep(0.3)
+        fill_store(server, ballast, load)
         assert server.processes[0].alive(), f"a full disk ended the server\n{server.logs()[-8000:]}"
-        refused.append(load.refused())
         if not kill_full:
             ballast.free()
-            before, deadline = load.acknowledged(), time.monotonic() + 20
-            while load.acknowledged() < before + 20:
-                assert time.monotonic() < deadline, "no change is taken although there is space again"
-                time.sleep(0.1)
+            load.wait_acknowledged(load.acknowledged() + 20, 20)
         server.kill9()
 
     def restart():
@@ -77,20 +105,21 @@ def full_round(rig, ballast, reserve, kill_full):
         server.wait_ready()
 
     rig.round(f"full disk, reserve {reserve}, killed {'full' if kill_full else 'later'}", fault, restart)
-    return refused[0]
 
 
 def main(rounds):
     need("mkfs.ext4", "mount")
     with tempfile.TemporaryDirectory(prefix="pb-disk-") as folder:
-        disk = LoopDisk(folder, DISK_MB)
+        disk = LoopDisk(folder, ROUND_MB * (rounds + 2))
         disk.mount()
         rig = Rig({"data_dir": os.path.join(disk.path, "data")})
         rig.may_refuse = True
 
         def fills(_rig):
-            refused = [full_round(rig, Ballast(disk), RESERVES[i % 2], i // 2 % 2 == 0) for i in range(rounds)]
-            assert all(refused), f"some disk was not full: {refused} refusals"
+            rig.server.start()
+            rig.server.add_user(FILLER)
+            for i in range(rounds):
+                full_round(rig, Ballast(disk), RESERVES[i % 2], i // 2 % 2 == 0)
             rig.enough(10)
 
         try:
