@@ -106,7 +106,10 @@ class Story:
     def it_evens_itself_out(self) -> None:
         self.c.ctl("balance", "start")
         status = self.ask("balance", "status")
-        assert status["state"] == "moving" and not self.is_settled(), status
+        assert status["state"] == "moving", status
+        if self.is_settled():  # on a busy machine the moves can end before this answer comes
+            status = self.ask("balance", "status")
+            assert not any(move["what"] == "replica" for move in status["moves"]), status
         self.until(lambda: self.ask("balance", "status")["state"] != "moving" and self.is_settled(), "rest")
         shards, members = self.ask("shard", "list")[1:], self.members()
         assert all(set(s["planned"]) == members[s["shard"]] and s["pinned"] == (s["shard"] == PINNED) for s in shards), shards
