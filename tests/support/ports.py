@@ -23,6 +23,8 @@ def _usable(port):
             s.bind(("127.0.0.1", port))
         except OSError:
             return False
+        # A child that another thread forks now keeps this socket until its exec. The port's user can bind beside it.
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     return True
 
 

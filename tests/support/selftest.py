@@ -4,15 +4,18 @@
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 import basic
 import budgets
 import changed
 import ctest_merge
+import ports
 import summary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -111,6 +114,17 @@ class Merge(unittest.TestCase):
         for name, may in (("kubernetes_chart", True), ("kubernetes_manifests", False)):
             test = {"name": name, "command": ["true"], "properties": [{"name": "SKIP_RETURN_CODE", "value": 77}]}
             self.assertEqual("SKIP_RETURN_CODE" in ctest_merge.render(test, "", strict=True), may, name)
+
+
+class Ports(unittest.TestCase):
+    def test_a_port_is_free_although_a_child_has_inherited_its_probe(self):
+        def bind_and_keep(s, address, bind=socket.socket.bind):
+            self.enterContext(s.dup())
+            bind(s, address)
+        with mock.patch.object(socket.socket, "bind", bind_and_keep):
+            port = ports.block()[0]
+        with socket.create_server(("127.0.0.1", port)):
+            self.assertTrue(ports.listens(port))
 
 
 if __name__ == "__main__":
