@@ -64,7 +64,7 @@ class Story:
         found = []
         for n in NODES:
             with open(f"{self.c.dir}/node-{n}/log") as f:
-                found += [json.loads(line) for line in f if f'"{name}"' in line]
+                found += [json.loads(line) for line in f if f'"{name}"' in line and line.endswith("\n")]
         return found
 
     def size(self, node: int) -> int:
@@ -104,13 +104,15 @@ class Story:
         assert [round(n["capacity_bytes"] / 2**20) for n in status["nodes"]] == [self.size(n) for n in NODES], status
 
     def it_evens_itself_out(self) -> None:
+        def begun() -> int:
+            return sum(e["what"] == "replica" for e in self.events("balance.move"))
+
         self.c.ctl("balance", "start")
         status = self.ask("balance", "status")
         assert status["state"] == "moving", status
-        if self.is_settled():  # on a busy machine the moves can end before this answer comes
-            status = self.ask("balance", "status")
-            assert not any(move["what"] == "replica" for move in status["moves"]), status
+        settled, moves = self.is_settled(), begun()  # on a busy machine the answer can come after the last move
         self.until(lambda: self.ask("balance", "status")["state"] != "moving" and self.is_settled(), "rest")
+        assert not settled or begun() == moves, f"settled after {moves} of {begun()} moves"
         shards, members = self.ask("shard", "list")[1:], self.members()
         assert all(set(s["planned"]) == members[s["shard"]] and s["pinned"] == (s["shard"] == PINNED) for s in shards), shards
         fills = [sum(s["bytes"] for s in shards if n in s["planned"]) / self.size(n) / 2**20 for n in NODES]
