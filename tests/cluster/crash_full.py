@@ -7,14 +7,15 @@ it is killed: with space, or on the full disk, where the next start must wait fo
 """
 # Covers: storage/kv storage/node/writer
 
-import base64
 import errno
 import os
+import random
 import smtplib
 import sys
 import tempfile
 import time
 
+import mail
 from crash_disk import LoopDisk, need
 from crash_load import address
 from crash_rig import Rig
@@ -48,8 +49,7 @@ class Ballast:
 
 
 def filler_taken(server, size):
-    """Delivers a message that does not compress below `size` octets."""
-    octets = b"Subject: filler\r\n\r\n" + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
+    octets = mail.dense(random.randrange(1 << 30), size)
     with smtplib.LMTP("127.0.0.1", server.ports["lmtp"], "client.example.test", timeout=NOTICED_S) as c:
         try:
             c.sendmail("load@example.test", [address(FILLER)], octets)
