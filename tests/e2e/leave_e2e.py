@@ -4,6 +4,7 @@
 
 import concurrent.futures
 import contextlib
+import email
 import imaplib
 import os
 import re
@@ -14,9 +15,10 @@ import api
 import case
 import tokens_e2e
 from api_audit_e2e import ApiServer
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
-from tokens_e2e import PASSWORD
+from tokens_e2e import PASSWORD, code_of
 
 DATE = '"17-Jul-2019 02:44:25 +0000"'
 DEEP = "/".join("abcdefghijklmnop")
@@ -92,6 +94,9 @@ class Leave(Case):
         self.assertEqual({a["alias"]: a["outcome"] for a in shown["aliases"]}, {everybody: "left", own: "kept"})
         self.assertEqual((shown["teams"], shown["copied_messages"], self.alive(browser), self.mail(self.bob, self.ann)), ([{"team": team}], 9, [True], {}))
         self.assertEqual(self.leave(**request), {**shown, "dry_run": False})
+        audited = ("user leave", self.ann, f"folders_to={self.bob}")
+        eventually(lambda: audited in [(line["verb"], line["subject"], line["after"]) for line in self.ask("audit", "list", "--domain", self.domain)],
+                   "the audit line that says who got the mail")
 
         got = self.mail(self.bob, self.ann + "/")
         got[DEEP] = got.pop(next(name for name in got if "/o - p (" in name))
@@ -109,6 +114,36 @@ class Leave(Case):
         self.admin.patch(self.at, {"disabled": False})
         self.refusal(self.ann)
         self.assertIsNone(self.admin.get(f"{self.at}/recovery")["invited_until"])
+
+    def test_the_recovery_address_and_the_second_factor_are_removed(self):
+        home, browser = "private@one.test", self.sign_in(self.ann)
+        browser.post(f"{self.at}/recovery", {"to": home, "password": PASSWORD})
+        text = email.message_from_bytes(self.remote.wait_messages(to=home)[0].data).get_payload(decode=True).decode()
+        self.stranger.post("/recovery/confirm", {"link": re.search(r"#account=(\w+)", text)[1]})
+        browser.post("/me/totp/confirm", {"code": code_of(browser.post("/me/totp", {"password": PASSWORD})["secret"])})
+
+        def recovery_address_and_totp():
+            return self.ask("recovery", "show", self.ann)["recovery_address"], self.admin.get(self.at)["totp"]
+        self.assertEqual(recovery_address_and_totp(), (home, True))
+        self.leave()
+        self.admin.patch(self.at, {"disabled": False})
+        self.assertEqual(recovery_address_and_totp(), (None, False))
+
+    def test_nobody_keeps_the_right_to_send_as_the_removed_address(self):
+        unrelated = f"sales@{self.domain}"
+        self.server.ctl("identity", "add", self.bob, self.ann, unrelated)
+        self.leave(remove=True)
+        self.assertEqual(self.admin.get(f"/users/{self.bob}")["identities"], [unrelated])
+
+    def test_a_new_user_who_gets_the_address_meanwhile_is_not_shut_out(self):
+        self.alias("all", self.ann, self.bob)  # The first write changes this alias, before any login is ended.
+        with self.running("1:stop", self.ann) as ctl:
+            self.assertTrue(os.WIFSTOPPED(os.waitpid(ctl.pid, os.WUNTRACED)[1]))
+            self.server.ctl("user", "rename", self.ann, f"former@{self.domain}", "--no-alias")
+            self.user_add(self.ann)
+            ctl.send_signal(signal.SIGCONT)
+            self.assertEqual((ctl.wait(), self.admin.get(self.at)["disabled"]), (1, False))
+        self.sign_in(self.ann)
 
     def test_no_script_of_the_person_discards_later_mail(self):
         self.admin.put(f"{self.at}/scripts/rules", {"text": "discard;", "active": True})
