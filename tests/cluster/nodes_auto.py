@@ -22,6 +22,7 @@ import older
 import pillarbox
 import ports
 from kubernetes_api import ApiServer
+from polling import eventually
 from wire import Imap, Smtp
 
 TIMEOUT_S = 90
@@ -76,7 +77,7 @@ class Node:
             return f.read()[self.process.log_start:].decode(errors="replace")
 
     def says(self, *words):
-        until(lambda: any(all(w in line for w in words) for line in self.log().splitlines()), f"{self.name} says {words}")
+        eventually(lambda: any(all(w in line for w in words) for line in self.log().splitlines()), f"{self.name} says {words}")
 
     def serves(self):
         self.says("storage.ready")
@@ -111,7 +112,7 @@ class Site:
         process = self.launch("frontend", [pillarbox.binary(), "frontend"], {
             **settings, "hostname": "mail.example.test", "auth.insecure": "true", "frontend.threads": 1, "frontend.rpc_timeout": time_limit,
             "frontend.storage": self.settings["cluster.seeds"], "frontend.events": self.nodes[0].events})
-        until(lambda: "frontend.ready" in process.log(), "the frontend listens")
+        eventually(lambda: "frontend.ready" in process.log(), "the frontend listens")
         return numbers
 
     def whole(self, *nodes):
@@ -122,15 +123,8 @@ class Site:
             return voters and all(v == {n.id() for n in nodes} for v in voters)
         for n in nodes:
             n.serves()
-        until(votes, "all vote", pause_s=0.4)
+        eventually(votes, "all vote")
         assert len({n.identity()["cluster"] for n in nodes}) == 1
-
-
-def until(what, why, pause_s=0.05):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not what():
-        assert time.monotonic() < deadline, f"not seen: {why}"
-        time.sleep(pause_s)
 
 
 @contextlib.contextmanager
@@ -195,7 +189,7 @@ def refuses_nothing_for_good_without_a_domain():
         assert rcpt(front["smtp"], USER)[0] == 451
         a.stop()
         a.start()
-        until(lambda: "no mail domains" in rcpt(front["smtp"], USER)[1], "the frontend finds the cluster")
+        eventually(lambda: "no mail domains" in rcpt(front["smtp"], USER)[1], "the frontend finds the cluster")
         for address in (USER, "postmaster", "postmaster@mail.example.test", "x@[192.0.2.1]", "SRS0=a=b=c.test=d@example.test"):
             assert rcpt(front["smtp"], address)[0] == rcpt(front["lmtp"], address, "LHLO")[0] == 451, address
         with Imap(front["imap"]) as c:
@@ -235,7 +229,7 @@ def goes_by_names_where_kubernetes_has_no_ca():
         a.says("does not answer", b.rpc)
         os.remove(b.socket)
         b.start()
-        until(lambda: b.id() == "2", "it joins")
+        eventually(lambda: b.id() == "2", "it joins")
         assert a.log().count("cluster.pods_unknown") == 1 and s.api.requests == 0
 
 
@@ -243,7 +237,7 @@ def a_removed_pod_joins_anew_unless_it_is_scaled_away():
     with site(nodes=2, seeds=1, pods=2) as s:
         a, b = s.nodes
         a.start(), b.start()
-        until(b.ready, "the second pod is ready")
+        eventually(b.ready, "the second pod is ready")
         s.api.replicas = 1
         a.ctl("node", "remove", "--force", "2")
         b.says("its pod is scaled away")
@@ -251,16 +245,16 @@ def a_removed_pod_joins_anew_unless_it_is_scaled_away():
         b.stop()
         s.api.replicas = 2
         b.start()
-        until(lambda: b.id() == "3", "it joins with its old volume")
+        eventually(lambda: b.id() == "3", "it joins with its old volume")
         b.serves()
         a.ctl("node", "remove", "--force", "3")
-        until(lambda: b.id() == "4" and b.ready(), "it joins while it runs")
+        eventually(lambda: b.id() == "4" and b.ready(), "it joins while it runs")
         b.stop()
         os.mkdir(f"{b.data}/removed-unfinished")  # as after a crash between two renames
         os.rename(f"{b.data}/volume.mdb", f"{b.data}/removed-unfinished/volume.mdb")
         a.ctl("node", "remove", "--force", "4")
         b.start()
-        until(lambda: b.id() == "5", "it ends what it had begun")
+        eventually(lambda: b.id() == "5", "it ends what it had begun")
         aside = sorted(glob.glob(f"{b.data}/removed-*"))
         assert [b.identity(f)["node"] for f in aside] == ["2", "3", "4"] and all(os.path.exists(f"{f}/volume.mdb") for f in aside)
 
@@ -289,7 +283,7 @@ def a_minority_waits_and_a_foreign_node_serves_nothing():
         wrong = a.identity()["cluster"]
         c.start()
         a.says("cluster.foreign")
-        until(lambda: a.log().count("cluster.foreign") == 2, "it has stopped, and waits")
+        eventually(lambda: a.log().count("cluster.foreign") == 2, "it has stopped, and waits")
         assert not a.ready() and a.identity()["cluster"] == wrong and a.log().count("storage.ready") == 1
 
 
@@ -315,7 +309,7 @@ def restores_instead_of_founding():
     with site(nodes=3, seeds=3) as s:
         a, b, c = s.nodes
         a.start(start="found")
-        until(a.ready, "the cluster to back up")
+        eventually(a.ready, "the cluster to back up")
         fill(a)
         a.ctl("backup", f"{s.folder}/backup")
         a.lose()
@@ -344,23 +338,27 @@ def only_a_nodes_certificate_joins():
         assert a.states() == {"1": "member"}
         a.stop(), b.stop()
         start(a, "node-1", operator_ca=f"{certs}/operator-ca.pem"), start(b, "node-2")
-        until(lambda: b.id() == "2", "it joins")
+        eventually(lambda: b.id() == "2", "it joins")
 
 
-def joins_a_cluster_of_the_older_program():
-    program, why = older.build()
+def joins_a_cluster_of_the_older_program(level=older.LEVEL):
+    program, why = older.build(level)
     if program is None:
-        print(f"at level {older.LEVEL}, but without the older program: {why}")
+        print(f"at level {level}, but without the older program: {why}")
     with site(nodes=3, seeds=3) as s:
         a, b, c = s.nodes
-        s.settings["cluster.level_max"] = older.LEVEL
+        s.settings["cluster.level_max"] = level
         a.start(program, start="found"), b.start(), c.start()
         s.whole(a, b, c)
         lost = c.id()
         c.lose()
         c.start()
         s.whole(a, b, c)
-        assert a.states()[lost] == "removed" and c.id() == "4" and int(a.identity()["level"]) == older.LEVEL
+        assert a.states()[lost] == "removed" and c.id() == "4" and int(a.identity()["level"]) == level
+
+
+def joins_a_cluster_of_level_9():
+    joins_a_cluster_of_the_older_program(9)
 
 
 def says_which_key_is_missing():
@@ -376,6 +374,7 @@ STORIES = [founds_and_replaces_the_first_node, refuses_nothing_for_good_without_
            goes_by_names_where_kubernetes_has_no_ca, a_removed_pod_joins_anew_unless_it_is_scaled_away, a_minority_waits_and_a_foreign_node_serves_nothing,
            a_member_beyond_the_seeds_is_heard_and_a_live_node_stays, restores_instead_of_founding, only_a_nodes_certificate_joins,
            joins_a_cluster_of_the_older_program, says_which_key_is_missing]
+LONG_STORIES = [joins_a_cluster_of_level_9]  # These run only when they are named.
 
 
 def tell(story):
@@ -385,7 +384,7 @@ def tell(story):
 
 
 if __name__ == "__main__":
-    chosen = [story for story in STORIES if len(sys.argv) == 1 or story.__name__ in sys.argv]
+    chosen = [story for story in STORIES + LONG_STORIES if story.__name__ in sys.argv] if sys.argv[1:] else STORIES
     with concurrent.futures.ProcessPoolExecutor(len(chosen)) as pool:
         for told in [pool.submit(tell, story) for story in chosen]:
             told.result()

@@ -9,8 +9,9 @@ import time
 
 import older
 import pillarbox
-from crash_disk import skip, wait_for
-from pods_rig import PASSWORD, USERS, WAIT_S, Frontend, Pods, enter_namespaces
+from crash_disk import skip
+from pods_rig import PASSWORD, USERS, Frontend, Pods, enter_namespaces
+from polling import eventually
 from wire import Imap
 
 USER = USERS[0]
@@ -26,7 +27,7 @@ class Mailbox:
         self.first = pods.all[0]
         self.first.start(program, **{"cluster.start": "found"})
         pods.resolve()
-        wait_for("it serves", lambda: self.first.readyz()[0] == 200, WAIT_S)
+        eventually(lambda: self.first.readyz()[0] == 200, "it serves")
         self.first.ctl("domain", "add", pillarbox.DOMAIN)
         self.first.ctl("user", "add", USER, stdin=PASSWORD + "\n")
         self.frontend = Frontend(pods).wait_ready()
@@ -51,7 +52,7 @@ class Mailbox:
 
 
 def metric(pod, name):
-    wait_for(f"{pod.name} has {name}", lambda: pod.metric(name) is not None, WAIT_S)
+    eventually(lambda: pod.metric(name) is not None, f"{pod.name} has {name}")
     return pod.metric(name)
 
 
@@ -71,7 +72,7 @@ def wait_caught_up(leader, count):
     def all_have_it():
         groups = leader.groups()
         return len(groups) == 2 and all(len(g["servers"]) == count and g["settled"] for g in groups)
-    wait_for("the replicas have caught up", all_have_it, WAIT_S, lambda: leader.ctl("shard", "status"))
+    eventually(all_have_it, lambda: "the replicas have caught up\n" + leader.ctl("shard", "status"))
 
 
 def a_copy_goes_on():
@@ -81,7 +82,7 @@ def a_copy_goes_on():
         box = Mailbox(pods)
         box.deliver(MESSAGES)
         add(pods, b)
-        wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
+        eventually(lambda: metric(a, SENT) > MAIL_BYTES / 2, "half is copied", pause_s=0.05)
         box.expunge(1)
         box.deliver(1)
         before = metric(a, SENT)
@@ -99,7 +100,7 @@ def the_receiver_restarts():
         box = Mailbox(pods)
         box.deliver(MESSAGES)
         add(pods, b)
-        wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
+        eventually(lambda: metric(a, SENT) > MAIL_BYTES / 2, "half is copied", pause_s=0.05)
         restart(pods, b)
         wait_caught_up(a, 2)
         assert metric(a, SENT) < 1.3 * MAIL_BYTES
@@ -120,9 +121,9 @@ def a_sole_node_keeps_its_log_for_backups():
         a.ctl("backup", backup, "--incremental")
         added = sum(os.path.getsize(os.path.join(backup, name)) for name in set(os.listdir(backup)) - bases)
         assert added > 2 * MAIL_BYTES, "the increment lacks mail that came and went"
-        wait_for("the log keeps it", lambda: metric(a, "pillarbox_store_log_bytes") > MAIL_BYTES, WAIT_S)
+        eventually(lambda: metric(a, "pillarbox_store_log_bytes") > MAIL_BYTES, "the log keeps it")
         restart(pods, a, **{"storage.log_retention": "1 s"})
-        wait_for("the space is free", lambda: 0 < metric(a, USED) < MAIL_BYTES / 2, WAIT_S)
+        eventually(lambda: 0 < metric(a, USED) < MAIL_BYTES / 2, "the space is free")
         box.verify(a)
 
 
@@ -137,9 +138,9 @@ def older_programs_take_part():
         box.deliver(MESSAGES)
         b.settings["cluster.level_max"] = 8
         add(pods, b)
-        wait_for("half is copied", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
+        eventually(lambda: metric(a, SENT) > MAIL_BYTES / 2, "half is copied", pause_s=0.05)
         restart(pods, a)
-        wait_for("half is copied again", lambda: metric(a, SENT) > MAIL_BYTES / 2, WAIT_S)
+        eventually(lambda: metric(a, SENT) > MAIL_BYTES / 2, "half is copied again", pause_s=0.05)
         restart(pods, a, program, **FAST)
         wait_caught_up(a, 2)
         restart(pods, a)
@@ -149,7 +150,7 @@ def older_programs_take_part():
         box.deliver(2)
         wait_caught_up(a, 3)
         a.ctl("user", "quota", USER, str(10**12))  # a follower applies the last delivery when a later entry says that it is committed
-        wait_for("all have that entry", lambda: all(s["behind"] == 0 for g in a.groups() for s in g["servers"]), WAIT_S)
+        eventually(lambda: all(s["behind"] == 0 for g in a.groups() for s in g["servers"]), "all have that entry")
         box.verify(c)
         box.verify(b)
 

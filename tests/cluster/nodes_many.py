@@ -20,8 +20,9 @@ import threading
 import time
 
 import older
-from nodes_auto import USER, fill, site, until
+from nodes_auto import USER, fill, site
 from nodes_rig import metrics
+from polling import eventually
 
 THREADS_MAX = 56
 
@@ -43,13 +44,13 @@ def groups(node):
 
 
 def agree(nodes):
-    until(lambda: len(found := {metric(n, "pillarbox_tables_version") for n in nodes}) == 1 and 0 not in found, "the same tables", 0.3)
+    eventually(lambda: len(found := {metric(n, "pillarbox_tables_version") for n in nodes}) == 1 and 0 not in found, "the same tables")
 
 
 def found(s, **keys):
     first = s.nodes[0]
     first.start(**{"start": "found", **keys})
-    until(lambda: first.ctl("cluster", "replicas", "3", check=False).returncode == 0, "the level")
+    eventually(lambda: first.ctl("cluster", "replicas", "3", check=False).returncode == 0, "the level")
     return first
 
 
@@ -62,7 +63,7 @@ def few():
         s.whole(a, b, c)
         a.ctl("shard", "transfer", "0", "1")  # the pin keeps the directory where it is
         d.start(host="one")
-        until(lambda: os.path.exists(d.data + "/node.tables"), "the tables' file")
+        eventually(lambda: os.path.exists(d.data + "/node.tables"), "the tables' file")
 
         # A node joins through one that has no directory, and takes the machine's name as its host.
         e.start(start="wait", seeds=d.rpc, peer_listen=e.peer.replace("127.0.0.1", "0.0.0.0"), peer_address=e.peer)
@@ -71,16 +72,16 @@ def few():
         host = socket.gethostname() if socket.gethostname() != "localhost" else None
         e.serves()
         hosts = {n.id(): name for n, name in zip(s.nodes, ("one", "two", "three", "one", host))}
-        until(lambda: {str(n["node"]): n.get("host") for n in listed(e, "node", "list")} == hosts, "all hosts", 0.3)
-        until(lambda: (held := groups(e)) and all(len(g) == 3 and not {a.id(), d.id()} <= g for g in held), "replicas on three hosts", 0.3)
+        eventually(lambda: {str(n["node"]): n.get("host") for n in listed(e, "node", "list")} == hosts, "all hosts")
+        eventually(lambda: (held := groups(e)) and all(len(g) == 3 and not {a.id(), d.id()} <= g for g in held), "replicas on three hosts")
         if a.id() in groups(e)[1]:
             e.ctl("shard", "move", "1", a.id(), d.id())
         a.says("replica.left", '"shard":1')
-        until(lambda: groups(e), "the groups settle", 0.3)
+        eventually(lambda: groups(e), "the groups settle")
         holders = groups(e)[0]
         kept, lost = [n for n in s.nodes if n.id() not in holders]
-        assert USER in kept.ctl("user", "list").stdout and "level    10 " in kept.ctl("cluster", "status", check=False).stdout
-        until(lambda: kept.ready() and lost.ready(), "they are ready")
+        assert USER in kept.ctl("user", "list").stdout and f"level    {older.CURRENT_LEVEL} " in kept.ctl("cluster", "status", check=False).stdout
+        eventually(lambda: kept.ready() and lost.ready(), "they are ready")
         agree(s.nodes)
 
         # Without the directory one starts from its file, and the other gets the tables from it.
@@ -99,9 +100,9 @@ def few():
         assert not lost.states() and not lost.ready()
         kept.start(start="wait")
         wanted = {n.id(): "down" if n.id() in holders else "member" for n in s.nodes}
-        until(lambda: lost.states() == wanted == kept.states(), "both know all nodes", 0.3)
+        eventually(lambda: lost.states() == wanted == kept.states(), "both know all nodes")
         a.start(start="wait")  # the refusal has left it a member
-        until(lambda: kept.states()[a.id()] == "member", "it is back", 0.3)
+        eventually(lambda: kept.states()[a.id()] == "member", "it is back")
 
 
 class Sender(threading.Thread):
@@ -135,8 +136,8 @@ def grow(s, count):
         if n.process is None:
             n.start()
             n.serves()
-    until(lambda: all(list(n.states().values()) == ["member"] * count for n in (nodes[0], nodes[-1])), f"{count} members", 1)
-    until(lambda: groups(nodes[-1]) and all(n.ready() for n in nodes), "all are ready", 1)
+    eventually(lambda: all(list(n.states().values()) == ["member"] * count for n in (nodes[0], nodes[-1])), f"{count} members", pause_s=1)
+    eventually(lambda: groups(nodes[-1]) and all(n.ready() for n in nodes), "all are ready", pause_s=1)
     agree(nodes)
     return nodes
 
@@ -176,7 +177,7 @@ def grows(count=18):
             n.stop()
             n.start()
             s.whole(a, b, c)
-        until(lambda: "level    10 " in a.ctl("cluster", "status", check=False).stdout, "level 10", 0.3)
+        eventually(lambda: f"level    {older.CURRENT_LEVEL} " in a.ctl("cluster", "status", check=False).stdout, "the current level")
         for row in spare:
             a.ctl("node", "remove", row, "--force")
         known = len(spare)
@@ -184,8 +185,8 @@ def grows(count=18):
             n.start()
             n.serves()
         last = s.nodes[-1]
-        until(lambda: sorted(last.states().values()) == ["member"] * count + ["removed"] * known, f"{count} members", 1)
-        until(lambda: len((groups(last) or [()])[0]) == 16 and all(n.ready() for n in s.nodes), "all are ready", 1)
+        eventually(lambda: sorted(last.states().values()) == ["member"] * count + ["removed"] * known, f"{count} members", pause_s=1)
+        eventually(lambda: len((groups(last) or [()])[0]) == 16 and all(n.ready() for n in s.nodes), "all are ready", pause_s=1)
         map_bytes(s.nodes)
         threads = max(len(os.listdir(f"/proc/{n.process.process.pid}/task")) for n in s.nodes)
         print(f"at most {threads} threads a node")
@@ -195,10 +196,10 @@ def grows(count=18):
         dead = next(n for n in s.nodes if n.id() == str(listed(last, "shard", "status")[0]["leader"]))
         others = [n for n in s.nodes if n is not dead]
         dead.process.kill()
-        until(lambda: all(metric(n, "pillarbox_nodes_down") == 1 for n in others), "all know that it is down", 0.5)
-        until(lambda: others[-1].states().get(dead.id()) == "away", "it is away", 1)
+        eventually(lambda: all(metric(n, "pillarbox_nodes_down") == 1 for n in others), "all know that it is down")
+        eventually(lambda: others[-1].states().get(dead.id()) == "away", "it is away", pause_s=1)
         others[-1].ctl("node", "remove", dead.id(), "--force")
-        until(lambda: all(metric(n, "pillarbox_nodes_down") == 0 for n in others), "all know that it was removed", 0.5)
+        eventually(lambda: all(metric(n, "pillarbox_nodes_down") == 0 for n in others), "all know that it was removed")
         sender.end()
         with imaplib.IMAP4("127.0.0.1", doors["imap"], 120) as imap:
             imap.login(USER, "secret-password")
@@ -225,7 +226,7 @@ def table(count=1024):
         for n in range(count - 2):
             add(n)
         b.start()
-        until(lambda: list(b.states().values()) == ["member"] + ["waiting"] * (count - 2) + ["member"], "the whole table", 1)
+        eventually(lambda: list(b.states().values()) == ["member"] + ["waiting"] * (count - 2) + ["member"], "the whole table", pause_s=1)
         assert count < 1024 or "at most 1024 nodes" in add(count, check=False).stderr
 
 

@@ -12,9 +12,10 @@ import time
 
 import older
 import pillarbox
-from crash_disk import skip, wait_for
+from crash_disk import skip
 from kubernetes_api import ApiServer
 from pods_rig import SHARDS, USERS, WAIT_S, Client, Frontend, Pods, enter_namespaces, get
+from polling import eventually
 
 SHARING = "pillarbox_shards_sharing_host"
 
@@ -46,8 +47,8 @@ def a_node_moves():
             c.start(**{"cluster.host": "two", "cluster.zone": "east"})
             c.wait_ready()
             assert_votes(c, b)
-            wait_for("its place is known", lambda: "zone=east\thost=two" in b.ctl("node", "list"), WAIT_S)
-            wait_for("the shared host is told", lambda: sum(p.metric(SHARING) or 0 for p in pods.all) == SHARDS + 1, WAIT_S)
+            eventually(lambda: "zone=east\thost=two" in b.ctl("node", "list"), "its place is known")
+            eventually(lambda: sum(p.metric(SHARING) or 0 for p in pods.all) == SHARDS + 1, "the shared host is told")
             pods.wait_all_up()
             a.stop()
             stays_ready([b, c], 1)
@@ -116,7 +117,7 @@ def two_of_five_are_gone():
     with Pods(5) as pods:
         a, b, c, d, e = pods.all
         pods.found()
-        wait_for("five vote", lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [5] * (SHARDS + 1), WAIT_S)
+        eventually(lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [5] * (SHARDS + 1), "five vote")
         with Client(Frontend(pods).wait_ready()):
             e.stop()
             stays_ready([a, b, c, d], 5)
@@ -158,7 +159,7 @@ def one_of_three_is_scaled_away():
         c.stop()
         stays_ready([a, b], 12)
         for api.replicas, status in ((2, 503), (3, 200)):
-            wait_for(f"both answer {status}", lambda: a.readyz()[0] == b.readyz()[0] == status, WAIT_S, a.readyz)
+            eventually(lambda: a.readyz()[0] == b.readyz()[0] == status, lambda: f"both answer {status}; the first answers {a.readyz()}")
 
 
 def an_upgrade():
@@ -169,7 +170,7 @@ def an_upgrade():
     with Pods(3) as pods:
         a, b, c = pods.all
         pods.found(program)
-        wait_for("three vote", lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [3] * (SHARDS + 1), WAIT_S)
+        eventually(lambda: [sum(s["voter"] for s in g["servers"]) for g in a.groups()] == [3] * (SHARDS + 1), "three vote")
         a.ctl("node", "zone", "3", "by-hand")
         with Client(Frontend(pods, program).wait_ready()):
             for pod in (c, b, a):
@@ -180,10 +181,10 @@ def an_upgrade():
                 pods.resolve()
                 pod.wait_ready()
                 assert_votes(pod, pod)
-        wait_for("all report", lambda: a.ctl("node", "list").count("host=storage-") == 3, WAIT_S)
+        eventually(lambda: a.ctl("node", "list").count("host=storage-") == 3, "all report")
         assert a.ctl("node", "list").count("zone=reported") == 2 and "zone=by-hand" in a.ctl("node", "list")
         a.ctl("node", "zone", "3", "--unset")
-        wait_for("the reported zone counts", lambda: a.ctl("node", "list").count("zone=reported") == 3, WAIT_S)
+        eventually(lambda: a.ctl("node", "list").count("zone=reported") == 3, "the reported zone counts")
 
 
 def a_second_cluster():
@@ -201,7 +202,7 @@ def a_second_cluster():
         for pod in (b, c):
             os.kill(pod.process.pid, signal.SIGSTOP)
         new = Frontend(pods)
-        wait_for("it has heard the first node", lambda: "frontend.undecided" in new.process.log(), WAIT_S)
+        eventually(lambda: "frontend.undecided" in new.process.log(), "it has heard the first node")
         assert get("127.0.0.1", new.admin, "/readyz")[0] == 503
         for pod in (b, c):
             os.kill(pod.process.pid, signal.SIGCONT)
@@ -211,7 +212,7 @@ def a_second_cluster():
         b.stop()
         c.stop()
         a.ctl("user", "add", "only@" + pillarbox.DOMAIN, stdin="password\n")
-        wait_for("it starts again", lambda: running.process.log().count('"frontend.ready"') == 2, WAIT_S)
+        eventually(lambda: running.process.log().count('"frontend.ready"') == 2, "it starts again")
         running.wait_ready().deliver("only@" + pillarbox.DOMAIN)
 
 

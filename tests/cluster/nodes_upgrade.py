@@ -5,9 +5,11 @@ Three nodes and two frontends of the older program (tests/support/older.py). A f
 the new program, while cluster.level_max holds the level; then all go back. The second time the nodes go first. Frontends and ctl of either version
 work with nodes of either, by nng where both have it. Mail for other domains leaves all the time. What needs the new level is refused until it has risen;
 a large mail is half sent while the level rises; then the old program is refused.
+If both programs have the same level, nothing is refused, and at the end the old program must still run on the new one's data.
 Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
 # Covers: proto/schema proto/rpc/** proto/cluster proto/mail
 
+import contextlib
 import imaplib
 import os
 import re
@@ -15,16 +17,14 @@ import signal
 import smtplib
 import subprocess
 import sys
-import time
 
 import mail
 import older
 from crash_load import address
 from nodes_rig import Rig, Watcher, metrics
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 
-STOP_S = 15
 WAIT_S = 60
 SPARE = address("spare")  # nobody works with this account
 OTHER = "other@filtered.test"  # nor with this domain
@@ -33,19 +33,21 @@ PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
 SCRIPT = f'require "fileinto";\nfileinto "Junk";\nredirect "{SPARE}";\n'
 OLD_LEVEL = int(sys.argv[1]) if __name__ == "__main__" and sys.argv[1:] else older.LEVEL  # another story imports this one
+# For each older level, a command that needs the next level. Add one when a new level brings such a command.
 NEEDS_LEVEL = {8: ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim", "none"),
-               9: ("domain", "add", "ordered.test", "--pending")}[OLD_LEVEL]
+               9: ("domain", "add", "ordered.test", "--pending")}.get(OLD_LEVEL)
 
 
 def ended(pid):
-    deadline = time.monotonic() + STOP_S
-    while os.path.exists(f"/proc/{pid}"):
-        assert time.monotonic() < deadline, f"process {pid} does not stop"
-        time.sleep(0.02)
+    eventually(lambda: not os.path.exists(f"/proc/{pid}"), f"process {pid} to stop")
 
 
 def runs(c, name, program):
     return os.readlink(f"/proc/{c.pid(name)}/exe") == os.path.realpath(program)
+
+
+def cluster_status(c):
+    return c.run("ctl", "--", "cluster", "status", check=False).stdout  # it fails while a shard changes its leader
 
 
 def hints(ports):
@@ -88,7 +90,7 @@ class Upgrade:
 
     def common(self, c, zone):
         """What both versions know works whoever is there."""
-        status = c.run("ctl", "--", "cluster", "status", check=False).stdout  # it fails while a shard changes its leader
+        status = cluster_status(c)
         assert f"level    {OLD_LEVEL} " in status, status
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
@@ -131,7 +133,8 @@ class Upgrade:
         c.ctl("sieve", "put", OTHER, path, "--activate")
 
     def not_yet(self, c):
-        assert "not yet" in self.refused(c, *NEEDS_LEVEL)
+        if NEEDS_LEVEL:
+            assert "not yet" in self.refused(c, *NEEDS_LEVEL)
 
     def one(self, c):
         self.callers(c)
@@ -176,11 +179,9 @@ class Upgrade:
             imap.login(SPARE, PASSWORD)
             imap.send(b"up APPEND INBOX {%d+}\r\n%s" % (len(octets), octets[:400000]))
             self.restart(c, 1, self.new)
-            deadline = time.monotonic() + WAIT_S
-            while "level    10 " not in (status := c.run("ctl", "--", "cluster", "status", check=False).stdout):
-                assert time.monotonic() < deadline, status
-                time.sleep(0.3)
-            c.ctl(*NEEDS_LEVEL)
+            eventually(lambda: f"level    {older.CURRENT_LEVEL} " in cluster_status(c), lambda: f"the current level\n{cluster_status(c)}")
+            if NEEDS_LEVEL:
+                c.ctl(*NEEDS_LEVEL)
             imap.send(octets[400000:] + b"\r\n")
             assert imap.readline().startswith(b"up OK")
             imap.select("INBOX")
@@ -195,14 +196,16 @@ class Upgrade:
         ended(f["pid"])
         c.program = program
         c.run("start-frontend", str(f["id"]))
-        deadline = time.monotonic() + WAIT_S
-        while True:
-            try:
-                self.rig.watchers[i] = Watcher(self.rig.doors[i].ports, self.rig.watchers[i].user)
-                return
-            except OSError:
-                assert time.monotonic() < deadline, "the frontend does not come"
-                time.sleep(0.2)
+
+        def connect():
+            with contextlib.suppress(OSError):
+                return Watcher(self.rig.doors[i].ports, self.rig.watchers[i].user)
+        self.rig.watchers[i] = eventually(connect, "the frontend")
+
+    def way_back(self, c):
+        self.restart(c, 2, self.old)
+        self.common(c, "north")
+        self.restart(c, 2, self.new)
 
     def no_way_back(self, c):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == 2)
@@ -210,8 +213,7 @@ class Upgrade:
         ended(pid)
         c.program = self.old
         c.run("start-node", "2")
-        time.sleep(2)
-        assert not next(x["alive"] for x in c.status()["nodes"] if x["id"] == 2), "the old program runs on a data directory of the new one"
+        eventually(lambda: not next(x["alive"] for x in c.status()["nodes"] if x["id"] == 2), "the old program to refuse the data directory")
         with open(os.path.join(c.dir, "node-2", "log")) as f:
             assert "run the newer version again" in f.read()
         c.program = self.new
@@ -254,7 +256,10 @@ def main():
         up.mail_leaves(rig.cluster, 1)
         up.mail_arrives(rig.cluster, 1)
         rig.round("all new", up.callers)
-        rig.round("the old program is refused", up.no_way_back)
+        if OLD_LEVEL < older.CURRENT_LEVEL:
+            rig.round("the old program is refused", up.no_way_back)
+        else:
+            rig.round("the old program still runs", up.way_back)
         eventually(lambda: up.count(rig.cluster, FULL, "INBOX")[0] == 2, "the warning")
         assert len(remote.messages_to(FRIEND)) == up.messages
     with remote:

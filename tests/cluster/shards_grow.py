@@ -19,7 +19,7 @@ from accounts_move import Devices, shard_of
 from crash_load import USERS
 from nodes_rig import Rig
 from nodes_upgrade import ended
-from queue_case import eventually
+from polling import eventually
 
 
 def status(c):
@@ -34,14 +34,14 @@ def upgrade(c, program):
         ended(pid)
         c.run("start-node", str(n))
         c.wait_settled()
-    eventually(lambda: "level    10 " in c.run("ctl", "--", "cluster", "status", check=False).stdout, "the level")
+    eventually(lambda: f"level    {older.CURRENT_LEVEL} " in c.run("ctl", "--", "cluster", "status", check=False).stdout, "the level")
 
 
 def add(c, total):
     """A first voter of each new shard is killed as soon as they are asked for. (ctl talks to node 1.)"""
     adding = threading.Thread(target=c.ctl, args=("shard", "add", "--total", str(total)))
     adding.start()
-    eventually(lambda: status(c)["wanted"] == total, "the request")
+    eventually(lambda: status(c)["wanted"] == total, "the request", pause_s=0.05)
     c.kill([2])
     adding.join()
     assert status(c)["shards"] == total
@@ -52,14 +52,11 @@ def add(c, total):
 def spread(c):
     c.ctl("shard", "spread", "--no-wait")
     before = shard_of(c)
-    eventually(lambda: shard_of(c) != before, "the first move")
+    eventually(lambda: shard_of(c) != before, "the first move", pause_s=0.05)
     c.kill([3])
     time.sleep(3)
     c.run("start-node", "3")
-    deadline = time.monotonic() + 180
-    while status(c)["splits"]:
-        assert time.monotonic() < deadline, status(c)
-        time.sleep(0.5)
+    eventually(lambda: not status(c)["splits"], lambda: f"the end of the splits: {status(c)}")
 
 
 def main(total=16, count=44, upgraded=False):

@@ -28,7 +28,8 @@ import rpc_wire
 from cluster_tls_e2e import TlsServer
 from ctl_verbs import audit_lines, verb_of, verbs
 from members_e2e import Node
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 
 
@@ -482,7 +483,7 @@ class LeaderFails(unittest.TestCase):
         pillarbox.suspend(leader.process.pid)
         ctl = subprocess.Popen([pillarbox.binary(), "ctl", "--data", other.data, "cluster", "replicas", "3"], stderr=subprocess.DEVNULL)
         self.addCleanup(ctl.kill)
-        eventually(lambda: self.writes(other) != before, "the write")
+        eventually(lambda: self.writes(other) != before, "the write", pause_s=0.05)
         leader.process.kill()
         line, = eventually(lambda: audit_lines(other.process.log(), "audit.unsure"), "the line")
         self.assertEqual((line["before"], line["after"]), ("replicas=5", "replicas=3"))
@@ -497,8 +498,10 @@ class Certificates(Audited, unittest.TestCase):
 
 
 class Older(Audited, unittest.TestCase):
+    level = older.LEVEL
+
     def setUp(self):
-        self.older, why = older.build()
+        self.older, why = older.build(self.level)
         if self.older is None:
             self.skipTest(why)
 
@@ -519,6 +522,10 @@ class Older(Audited, unittest.TestCase):
         self.serve(pillarbox.binary())
         line, = self.written(lambda: subprocess.run([self.older, "ctl", "--data", self.server.data, "user", "disable", A], check=True, timeout=60))
         self.assertEqual((line["method"], line["account"], line["peer_uid"]), ("account_disable", 1, os.getuid()))
+
+
+class Level9(Older):
+    level = 9
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ import ports
 from old_data_e2e import wait_level
 
 SEED = int(os.environ.get("PB_SEED", "1"))
+LEVEL_BEFORE = 9  # The last level at which the directory has no index of referrers.
 NAMESPACES = [("", "/"), ("", "."), ("INBOX/", "/"), ("INBOX.", ".")]
 # In modified UTF-7 the last two are one letter with an accent, composed and decomposed. "-" sorts before "/", and "0" behind.
 COMPONENTS = ["a", "a", "b", "ab", "a-", "a0", "v.1", "x^y", "IN", "INBOX", "&APw-", "u&Awg-"]
@@ -97,7 +98,7 @@ class Lists(case.ServerCase):
         self.assertGreater(answered, 20)
 
     def test_a_part_of_the_list_is_as_in_the_whole(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         rng = random.Random(SEED)
         self.owners = {}
         for name in ("o.wner", "o"):
@@ -206,14 +207,14 @@ class Removals(Counted):
             lambda: self.apply(tenant, domain, ["d"]), lambda: ctl("domain", "remove", domain, "--recursive"))]
 
     def test_another_tenants_grants_and_aliases_are_not_read(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         alone = self.costs("first")
         self.add_large()
         beside = [min(pair) for pair in zip(self.costs("second"), self.costs("third"))]
         self.assertEqual([max(b - a, 2) for a, b in zip(alone, beside)], [2] * 7, (alone, beside))
 
     def test_all_aliases_that_lead_to_a_user_are_found(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         ctl = self.server.arrange
         many = {f"m{n}@own.test": "u@own.test" for n in range(60)}
         ways = many | {f"far-{alias}": alias for alias in many} | {
@@ -230,7 +231,7 @@ class Removals(Counted):
         self.assertEqual({row["address"] for row in rows}, own | {a.replace("@own", "@also") for a in own})
 
     def test_an_alias_domain_of_another_owner_keeps_a_tenant_with_many_domains(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         self.server.ctl("apply", "-", "--write",
                         stdin=json.dumps({"tenant": "wide", "domains": [{"domain": f"d{n:03}.test", "no_dkim": True} for n in range(102)]}))
         self.server.arrange("domain", "add", "outside.test", "--no-dkim")
@@ -238,7 +239,7 @@ class Removals(Counted):
         self.assertIn("outside.test leads to it", self.server.ctl("tenant", "remove", "wide", "--recursive", check=False).stderr)
 
     def test_all_that_refers_to_an_address_is_found(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         for domain in "köln.test", "bonn.test":  # the index keeps all domains that are not ASCII together
             self.add_referrers(domain)
             self.assert_referrers_follow(domain)
@@ -248,7 +249,7 @@ class Erasing(Counted):
     settings = {"storage.shards": "1", "storage.undelete_retention": "1 d"}
 
     def test_erasing_reads_no_other_removed_accounts(self):
-        wait_level(self.server, older.LEVEL + 1)
+        wait_level(self.server)
         ctl = self.server.ctl
 
         def cost():
@@ -276,12 +277,12 @@ class Upgrade(Directory):
         pass
 
     def setUp(self):
-        program, why = older.build()
+        program, why = older.build(LEVEL_BEFORE)
         if program is None:
             self.skipTest(why)
         self.server = pillarbox.Server(program=program, split=False).start()
         self.addCleanup(lambda: self.server.stop())
-        wait_level(self.server, older.LEVEL)
+        wait_level(self.server, LEVEL_BEFORE)
 
     def restart(self, **settings):
         self.assertEqual(self.server.processes[0].terminate(), 0)
@@ -296,7 +297,7 @@ class Upgrade(Directory):
             self.add_referrers(domain)
         backups = [os.path.join(self.server.folder, name) for name in ("older", "saved")]
         self.server.ctl("backup", backups[0])
-        self.restart(**{"cluster.level_max": older.LEVEL})
+        self.restart(**{"cluster.level_max": LEVEL_BEFORE})
         self.assert_referrers_follow("risen.test")
         self.restart(**{"cluster.level_max": 0})
         self.server.await_log("directory.indexed")
@@ -306,7 +307,7 @@ class Upgrade(Directory):
             self.assertEqual(self.server.processes[0].terminate(), 0)
             self.server.data = self.server.settings["data_dir"] = backup + "-data"
             self.server.ctl("restore", "--from", backup)
-            wait_level(self.server.restart(), older.LEVEL + 1)
+            wait_level(self.server.restart())
             self.assert_referrers_follow(os.path.basename(backup) + ".test")
             self.server.await_log(r"(?s)directory\.indexed.*directory\.indexed")
             self.restart()

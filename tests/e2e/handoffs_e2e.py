@@ -16,7 +16,7 @@ import mail
 import older
 import pillarbox
 from old_data_e2e import wait_level
-from queue_case import eventually
+from polling import eventually
 from wall_clock import WallClock
 
 HOUR_S = 3600
@@ -38,7 +38,7 @@ class Late(unittest.TestCase):
         self.server.environment = dict(self.clock.environment)
         self.server.start()
         self.addCleanup(self.server.stop)
-        wait_level(self.server, level or LEVEL_BEFORE + 1)
+        wait_level(self.server, level or older.CURRENT_LEVEL)
         self.server.add_domain()
         for user in SHARDS:
             self.server.add_user(user)
@@ -129,7 +129,7 @@ class Upgrade(Late):
     """What the older program has left waiting."""
 
     def setUp(self):
-        program, why = older.build()
+        program, why = older.build(LEVEL_BEFORE)
         if program is None:
             self.skipTest(why)
         self.start(program, LEVEL_BEFORE)

@@ -26,7 +26,7 @@ from acme_lab import metrics, new_request, sign
 from kubernetes_api import ApiServer
 from lmdb_pages import Pages
 from members_e2e import NodesCase
-from queue_case import eventually
+from polling import eventually
 from renewal_e2e import BOTH_SIDES, Roles, openssl
 
 USER = "alice@" + pillarbox.DOMAIN
@@ -264,7 +264,7 @@ class ClusterCase(NodesCase):
             node.settings.update({"storage.map_size": "4 GiB", **own})
             if i == 0:
                 node.start()
-                self.eventually(lambda: [n["node"] for n in node.status().get("nodes", [])] == [1], "the first node")
+                eventually(lambda: [n["node"] for n in node.status().get("nodes", [])] == [1], "the first node")
             else:
                 self.nodes[0].ctl("node", "add", node.peer)
                 node.start_waiting(self.nodes[0])
@@ -277,7 +277,7 @@ class ClusterCase(NodesCase):
         def settled():
             r = self.nodes[0].ctl("shard", "status", check=False)
             return r.returncode == 0 and r.stdout.count("voter") == 4 * len(self.nodes)
-        self.eventually(settled, "all are voters")
+        eventually(settled, "all are voters")
 
     def frontend(self, program=None):
         server = pillarbox.Server({"frontend.storage": ",".join(n.rpc for n in self.nodes), "frontend.rpc_timeout": "1 s"}, split=False, program=program)
@@ -299,13 +299,28 @@ class ClusterCase(NodesCase):
             return False
 
 
-class Outage(ClusterCase):
+class TimeLimits(ClusterCase):
     def promptly(self, node):
         begun = time.monotonic()
         verdict = health.verdict(node)
         self.assertLess(time.monotonic() - begun, PROMPT_S)
         return verdict
 
+    def test_the_verdict_does_not_wait_for_silent_nodes_or_for_a_majority(self):
+        a, b, c = self.cluster({}, {}, {})
+        pillarbox.suspend(c.process.pid)
+        self.addCleanup(c.process.kill)
+        self.assertTrue(health.named(self.promptly(a), "node_down"))
+        begun = time.monotonic()
+        self.assertIn("Node 3", a.ctl("--node", f"{c.rpc},{a.rpc}", "health", check=False).stdout)
+        self.assertLess(time.monotonic() - begun, 15)
+        c.process.kill()
+        b.process.kill()
+        health.finds(a, "PillarboxShardsWithoutLeader", "4 of 4 shards")
+        self.assertFalse(self.promptly(a)["majority"])
+
+
+class Outage(ClusterCase):
     def test_a_lone_survivor_knows_nodes_shards_and_frontends(self):
         a, b, c = self.cluster(*({"cluster.zone": zone, "cluster.host": "host-" + zone} for zone in "abc"))
         first, second, third = self.frontend(), self.frontend(), self.frontend()
@@ -315,10 +330,8 @@ class Outage(ClusterCase):
 
         pillarbox.suspend(c.process.pid)
         self.addCleanup(c.process.kill)
-        self.assertTrue(health.named(self.promptly(a), "node_down"))
-        begun = time.monotonic()
+        self.assertTrue(health.named(health.verdict(a), "node_down"))
         self.assertIn("Node 3", a.ctl("--node", f"{c.rpc},{a.rpc}", "health", check=False).stdout)
-        self.assertLess(time.monotonic() - begun, 15)
         health.finds(c, "PillarboxNoStoragePod")
         self.assertEqual(c.ctl("health", check=False).returncode, 3)
         c.process.kill()
@@ -328,7 +341,7 @@ class Outage(ClusterCase):
         before = self.counter(a, "pillarbox_leader_losses_total")
         b.process.kill()
         health.finds(a, "PillarboxShardsWithoutLeader", "4 of 4 shards.* all users")
-        verdict = self.promptly(a)
+        verdict = health.verdict(a)
         self.assertEqual((verdict["majority"], running(verdict)), (False, ["frontend", "frontend", "storage"]))
         self.assertFalse(self.accepts(first, mail.made(1)))
         health.finds(a, "PillarboxStorageUnreachable", str(first.ports["smtp"]))
@@ -346,9 +359,10 @@ class Outage(ClusterCase):
         self.assertEqual(running(verdict), ["frontend"] + ["storage"] * 3)
         self.assertLessEqual(self.counter(a, "pillarbox_leader_losses_total") - before, 3)
 
-        deadline = time.monotonic() + 120
-        while not health.named(health.verdict(a), "leader_changes") and time.monotonic() < deadline:
+        def is_reported_after_an_interruption():
             self.interrupt(a, b, c)
+            return health.named(health.verdict(a), "leader_changes")
+        eventually(is_reported_after_an_interruption, "the finding about leader changes")
         health.finds(a, "PillarboxLeaderChanges")
 
     def interrupt(self, node, *others):
@@ -357,11 +371,11 @@ class Outage(ClusterCase):
         try:
             for other in others:
                 pillarbox.suspend(other.process.pid)
-            self.eventually(lambda: self.counter(node, "pillarbox_elections") > elections, "an election")
+            eventually(lambda: self.counter(node, "pillarbox_elections") > elections, "an election")
         finally:
             for other in others:
                 os.kill(other.process.pid, signal.SIGCONT)
-        self.eventually(lambda: self.counter(node, "pillarbox_leader_losses_total") > losses, "leaders")
+        eventually(lambda: self.counter(node, "pillarbox_leader_losses_total") > losses, "leaders")
 
     @staticmethod
     def counter(node, name):
@@ -372,7 +386,7 @@ class Outage(ClusterCase):
 class Upgrade(ClusterCase):
     def setUp(self):
         super().setUp()
-        self.older, why = older.build()
+        self.older, why = older.build(9)  # The last release whose processes send no reports.
         if self.older is None:
             self.skipTest(why)
 
@@ -420,7 +434,7 @@ class Stores(ClusterCase):
 
     def test_three_replicas_that_differ(self):
         nodes = self.cluster({}, {}, {})
-        self.eventually(lambda: nodes[0].ctl("scrub", "status").stdout.count("checksums=yes") == 3)
+        eventually(lambda: nodes[0].ctl("scrub", "status").stdout.count("checksums=yes") == 3, "checksums on all nodes")
         self.settle()
         for node in nodes:
             self.assertEqual(node.process.terminate(), 0)
@@ -428,7 +442,7 @@ class Stores(ClusterCase):
             pages = Pages(os.path.join(node.data, "volume.mdb"))
             pages.lose(next(key for key in pages.values() if key[4:6] == b"Sa" and key.endswith(folder)))
             node.start()
-        self.eventually(lambda: health.verdict(nodes[0])["majority"])
+        eventually(lambda: health.verdict(nodes[0])["majority"], "a majority")
         nodes[0].ctl("scrub", "start", check=False)
         health.finds(nodes[0], "PillarboxReplicasDisputed", "1 shard")
 

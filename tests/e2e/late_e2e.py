@@ -19,9 +19,11 @@ import dovecot
 import older
 import pillarbox
 from moving_case import MovingCase, letter
-from queue_case import eventually
+from old_data_e2e import wait_level
+from polling import eventually
 
 DATE = 1500000000
+LEVEL_BEFORE = 9  # The last level at which a switched account does not record its Maildir files.
 
 
 class Folder:
@@ -272,16 +274,13 @@ class Upgrade(LateCase):
         self.server.settings["cluster.level_max"] = level_max
         self.server.restart()
 
-    def await_level(self, level):
-        eventually(lambda: f"level    {level} " in self.server.ctl("cluster", "status").stdout, f"level {level}")
-
     def test_marks_serve_below_the_level_and_give_the_names_at_it(self):
-        program, why = older.build()
+        program, why = older.build(LEVEL_BEFORE)
         if program is None:
             self.skipTest(why)
         type(self).server = pillarbox.Server(program=program, split=False).start()
         self.addCleanup(lambda: self.server.stop())
-        self.await_level(older.LEVEL)
+        wait_level(self.server, LEVEL_BEFORE)
         self.server.add_domain()
         address, inbox = self.remote("older")
         other = Folder(inbox.path / ".Other", 8)
@@ -291,7 +290,7 @@ class Upgrade(LateCase):
         inbox.add("c")
         self.assertEqual(self.late(address), 1)
 
-        self.restart(older.LEVEL)
+        self.restart(LEVEL_BEFORE)
         second, its_inbox = self.remote("below")
         its_inbox.add("x")
         self.switch(second)
@@ -311,7 +310,7 @@ class Upgrade(LateCase):
         shutil.rmtree(again.path)
 
         self.restart(0)
-        self.await_level(older.LEVEL + 1)
+        wait_level(self.server)
         inbox.deliver("e")
         self.assertEqual([self.late(address, "--dry-run"), self.late(address), self.late(second)], [1, 1, 0])
         inbox.add("f")

@@ -14,7 +14,7 @@ import pillarbox
 import ports
 import rpc_proxy
 import rpc_wire
-from queue_case import eventually
+from old_data_e2e import wait_level
 
 ALICE = "alice@example.test"
 ACCOUNT_DISABLE, APPEND, WRITE_MAX, BACKUP_LOG = 21, 49, 127, 201  # proto/rpc/method.h
@@ -66,17 +66,14 @@ class Rise(case.ServerCase):
         self.addCleanup(self.server.stop)
         self.server.add_domain()
         self.server.add_user("alice")
-        self.wait_level(5)
+        wait_level(self.server, 5)
         self.backup = os.path.join(self.server.folder, "backup")
-
-    def wait_level(self, level: int) -> None:
-        eventually(lambda: f"level    {level} " in self.server.ctl("cluster", "status").stdout, "the cluster's level")
 
     def rise(self) -> None:
         self.server.kill9()
         self.server.settings["cluster.level_max"] = "6"
         self.server.restart()
-        self.wait_level(6)
+        wait_level(self.server, 6)
         self.deliver("alice", mail.made(1, 20000))
 
     def ctl(self, *words: str) -> None:

@@ -14,7 +14,7 @@ import dovecot
 import older
 import pillarbox
 from old_data_e2e import wait_level
-from queue_case import eventually
+from polling import eventually
 from wire import Imap as Client
 
 COURIER = ("--prefix", "INBOX.", "--separator", ".")
@@ -41,7 +41,7 @@ class Namespaced(case.ServerCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        wait_level(cls.server, 10)
+        wait_level(cls.server)
 
     def user(self, name: str, *options: str) -> str:
         address = self.new_user(name)
@@ -201,7 +201,7 @@ class Imap(Namespaced):
 class StoredDots(Namespaced):
     @classmethod
     def setUpClass(cls) -> None:
-        program, why = older.build()
+        program, why = older.build(9)  # Later releases refuse to create such folders.
         if program is None:
             raise unittest.SkipTest(why)
         cls.server = pillarbox.Server(program=program, split=False).start()
@@ -216,7 +216,7 @@ class StoredDots(Namespaced):
         self.server.kill9()
         self.server.program = pillarbox.binary()
         self.server.restart()
-        wait_level(self.server, 10)
+        wait_level(self.server)
         self.server.ctl("user", "namespace", dotted, "--prefix", "", "--separator", ".")
         c, g = self.client(owner), self.client(plain)
         self.assertLess(set(names), listed(c, separator="/"))

@@ -11,9 +11,10 @@ import sys
 import tarfile
 
 import case
+import older
 import pillarbox
 from compression_e2e import metric
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 
 PACKED = os.path.join(pillarbox.ROOT, "tests", "data", "levels", "{}.tar.xz")
@@ -23,7 +24,7 @@ LARGE = b"Subject: large\r\n\r\n" + b"One of many lines.\r\n" * 20000
 EXPUNGED = b"Subject: expunged\r\n\r\nBye.\r\n"
 
 
-def wait_level(server: pillarbox.Server, level: int) -> None:
+def wait_level(server: pillarbox.Server, level: int = older.CURRENT_LEVEL) -> None:
     eventually(lambda: f"level    {level} " in server.ctl("cluster", "status").stdout, f"level {level}")
 
 
@@ -82,7 +83,7 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 10)
+        wait_level(self.server)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
@@ -148,6 +149,10 @@ class Level8(Level2):
 
 class Level9(Level2):
     level = 9
+
+
+class Level10(Level2):
+    level = 10
 
 
 if __name__ == "__main__":

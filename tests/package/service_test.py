@@ -12,8 +12,9 @@ import unittest
 import container
 import debian
 import older
-from container import Container, read, wait_for
+from container import Container, read
 from pillarbox import ROOT
+from polling import eventually
 
 INSTALL = "deploy/docs/operating/install.md"
 UPGRADING = "deploy/docs/operating/upgrading.md"
@@ -152,7 +153,7 @@ class Service(Case):
                 input="[Service]\nWatchdogSec=5\n")
         pid = self.unit("MainPID")
         self.sh("kill -STOP " + pid)
-        wait_for("another process serves", lambda: self.unit("MainPID") not in (pid, "0") and self.unit("ActiveState") == "active")
+        eventually(lambda: self.unit("MainPID") not in (pid, "0") and self.unit("ActiveState") == "active", "another process serves")
         self.assertIn("Watchdog timeout", self.sh("journalctl --sync; journalctl --unit pillarbox"))
         self.box.reboot()
         self.assertEqual(self.subjects(), ["kept"])
@@ -196,7 +197,7 @@ class Separate(Case):
         return self.sh(f"id -nu $(awk '/^Uid/ {{print $2}}' /proc/{pid}/status)").strip()
 
     def serving(self):
-        wait_for("all three serve", lambda: {self.unit("ActiveState", name) for name in self.UNITS} == {"active"})
+        eventually(lambda: {self.unit("ActiveState", name) for name in self.UNITS} == {"active"}, "all three serve")
         return {self.unit("MainPID", name) for name in self.UNITS}
 
     def test_each_user_reads_only_its_own_secrets(self):
@@ -216,7 +217,7 @@ class Separate(Case):
         self.assertRegex(self.sh("grep authserv_id /etc/pillarbox/pillarbox.yaml"), HOST)
         self.assertIn("MX 10 mx.example.org.", self.sh("pillarbox ctl domain dns example.org"))
         self.sh(f"{CURL} smtps://{HOST} --mail-from {ALICE} --mail-rcpt bob@elsewhere.example --crlf -T -", input=f"From: {ALICE}\n\nText.\n")
-        wait_for("the relay tries the smarthost", lambda: "bob@elsewhere.example" in self.sh("journalctl --sync; journalctl --unit pillarbox-relay"))
+        eventually(lambda: "bob@elsewhere.example" in self.sh("journalctl --sync; journalctl --unit pillarbox-relay"), "the relay tries the smarthost")
         self.sh("pillarbox setup example.org --acme me@example.org --acme-directory https://127.0.0.1:9/directory")
         self.assertIn('acme.hosts: "mx.example.org"', self.sh("cat " + CONFIG))
         self.assertEqual((self.owner(80), self.owner(25)), ("pillarbox", "pillarbox-mx"))
@@ -275,7 +276,7 @@ class Backup(Case):
         self.assertIn("full backup, verified", self.log())
         self.sh(f"mkdir /run/systemd/system/{TIMER}.d; cat >$_/soon.conf; systemctl daemon-reload; systemctl restart {TIMER}",
                 input="[Timer]\nOnActiveSec=1\nAccuracySec=1\n")
-        wait_for("the timer adds an increment", lambda: "increment, verified" in self.log())
+        eventually(lambda: "increment, verified" in self.log(), "the timer adds an increment")
         self.sh(f"rm -r /run/systemd/system/{TIMER}.d; apt-get remove pillarbox")
         self.assertEqual(self.unit("ActiveState", TIMER), "inactive")
         self.install()
@@ -297,7 +298,7 @@ class Backup(Case):
         self.assertIn("Set STANDBY_SITE_FROM", self.sh(f"systemctl start {unit}; journalctl --sync; journalctl --identifier {unit}"))
         self.assertEqual(self.unit("ActiveState", unit), "inactive")
         self.sh(block(INSTALL, "STANDBY_SITE_FROM").replace("s3.example.test", "127.0.0.1:9000"))
-        wait_for("it fails without a key, and is to restart", lambda: self.unit("SubState", unit) == "auto-restart")
+        eventually(lambda: self.unit("SubState", unit) == "auto-restart", "it fails without a key, and is to restart")
         self.assertEqual(self.unit("ExecMainStatus", unit), "1")
         self.sh("apt-get purge pillarbox")
         self.assertNotIn(self.unit("ActiveState", unit), ("active", "activating"))
@@ -321,7 +322,7 @@ class Backup(Case):
 class Beginnings(Case):
     def test_another_mail_server_keeps_its_port_and_is_named(self):
         self.sh("apt-get install --no-install-recommends exim4-daemon-light")
-        wait_for("exim listens", lambda: "exim" in self.sh("ss -Hltnp"))
+        eventually(lambda: "exim" in self.sh("ss -Hltnp"), "exim listens")
         self.assertRegex(self.install(), r"port 25 .* exim4 \(pid")
         self.assertEqual(self.sh("dpkg --audit; dpkg-query -Wf '${db:Status-Status} ' pillarbox exim4-daemon-light"), "installed installed ")
         self.assertEqual((self.unit("MainPID"), self.unit("UnitFileState")), ("0", "disabled"))
@@ -335,7 +336,13 @@ class Beginnings(Case):
         self.assertEqual(self.sh("ls -A /var/lib/pillarbox; ss -Hltn"), "")
 
     def test_an_upgrade_keeps_mail_and_configuration(self):
-        program, why = older.build()
+        self.upgrade_from(older.LEVEL)
+
+    def test_an_upgrade_from_level_9_keeps_mail_and_configuration(self):
+        self.upgrade_from(9)
+
+    def upgrade_from(self, level):
+        program, why = older.build(level)
         if program is None:
             self.skipTest(why)
         self.box.put(debian.older_package(DEB, program), ".")
@@ -344,7 +351,8 @@ class Beginnings(Case):
             chown pillarbox /etc/pillarbox/old.key
             printf 'tls.certificate: {CERTIFICATE}\\ntls.key: /etc/pillarbox/old.key\\n' >>{CONFIG}
             systemctl restart pillarbox""")
-        wait_for("the older program serves", lambda: self.sh("curl -fs -o /dev/null -w '%{http_code}' 127.0.0.1:2080/readyz", check=False) == "200")
+        eventually(lambda: self.sh("curl -fs -o /dev/null -w '%{http_code}' 127.0.0.1:2080/readyz", check=False) == "200",
+                   "the older program serves")
         self.sh(f"pillarbox ctl --config {CONFIG} domain add example.org; pillarbox ctl --config {CONFIG} user add {ALICE}", input=PASSWORD + "\n")
         self.deliver("before")
         mine, pid = self.sh("cat " + CONFIG), self.unit("MainPID")

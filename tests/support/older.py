@@ -1,43 +1,59 @@
-"""The program as it was at an older commit, for tests of two versions beside each other: built once in build/older, by git and CMake.
+"""Builds the programs of earlier releases in build/older, for tests that run two versions together: older.py [LEVEL].
 
-tests/data/upgrade_from names the commit: the last one before the cluster's level (proto/cluster/level.h) rose.
-The long run also upgrades from the release before that, which has level 8: `older.py 8` builds it."""
+tests/data/upgrade_from names the last release, which is the only one that the short run needs. Its cluster level is LEVEL, which may equal
+CURRENT_LEVEL. The long run also uses the releases of levels 9 and 8. PB_OLDER_BIN names a program to use in place of the last release."""
 
+import fcntl
 import os
+import re
+import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import pillarbox
 
-# Its speed is not measured, and so it compiles in half the time.
-QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF"]
-LEVEL = 9
-LEVEL_8_COMMIT = "0e5753664d6ef728e1b3d5116be737bf61b3cc54"
+ROOT = Path(pillarbox.ROOT)
+# No test measures the speed of these programs, so they are compiled with little optimisation, and in batches.
+QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF",
+               f"-DCMAKE_PROJECT_INCLUDE={ROOT}/tests/support/older_batches.cmake"]
+CURRENT_LEVEL = int(re.findall(r"#define LEVEL_NOW (\d+)", (ROOT / "proto/cluster/level.h").read_text())[0])
+LEVEL = 10
+EARLIER_COMMITS = {9: "6797069362cb5b677cc7bcddc1cbc3737882a1cc", 8: "0e5753664d6ef728e1b3d5116be737bf61b3cc54"}
 
 
-def build(level: int = LEVEL) -> tuple[str | None, str]:
-    """Its path, or None and why not: without the project's history (an exported tree, a shallow clone) there is no older version."""
-    given = os.environ.get("PB_OLDER_BIN")
-    if given and level == LEVEL:
-        return given, ""
-    with open(os.path.join(pillarbox.ROOT, "tests", "data", "upgrade_from")) as f:
-        commit = {LEVEL: f.read().split()[0], 8: LEVEL_8_COMMIT}[level]
-    folder = os.path.join(pillarbox.ROOT, "build", "older", commit)
-    binary = os.path.join(folder, "build", "release", "program", "pillarbox")
-    if os.path.exists(binary):
-        return binary, ""
-    found = subprocess.run(["git", "-C", pillarbox.ROOT, "cat-file", "-e", commit + "^{commit}"], capture_output=True, text=True)
-    if found.returncode != 0:
-        return None, f"no commit {commit} here: {found.stderr.strip()}"
-    os.makedirs(folder, exist_ok=True)
-    tree = subprocess.Popen(["git", "-C", pillarbox.ROOT, "archive", commit], stdout=subprocess.PIPE)
+def compile_commit(commit: str, folder: Path) -> None:
+    """Starts from an empty folder, because an interrupted build may have left incomplete files."""
+    if folder.exists():
+        shutil.rmtree(folder)
+    folder.mkdir()
+    tree = subprocess.Popen(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE)
     subprocess.run(["tar", "-x", "-C", folder], stdin=tree.stdout, check=True)
     assert tree.wait() == 0, f"git archive {commit}"
-    env = dict(os.environ, CCACHE_BASEDIR=folder, CCACHE_NOHASHDIR="true")
+    env = dict(os.environ, CCACHE_BASEDIR=str(folder), CCACHE_NOHASHDIR="true")
     for command in [["cmake", "--preset", "release"] + QUICK_BUILD, ["ninja", "-C", "build/release", "pillarbox"]]:
         r = subprocess.run(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
         assert r.returncode == 0, f"{commit} cannot be built: {r.stdout[-4000:]}"
-    return binary, ""
+
+
+def build(level: int = LEVEL) -> tuple[str | None, str]:
+    """Returns the program's path, or None and the reason. An exported tree or a shallow clone lacks the commits of earlier releases."""
+    given = os.environ.get("PB_OLDER_BIN")
+    if given and level == LEVEL:
+        return given, ""
+    commit = (ROOT / "tests/data/upgrade_from").read_text().strip() if level == LEVEL else EARLIER_COMMITS[level]
+    folder = ROOT / "build/older" / commit
+    binary, finished = folder / "build/release/program/pillarbox", folder / "finished"
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{folder}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests may ask for the same release at once.
+        if not (finished.exists() and binary.exists()):
+            found = subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], capture_output=True, text=True)
+            if found.returncode != 0:
+                return None, f"no commit {commit} here: {found.stderr.strip()}"
+            compile_commit(commit, folder)
+            finished.touch()
+    return str(binary), ""
 
 
 if __name__ == "__main__":  # tests/run.sh builds it beside nothing else
