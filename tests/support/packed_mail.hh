@@ -17,49 +17,19 @@ extern "C" {
 namespace packed_mail
 {
 
-inline struct slice view(const std::string &s)
-{
-    return slice_make(s.data(), s.size());
-}
+struct slice view(const std::string &s);
 
 struct Buffer {
     struct buf b;
-    Buffer()
-    {
-        buf_init(&b, SIZE_MAX / 2);
-    }
-    ~Buffer()
-    {
-        buf_fini(&b);
-    }
+    Buffer();
+    ~Buffer();
     Buffer(const Buffer &) = delete;
-    std::string str() const
-    {
-        return std::string(reinterpret_cast<const char *>(buf_slice(&b).p), b.len);
-    }
+    std::string str() const;
 };
 
-inline void succeeds(enum err e)
-{
-    ASSERT(e == OK);
-}
-
-inline struct pack_encoder *encoder()
-{
-    static const std::shared_ptr<struct pack_encoder> one = [] {
-        struct pack_encoder *e = nullptr;
-        succeeds(pack_encoder_new(&e));
-        return std::shared_ptr<struct pack_encoder>(e, pack_encoder_free);
-    }();
-    return one.get();
-}
-
-inline std::string blob(const std::string &octets)
-{
-    Buffer out;
-    succeeds(pack_blob_encode(encoder(), view(octets), &out.b));
-    return out.str();
-}
+void succeeds(enum err e);
+struct pack_encoder *encoder();
+std::string blob(const std::string &octets);
 
 /* What a request carries of a mail. */
 struct Form {
@@ -70,18 +40,7 @@ struct Form {
 
     Form() = default;
     /* bits: what is compressed. The octets of a staged mail are empty here. */
-    Form(const std::string &octets, const std::string &plain_record, uint32_t bits)
-        : packed(octets.empty() ? bits & ~PACKED_BODY : bits), record(plain_record),
-          attachment((packed & PACKED_BODY) != 0 ? blob(octets) : octets)
-    {
-        if ((packed & PACKED_RECORD) != 0) {
-            Buffer stored;
-            Buffer hashes;
-            succeeds(pack_record(encoder(), view(plain_record), &stored.b, &hashes.b));
-            record = stored.str();
-            threading = hashes.str();
-        }
-    }
+    Form(const std::string &octets, const std::string &plain_record, uint32_t bits);
 
     /* Of an OpDeliver, OpAppend or OpSend. */
     template <class Op> void fill(Op *op) const
@@ -92,33 +51,11 @@ struct Form {
     }
 
     /* The record that reads give: a packed one has lost its hashes for threads. */
-    std::string record_as_read() const
-    {
-        Buffer scratch;
-        Buffer out;
-        if ((packed & PACKED_RECORD) == 0) {
-            return record;
-        }
-        succeeds(pack_record_expand(view(record), &scratch.b, &out.b));
-        return out.str();
-    }
+    std::string record_as_read() const;
 };
 
 /* For shards without Raft: stores a chunk of a staged body as replication does. It takes no index of the log. */
-inline enum err chunk_apply(const struct repl_fsm &fsm, struct kv_txn *t, const uint8_t prefix[5],
-                            const struct body_piece &piece, const std::string &bytes)
-{
-    const uint32_t n = static_cast<uint32_t>(bytes.size());
-    const uint64_t index = piece.staged << 32 | piece.offset;
-    uint64_t have = 0;
-    TRY(repl_body_bytes(t, prefix, piece.staged, 0, &have));
-    bool adds = piece.offset == have && n > 0;
-    TRY(fsm.staged(fsm.ctx, t, piece.staged, adds ? repl_piece_span(n, piece.raw_bytes) : 0));
-    if (!adds) {
-        return OK;
-    }
-    TRY(body_write(t, get_be32(prefix), index, REPL_ORDINAL_PIECE, 0, view(bytes)));
-    return body_piece_store(t, get_be32(prefix), index, &piece, n);
-}
+enum err chunk_apply(const struct repl_fsm &fsm, struct kv_txn *t, const uint8_t prefix[5],
+                     const struct body_piece &piece, const std::string &bytes);
 
 } // namespace packed_mail

@@ -4,6 +4,7 @@
 
 #include "../env.hh"
 #include "run.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -58,7 +59,7 @@ TEST(ArchiveSim, EveryOctetComesBackLiveAndFromBackups)
 {
     std::map<std::string, uint64_t> sum;
     const uint64_t first = env("PB_SIM_SEED", env("PB_SIM_FROM", 1));
-    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", SEEDS));
+    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", short_or_thorough<uint64_t>(1, SEEDS)));
     for (uint64_t seed = first; seed <= last && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
         for (const auto &[what, n] : archiving::run(seed)) {

@@ -16,11 +16,6 @@ namespace
 
 constexpr uint64_t TIMEOUT_MS = 8000;
 
-std::string text(struct slice s)
-{
-    return std::string(reinterpret_cast<const char *>(s.p), s.n);
-}
-
 } // namespace
 
 /* The volume's until it is answered; a node that dies answers too. */

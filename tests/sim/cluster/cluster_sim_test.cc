@@ -2,6 +2,7 @@
 
 #include "../env.hh"
 #include "toy.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -129,7 +130,7 @@ TEST(ClusterSim, FollowersThatAreAlwaysBehindGoOnConfirming)
     }
     w.begin();
     w.step_ms(1000);
-    for (int i = 0; i < 32; i++) {
+    for (int i = 0; i < short_or_thorough(12, 32); i++) {
         w.step_ms(250);
         EXPECT_LT(w.nodes[0]->unanswered(), 100u) << "after " << i * 250 << " ms";
     }

@@ -23,16 +23,11 @@ constexpr size_t KEY_BODY_BYTES = 15;
 constexpr size_t SCRUB_BYTES = 16 << 10;
 constexpr size_t SCRUB_BYTES_AT_END = 256 << 10;
 constexpr uint64_t SCRUB_AT_END_MS = 10;
-constexpr uint64_t LOOK_MS = 50;
+constexpr uint64_t DISKS_LOOK_MS = 50;
 
 struct slice view(const std::string &s)
 {
     return slice_make(s.data(), s.size());
-}
-
-std::string text(struct slice s)
-{
-    return std::string(reinterpret_cast<const char *>(s.p), s.n);
 }
 
 /* Rows as they lie on a disk. */
@@ -540,7 +535,7 @@ void Disks::look_at_damaged(Node *n)
         lose_write(n);
     } else if (d.hits_left > 0 && d.lose_at == 0 && below(500) == 0) {
         hit(n);
-    } else if (world_->now() % LOOK_MS == 0 && has_healed(n, &why)) {
+    } else if (world_->now() % DISKS_LOOK_MS == 0 && has_healed(n, &why)) {
         count(n);
         n->damaged = n->diverges = d.is_rolled_back = false;
         /* The volume's own rows stay listed: a wrong bit in a row's check of its key shows only with a second one. */

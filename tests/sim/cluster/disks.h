@@ -12,6 +12,11 @@ extern "C" {
 namespace cluster
 {
 
+inline std::string text(struct slice s)
+{
+    return std::string(reinterpret_cast<const char *>(s.p), s.n);
+}
+
 std::string text_of(const std::string &key);
 /* Of a copy's rows. */
 void expect_sound_chunks(struct slice rows);

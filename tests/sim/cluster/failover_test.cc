@@ -9,9 +9,9 @@ namespace
 {
 
 #ifdef PB_SANITIZE_address
-constexpr uint64_t SEEDS = 2;
+constexpr uint64_t FAILOVER_SEEDS = 2;
 #else
-constexpr uint64_t SEEDS = 20;
+constexpr uint64_t FAILOVER_SEEDS = 20;
 #endif
 constexpr uint64_t FAILOVER_MS = 450;
 
@@ -86,7 +86,7 @@ class Scene : public cluster::Toy
 /* Odd seeds have three voters, even ones five. */
 void each_seed(const std::function<void(cluster::Options *)> &set, const std::function<void(Scene &)> &play)
 {
-    for (uint64_t seed = 1; seed <= SEEDS && !testing::Test::HasFailure(); seed++) {
+    for (uint64_t seed = 1; seed <= FAILOVER_SEEDS && !testing::Test::HasFailure(); seed++) {
         SCOPED_TRACE("seed " + std::to_string(seed));
         cluster::Options o = calm(seed % 2 == 1 ? 3 : 5);
         set(&o);
@@ -111,7 +111,7 @@ void expect_one_quick_election(Scene &w)
 
 TEST(Failover, TheOtherNodesShareTheShardsOfADeadProcessAtOnce)
 {
-    uint32_t shards = SEEDS * 10; /* in the first run */
+    uint32_t shards = FAILOVER_SEEDS * 10; /* in the first run */
     each_seed([&](cluster::Options *o) { o->shards = std::exchange(shards, 20); },
               [](Scene &w) {
                   const auto ops_per_s = std::exchange(w.options.ops_per_s, 0);

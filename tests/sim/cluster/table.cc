@@ -16,7 +16,7 @@ namespace cluster
 namespace
 {
 
-constexpr uint64_t LOOK_MS = 500;
+constexpr uint64_t TABLE_LOOK_MS = 500;
 constexpr uint64_t TRANSFER_MS = 10000;
 constexpr uint64_t BEHIND_MS = 2000;
 
@@ -195,7 +195,7 @@ std::vector<placement_node> World::rows_seen_by(const Node *n, const Table &t)
 void World::follow_table(Node *n)
 {
     Follows *f = &tables_[n->id];
-    if (now_ < f->looked_at + LOOK_MS) {
+    if (now_ < f->looked_at + TABLE_LOOK_MS) {
         return;
     }
     f->looked_at = now_;

@@ -1,2 +1,2 @@
-set(LINK pb_sim_cluster pb_storage_check pb_storage pb_replication pb_kv pb_message)
+set(LINK pb_test_shard pb_sim_cluster pb_storage_check pb_storage pb_replication pb_kv pb_message)
 set(LABEL "sim;full")

@@ -30,9 +30,9 @@ using queue_requests::Deferral;
 using queue_requests::Ref;
 
 #ifdef PB_SANITIZE_address
-constexpr uint64_t SEEDS = 2;
+constexpr uint64_t SOURCE_MAIL_SEEDS = 2;
 #else
-constexpr uint64_t SEEDS = 20;
+constexpr uint64_t SOURCE_MAIL_SEEDS = 20;
 #endif
 
 enum Role { SENDER, OPERATOR, FIRST_RELAY, SECOND_RELAY, ROLES };
@@ -348,7 +348,7 @@ class Passing : public post::Post
 };
 
 /* The first seed has a high load and few faults, so that it shows all that the workload does. */
-post::PostOptions options_of(uint64_t seed)
+post::PostOptions source_mail_options(uint64_t seed)
 {
     post::PostOptions o = seed % 8 == 1 ? post::fierce(seed) : post::swarm(seed);
     o.shards = 3;
@@ -370,11 +370,11 @@ post::PostOptions options_of(uint64_t seed)
 TEST(SourceMailSim, MailForARemoteAccountArrivesOnceWhenItIsSwitched)
 {
     std::map<std::string, uint64_t> happened;
-    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", SEEDS));
+    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", SOURCE_MAIL_SEEDS));
     const uint64_t first = env("PB_SIM_SEED", env("PB_SIM_FROM", 1));
     for (uint64_t seed = first; seed <= last && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
-        Passing w(seed, options_of(seed));
+        Passing w(seed, source_mail_options(seed));
         w.run();
         for (const auto &[what, n] : w.happened) {
             happened[what] += n;

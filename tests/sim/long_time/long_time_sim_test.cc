@@ -5,6 +5,7 @@ extern "C" {
 }
 
 #include "combined.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -20,13 +21,13 @@ constexpr uint64_t SEEDS = 60;
 constexpr uint64_t SINGLE_SEEDS = 10;
 #endif
 
-/* Each of `wanted` must happen, unless the seeds were chosen by hand. */
+/* Each of `wanted` must happen, unless only some of the seeds run. */
 void run(uint64_t seeds, const std::function<Happened(uint64_t)> &simulate, std::vector<std::string> wanted)
 {
     Happened sum;
     log_set_level(LOG_LEVEL_ERROR);
     const uint64_t first = env("PB_SIM_SEED", env("PB_SIM_FROM", 1));
-    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", seeds));
+    const uint64_t last = env("PB_SIM_SEED", env("PB_SIM_SEEDS", short_or_thorough<uint64_t>(1, seeds)));
     for (uint64_t seed = first; seed <= last && !testing::Test::HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_SEED=" + std::to_string(seed));
         for (const auto &[what, n] : simulate(seed)) {

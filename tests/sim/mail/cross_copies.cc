@@ -11,7 +11,7 @@ extern "C" {
 namespace post
 {
 
-constexpr uint64_t PAUSE_MS = 100;
+constexpr uint64_t COPY_PAUSE_MS = 100;
 constexpr uint64_t REMOTE_MS = 1500;
 constexpr uint64_t WAIT_MS = 12000; /* then a frontend cancels */
 constexpr int DEATH_PERCENT = 5;    /* of a frontend, after each of its two writes */
@@ -176,7 +176,7 @@ void Post::cross_send(cluster::Node *n, const std::shared_ptr<CrossDrive> &d, si
         cross_driver_answered(&d->driver, &d->driver.batch[place], a.status,
                               a.status == ERR_MOVED ? slice_make(shard, sizeof(shard)) : packed_mail::view(a.meta));
         if (d->out.empty() && !cross_driver_batch_end(&d->driver, n->clock.wall_ms)) {
-            d->next_at = now() + PAUSE_MS;
+            d->next_at = now() + COPY_PAUSE_MS;
         }
     };
     d->out.insert(place);

@@ -14,7 +14,7 @@ namespace post
 
 constexpr unsigned OUT_MAX = 4;
 constexpr uint64_t PAUSE_MS = 40;
-constexpr uint64_t LATE_MS = 8000;
+constexpr uint64_t MOVE_LATE_MS = 8000;
 
 CallRef Post::own_call(cluster::Node *n, uint32_t shard, enum method m, uint64_t account, std::string op)
 {
@@ -52,7 +52,7 @@ void Post::send_own(const CallRef &c, const Reply &reply)
         }
     };
     if (!quiet() && chance(post.call_late_percent)) {
-        later(1 + below(LATE_MS), go);
+        later(1 + below(MOVE_LATE_MS), go);
     }
     int loss_percent = post.call_loss_percent + (c->method == METHOD_ARRIVE_ROWS ? post.fence_loss_percent : 0);
     if (quiet() || !chance(loss_percent)) {
@@ -164,11 +164,8 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
     struct handoff_due due = {};
     struct buf op;
     buf_init(&op, SIZE_MAX / 2);
-    while (handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op) == OK) {
+    for (; handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op) == OK; buf_reset(&op)) {
         std::pair<uint64_t, uint32_t> key = {due.index, due.slot};
-        EXPECT_EQ(handoff_driver_attempt_add(s, {shard}, &due, level(), &op), OK);
-        std::string packed(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
-        buf_reset(&op);
         if (due.postponed && n->clock.wall_ms < due.entry_ms) {
             continue;
         }
@@ -177,6 +174,8 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
             continue;
         }
         m.carries[key] = now() + 20000; /* or until it is answered */
+        EXPECT_EQ(handoff_driver_attempt_add(s, {shard}, &due, level(), &op), OK);
+        std::string packed(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
         struct buf body;
         buf_init(&body, SIZE_MAX / 2);
         bool attached = false;

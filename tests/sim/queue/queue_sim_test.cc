@@ -1,6 +1,7 @@
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs up to that one, from PB_SIM_FROM; PB_SIM_MS: with faults;
  * PB_SIM_COUNTS=1 says what happened, PB_SIM_TRACE=1 when. */
 #include "swarm.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -65,12 +66,13 @@ Happened nothing_is_doubled(const std::function<void(Options *)> &faults)
 
 TEST(QueueSim, KeepsItsPromisesUnderRandomLoadAndFaults)
 {
-    run(SEEDS, sending::swarm);
+    run(short_or_thorough<uint64_t>(1, SEEDS), sending::swarm);
 }
 
 TEST(QueueSim, AccountsThatMoveWithOpenLeasesDoubleNothing)
 {
     Happened happened = nothing_is_doubled([](Options *o) {
+        o->ms /= short_or_thorough(2, 1);
         o->move_per_min = 60;
         o->fence_loss_percent = 30;
     });
@@ -89,6 +91,7 @@ TEST(QueueSim, DisksThatHangForSeveralLeasesDoubleNothing)
 TEST(QueueSim, LeadersThatDieAndClocksThatStepDoubleNothing)
 {
     nothing_is_doubled([](Options *o) {
+        o->ms /= short_or_thorough(2, 1);
         o->crash_per_min = o->drain_per_min = o->jump_per_min = 3;
         o->skew_ms = 60000;
     });
@@ -100,7 +103,7 @@ TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
     uint64_t longest_ms = 0;
     for (uint64_t seed = 1; seed <= env("PB_SIM_SEEDS", STORY_SEEDS) && !HasFailure(); seed++) {
         Options o = sending::calm(seed);
-        o.ms = 20000;
+        o.ms = short_or_thorough(10000, 20000);
         o.lease_ms = 60000;
         o.accounts = 1;
         o.pause_ms = 200;
@@ -176,7 +179,7 @@ TEST(QueueSim, AnOrphanedLeaseThatArrivesAfterAllDoublesNothing)
 
 TEST(QueueSim, TheProofOfDeathOvertakesNoResultThatIsLate)
 {
-    Happened happened = run(STORY_SEEDS + 4, [](uint64_t seed) {
+    Happened happened = run(STORY_SEEDS + short_or_thorough(0, 4), [](uint64_t seed) {
         Options o = sending::calm(seed);
         o.ms = 15000;
         o.lease_ms = 60000;
@@ -223,7 +226,7 @@ TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
 TEST(QueueSim, ABlockedSiteDelaysNoNewMessage)
 {
     Options o = sending::calm(1);
-    o.ms = 15000;
+    o.ms = short_or_thorough(5000, 15000);
     o.newsletter_percent = 20;
     o.recipients_max = 1;
     Sending w(1, o);
@@ -236,7 +239,7 @@ TEST(QueueSim, ABlockedSiteDelaysNoNewMessage)
             ASSERT_LT(f.first_copy_at - f.submission->sent_at, 2000u) << address;
         }
     }
-    EXPECT_GT(blocked, 2000u);
+    EXPECT_GT(blocked, short_or_thorough(600u, 2000u));
 }
 
 TEST(QueueSim, ManyMessagesLeaveWhileRelaysAndNodesAreKilled)

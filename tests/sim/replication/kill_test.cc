@@ -16,7 +16,7 @@ extern "C" {
 namespace
 {
 
-constexpr uint32_t SHARDS = 4;
+constexpr uint32_t KILLED_SHARDS = 4;
 constexpr int ROUNDS = 20;
 constexpr size_t RECORD = 4 + 8 + 1 + 16;
 
@@ -36,7 +36,7 @@ enum err open_store(const std::string &path, struct kv **out)
 class Telling : public Toy
 {
   public:
-    explicit Telling(int pipe) : Toy(SHARDS), pipe_(pipe)
+    explicit Telling(int pipe) : Toy(KILLED_SHARDS), pipe_(pipe)
     {
     }
     void answered(const sim::Op &op, enum err status, const std::string &result) override
@@ -62,7 +62,7 @@ class Telling : public Toy
 sim::NodeOptions options(struct kv *kv)
 {
     sim::NodeOptions o;
-    o.shards = SHARDS;
+    o.shards = KILLED_SHARDS;
     o.log_entries_max = 20;
     o.kv = kv;
     return o;
@@ -87,7 +87,7 @@ sim::NodeOptions options(struct kv *kv)
         }
         for (int i = 0; i < 8; i++) {
             sim::Op op;
-            op.shard = static_cast<uint32_t>(rng_below(&node.rng, SHARDS));
+            op.shard = static_cast<uint32_t>(rng_below(&node.rng, KILLED_SHARDS));
             if (toy.propose(op.shard, t, &node.rng, &op)) {
                 node.submit(op);
             }
@@ -133,8 +133,8 @@ TEST(KillNine, EverythingAcknowledgedSurvivesTwentyKills)
     ASSERT_NE(mkdtemp(dir.data()), nullptr);
     std::string path = dir + "/volume.mdb";
     struct rng rng;
-    Toy toy(SHARDS);
-    rng_seeded_init(&rng, static_cast<uint64_t>(getpid()));
+    Toy toy(KILLED_SHARDS);
+    rng_seeded_init(&rng, rng_u64(rng_system()));
     for (uint64_t round = 1; round <= ROUNDS && !HasFailure(); round++) {
         int fds[2];
         ASSERT_EQ(pipe(fds), 0);

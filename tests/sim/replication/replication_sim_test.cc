@@ -1,5 +1,6 @@
 #include "../env.hh"
 #include "toy.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -110,8 +111,9 @@ TEST(ReplicationSim, SurvivesAFullDiskAtEveryWriteAndEveryCommit)
     ASSERT_EQ(clean.node.start(), OK);
     clean.node.turn();
     clean.load();
+    const uint64_t stride = short_or_thorough(5, 1);
     uint64_t fired = 0;
-    for (uint64_t nth = 1; nth <= kv_mem_operations(clean.node.kv) && !HasFailure(); nth++) {
+    for (uint64_t nth = 1; nth <= kv_mem_operations(clean.node.kv) && !HasFailure(); nth += stride) {
         SCOPED_TRACE("write " + std::to_string(nth));
         Script s(6);
         ASSERT_EQ(s.node.start(), OK);
@@ -124,7 +126,7 @@ TEST(ReplicationSim, SurvivesAFullDiskAtEveryWriteAndEveryCommit)
         fired++;
         s.recover();
     }
-    EXPECT_GT(fired, 100u);
+    EXPECT_GT(fired, 100 / stride);
     for (uint64_t nth = 1; nth <= kv_mem_commits(clean.node.kv) && !HasFailure(); nth++) {
         SCOPED_TRACE("commit " + std::to_string(nth));
         Script s(6);

@@ -28,7 +28,7 @@ namespace restoring
 namespace
 {
 
-constexpr uint64_t CALLS_MAX = 50; /* of a ctl that is killed */
+constexpr uint64_t FAILOVER_CALLS_MAX = 50; /* of a ctl that is killed */
 constexpr struct u128 FIRST_SITE = {{1}}, STANDBY_SITE = {{2}}, RIVAL_SITE = {{3}};
 
 struct Remains {
@@ -149,7 +149,7 @@ class StandbySite : public Target
             bucket_->objects = objects;
             bucket_->faults = {5, 0, 0, 50};
             rival_ = [this] { rival_pass(); };
-            (void)pass(&chains, below(CALLS_MAX));
+            (void)pass(&chains, below(FAILOVER_CALLS_MAX));
             rival_ = nullptr;
             bucket_->faults = sim::Bucket::NOISY;
             if (chance(70) || &objects == &first_->buckets.back()) {
@@ -169,9 +169,9 @@ class StandbySite : public Target
             EXPECT_EQ(promotions_add(&root_, &RIVAL_SITE, &FIRST_SITE, &used, &why.b), OK) << why.str();
         }
         EXPECT_EQ(promotions_add(&root_, &STANDBY_SITE, &FIRST_SITE, &cfg.ranges, &why.b), OK) << why.str();
-        (void)promotion(cfg, 2 + below(CALLS_MAX));
-        rival_ = [&] { chance(50) ? rival_pass() : (void)promotion(cfg, below(CALLS_MAX)); };
-        (void)promotion(cfg, below(2 * CALLS_MAX));
+        (void)promotion(cfg, 2 + below(FAILOVER_CALLS_MAX));
+        rival_ = [&] { chance(50) ? rival_pass() : (void)promotion(cfg, below(FAILOVER_CALLS_MAX)); };
+        (void)promotion(cfg, below(2 * FAILOVER_CALLS_MAX));
         rival_ = nullptr;
         EXPECT_EQ(promotion(cfg, UINT64_MAX), OK) << why_;
         end();
@@ -235,7 +235,7 @@ class StandbySite : public Target
     {
         struct followed chains = {};
         chains.root = root_;
-        (void)pass(&chains, below(CALLS_MAX));
+        (void)pass(&chains, below(FAILOVER_CALLS_MAX));
         followed_fini(&chains);
     }
 

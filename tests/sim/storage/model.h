@@ -21,6 +21,8 @@
 namespace mail
 {
 
+constexpr size_t KEYWORDS_PER_MAILBOX = 200;
+
 struct Flags {
     uint64_t system = 0;
     std::set<std::string> keywords; /* in lower case */

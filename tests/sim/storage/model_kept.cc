@@ -7,9 +7,8 @@ extern "C" {
 namespace mail
 {
 
-constexpr size_t KEYWORDS = 200;  /* of a mailbox */
-constexpr size_t DROP_MAX = 1000; /* an entry */
-constexpr size_t ROW = 12;        /* of OpUndelete.rows */
+constexpr size_t DROP_MAX = 1000;         /* an entry */
+constexpr size_t UNDELETE_ROW_BYTES = 12; /* of OpUndelete.rows */
 
 /* Before it goes. */
 void Model::keep(const Entry &e, Account &a, const MailboxRef &m, const std::vector<uint32_t> &uids)
@@ -56,9 +55,9 @@ Outcome Model::undelete(const Entry &e)
     std::string old_name;
     uint64_t old_ms = 0;
     uint64_t bytes = 0;
-    for (size_t i = 0; i < req->rows.len / ROW; i++) {
-        auto it =
-            a->kept.find({get_le64(req->rows.data + i * ROW), req->mailbox, get_le32(req->rows.data + i * ROW + 8)});
+    for (size_t i = 0; i < req->rows.len / UNDELETE_ROW_BYTES; i++) {
+        auto it = a->kept.find({get_le64(req->rows.data + i * UNDELETE_ROW_BYTES), req->mailbox,
+                                get_le32(req->rows.data + i * UNDELETE_ROW_BYTES + 8)});
         if (it == a->kept.end()) {
             continue;
         }
@@ -80,7 +79,7 @@ Outcome Model::undelete(const Entry &e)
     if (o.status == OK && o.mailbox != nullptr) {
         std::set<std::string> all = o.mailbox->keywords;
         all.insert(keywords.begin(), keywords.end());
-        o.status = e.level < 3 && all.size() > KEYWORDS ? ERR_LIMIT : OK;
+        o.status = e.level < 3 && all.size() > KEYWORDS_PER_MAILBOX ? ERR_LIMIT : OK;
     }
     if (o.status != OK || e.dry) {
         return o;

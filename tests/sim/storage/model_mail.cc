@@ -10,7 +10,6 @@ extern "C" {
 namespace mail
 {
 
-constexpr size_t KEYWORDS = 200;  /* of a mailbox */
 constexpr size_t MESSAGES = 1000; /* an entry touches */
 
 static size_t count(const Mailbox &m, const Uids &uids)
@@ -41,7 +40,7 @@ static enum err keyword_room(const Entry &e, const Mailbox &m, const std::set<st
     for (const std::string &k : wanted) {
         n += m.keywords.count(k) == 0;
     }
-    return n > KEYWORDS ? ERR_LIMIT : OK;
+    return n > KEYWORDS_PER_MAILBOX ? ERR_LIMIT : OK;
 }
 
 /* --- into a mailbox --- */

@@ -11,9 +11,7 @@ extern "C" {
 namespace
 {
 
-constexpr uint32_t R = 3;
 constexpr uint64_t STAGED = 5; /* the reservation's index */
-const uint8_t PREFIX[5] = {0, 0, 0, R, 'S'};
 
 /* As a group applies a CHUNK entry (group_write.c). */
 enum err body_piece_apply(struct kv_txn *t, uint64_t index, const struct body_piece *p, uint32_t bytes, uint64_t now_ms,

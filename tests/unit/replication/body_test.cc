@@ -8,9 +8,7 @@ extern "C" {
 namespace
 {
 
-constexpr uint32_t R = 3;
 constexpr size_t CHUNK = REPL_BODY_CHUNK_DATA;
-const uint8_t PREFIX[5] = {0, 0, 0, 3, 'S'};
 
 std::string pattern(size_t n)
 {

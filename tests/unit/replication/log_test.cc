@@ -10,9 +10,7 @@ extern "C" {
 namespace
 {
 
-constexpr uint32_t R = 3;
-
-std::string configuration()
+std::string one_voter()
 {
     struct node_id node = {7};
     struct buf b;
@@ -65,7 +63,7 @@ class Log : public Store
     /* A log as a replica writes it: configuration, then n - 1 commands of term 4 from index 2. */
     void fill(uint64_t n, size_t bytes = 10)
     {
-        std::string conf = configuration();
+        std::string conf = one_voter();
         ASSERT_EQ(append(1, conf, 1, REPL_ENTRY_CHANGE), OK);
         for (uint64_t i = 2; i <= n; i++) {
             ASSERT_EQ(append(i, std::string(bytes, 'd')), OK);
@@ -209,7 +207,7 @@ TEST_F(Log, TheIndexHasTheRangesAndTheConfiguration)
     EXPECT_EQ(x.ranges[1].term, 4u);
     ASSERT_EQ(x.n_changes, 1u);
     EXPECT_EQ(x.changes[0].index, 1u);
-    EXPECT_EQ(string_of(x.changes[0].configuration), configuration());
+    EXPECT_EQ(string_of(x.changes[0].configuration), one_voter());
     log_index_fini(&x);
 }
 
@@ -270,7 +268,7 @@ TEST_F(Log, TrimsFromTheHeadInBoundedStepsAndKeepsWhatAStartNeeds)
     struct repl_meta m = meta_of(1, 100);
     size_t used = 0;
     fill(100, 5000); /* two rows an entry */
-    m.log_bytes = configuration().size() + 99 * 5000;
+    m.log_bytes = one_voter().size() + 99 * 5000;
     for (int steps = 0; m.log_first <= 90; steps++) {
         ASSERT_LT(steps, 60);
         uint64_t before = m.log_first;
@@ -289,7 +287,7 @@ TEST_F(Log, TrimsFromTheHeadInBoundedStepsAndKeepsWhatAStartNeeds)
     struct log_index x;
     ASSERT_EQ(read([&](struct kv_txn *t) { return log_index_load(t, R, &m, &x); }), OK);
     EXPECT_EQ(x.n_changes, 0u);
-    EXPECT_EQ(string_of(x.snapshot_configuration), configuration());
+    EXPECT_EQ(string_of(x.snapshot_configuration), one_voter());
     log_index_fini(&x);
 }
 

@@ -11,10 +11,9 @@ extern "C" {
 namespace
 {
 
-constexpr uint32_t R = 3;
 constexpr uint64_t LAST = 13;
 
-std::string configuration(size_t n)
+std::string first_servers(size_t n)
 {
     const struct raft_server_info servers[] = {
         {{7}, RAFT_ROLE_VOTER}, {{8}, RAFT_ROLE_VOTER}, {{9}, RAFT_ROLE_STANDBY}};
@@ -26,7 +25,7 @@ std::string configuration(size_t n)
     return s;
 }
 
-struct Entry {
+struct LogEntry {
     uint64_t term = 1;
     enum repl_entry_type type = REPL_ENTRY_COMMAND;
     std::string data;
@@ -34,14 +33,14 @@ struct Entry {
 };
 
 /* Terms 1, 2, 4 and 7, three configurations, bodies, chunks, and an entry with continuation rows. */
-Entry entry_at(uint64_t index)
+LogEntry entry_at(uint64_t index)
 {
-    Entry e;
+    LogEntry e;
     e.term = index == 1 ? 1 : index < 5 ? 2 : index < 9 ? 4 : 7;
     e.data = "entry " + std::to_string(index);
     if (index == 1 || index == 6 || index == 11) {
         e.type = REPL_ENTRY_CHANGE;
-        e.data = configuration(index == 1 ? 1 : index == 6 ? 2 : 3);
+        e.data = first_servers(index == 1 ? 1 : index == 6 ? 2 : 3);
     } else if (index == 8 || index == 10) {
         e.type = REPL_ENTRY_CHUNK;
         e.data = std::string(BODY_PIECE_BYTES, '\0');
@@ -61,7 +60,7 @@ class LogTruncate : public Store
 {
   protected:
     /* As group_append does. */
-    enum err append(struct kv_txn *t, const Entry &x)
+    enum err append(struct kv_txn *t, const LogEntry &x)
     {
         struct log_entry e = {meta.log_last + 1, x.term, x.type, static_cast<uint32_t>(x.body.size()),
                               slice_of(x.data)};
@@ -95,7 +94,7 @@ class LogTruncate : public Store
     {
         kv_close(kv);
         ASSERT_EQ(kv_mem_new(&kv), OK);
-        struct repl_key shard = key_shard(0);
+        struct repl_key shard = repl_key_shard(0);
         uint8_t number[4] = {0, 0, 0, R};
         meta = {};
         meta.node = 7;
@@ -110,9 +109,9 @@ class LogTruncate : public Store
             meta.snapshot_configuration = 1;
         }
         ASSERT_EQ(write([&](struct kv_txn *t) {
-                      enum err e = kv_put(t, key_slice(&shard), slice_make(number, 4));
+                      enum err e = kv_put(t, repl_key_slice(&shard), slice_make(number, 4));
                       if (e == OK && first > 1) {
-                          e = log_configuration_put(t, R, 1, slice_of(configuration(1)));
+                          e = log_configuration_put(t, R, 1, slice_of(first_servers(1)));
                       }
                       return e == OK ? append_upto(t, last) : e;
                   }),
@@ -188,7 +187,7 @@ TEST_F(LogTruncate, GoesOnBehindTheCutWithAnotherTerm)
             ASSERT_EQ(write([&](struct kv_txn *t) {
                           enum err e = cut(t, from);
                           for (int i = 0; e == OK && i < 4; i++) {
-                              Entry x = entry_at(10);
+                              LogEntry x = entry_at(10);
                               x.term = 8;
                               e = append(t, x);
                           }

@@ -50,19 +50,19 @@ struct repl_message message(enum repl_message_type type)
     return m;
 }
 
-struct Entry {
+struct WireEntry {
     uint64_t term;
     enum repl_entry_type type;
     std::string data;
     std::string body;
 };
 
-std::string encode(const struct repl_message &m, const std::vector<Entry> &entries = {})
+std::string encode_message(const struct repl_message &m, const std::vector<WireEntry> &entries = {})
 {
     struct buf b;
     buf_init(&b, 1 << 24);
     EXPECT_EQ(repl_message_put(&m, &b), OK);
-    for (const Entry &e : entries) {
+    for (const WireEntry &e : entries) {
         struct repl_entry r;
         memset(&r, 0, sizeof(r));
         r.head.term = e.term;
@@ -100,7 +100,7 @@ enum err decode(const std::string &s, struct repl_message *out = nullptr)
     return e;
 }
 
-std::vector<Entry> some_entries()
+std::vector<WireEntry> some_entries()
 {
     return {{5, REPL_ENTRY_CHANGE, configuration(), ""},
             {5, REPL_ENTRY_COMMAND, "command", "a body"},
@@ -118,37 +118,37 @@ std::vector<std::string> all()
     m.index_term = 5;
     m.commit = 12;
     m.sent_ms = 13;
-    v.push_back(encode(m, some_entries()));
+    v.push_back(encode_message(m, some_entries()));
     m = message(REPL_MESSAGE_APPEND_RESULT);
     m.rejected = 3;
     m.index = 2;
     m.sent_ms = 14;
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_VOTE);
     m.index = 11;
     m.index_term = 5;
     m.pre_vote = true;
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_VOTE_RESULT);
     m.granted = true;
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_SNAPSHOT);
     m.index = 11;
     m.index_term = 5;
     m.configuration_index = 4;
     m.configuration = view(conf);
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_TIMEOUT_NOW);
     m.index = 11;
     m.index_term = 5;
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_COPY_PULL);
     m.copy = 77;
     m.attempt = 3;
     m.sequence = 4;
     m.upto = 10;
     m.again = true;
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     m = message(REPL_MESSAGE_COPY_ROWS);
     m.copy = 77;
     m.sequence = 5;
@@ -158,7 +158,7 @@ std::vector<std::string> all()
     m.configuration_index = 4;
     m.configuration = view(conf);
     m.rows = slice_make("rows", 4);
-    v.push_back(encode(m));
+    v.push_back(encode_message(m));
     return v;
 }
 
@@ -175,7 +175,8 @@ TEST(ReplMessage, EachTypeComesBackAsItWent)
         EXPECT_EQ(m.to.v, 1u);
         EXPECT_EQ(m.term, 7u);
         m.n_entries = 0;
-        std::string again = encode(m, m.type == REPL_MESSAGE_APPEND ? some_entries() : std::vector<Entry>{});
+        std::string again =
+            encode_message(m, m.type == REPL_MESSAGE_APPEND ? some_entries() : std::vector<WireEntry>{});
         EXPECT_EQ(again, v[i]) << i;
     }
 }
@@ -191,7 +192,7 @@ TEST(ReplMessage, EveryFieldHasItsPlace)
     EXPECT_EQ(m.sent_ms, 13u);
     ASSERT_EQ(m.n_entries, 4u);
     struct slice rest = m.entries;
-    for (const Entry &want : some_entries()) {
+    for (const WireEntry &want : some_entries()) {
         struct repl_entry e;
         repl_message_entry(&rest, &e);
         EXPECT_EQ(e.head.term, want.term);
@@ -259,69 +260,69 @@ TEST(ReplMessage, EveryFlippedBitIsCorruptOrReadsWithinTheBytes)
 }
 
 /* An APPEND after entry `index` of term 5. */
-enum err append_of(const std::vector<Entry> &entries, uint64_t index = 11, uint64_t term = 7)
+enum err decode_append(const std::vector<WireEntry> &entries, uint64_t index = 11, uint64_t term = 7)
 {
     struct repl_message m = message(REPL_MESSAGE_APPEND);
     m.index = index;
     m.index_term = index == 0 ? 0 : 5;
     m.term = term;
-    return decode(encode(m, entries));
+    return decode(encode_message(m, entries));
 }
 
 TEST(ReplMessage, AConfigurationChangeStandsInFrontOfItsMessageOnly)
 {
-    const Entry command = {5, REPL_ENTRY_COMMAND, "x", ""};
-    const Entry change = {5, REPL_ENTRY_CHANGE, configuration(), ""};
-    EXPECT_EQ(append_of({change, command}), OK);
-    EXPECT_EQ(append_of({command, change}), ERR_CORRUPT);
-    EXPECT_EQ(append_of({change, change}), ERR_CORRUPT);
+    const WireEntry command = {5, REPL_ENTRY_COMMAND, "x", ""};
+    const WireEntry change = {5, REPL_ENTRY_CHANGE, configuration(), ""};
+    EXPECT_EQ(decode_append({change, command}), OK);
+    EXPECT_EQ(decode_append({command, change}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({change, change}), ERR_CORRUPT);
 }
 
 TEST(ReplMessage, ALogBeginsWithAConfiguration)
 {
-    const Entry command = {5, REPL_ENTRY_COMMAND, "x", ""};
-    const Entry change = {5, REPL_ENTRY_CHANGE, configuration(), ""};
-    EXPECT_EQ(append_of({change, command}, 0), OK);
-    EXPECT_EQ(append_of({command}, 0), ERR_CORRUPT);
-    EXPECT_EQ(append_of({}, 0), OK);
+    const WireEntry command = {5, REPL_ENTRY_COMMAND, "x", ""};
+    const WireEntry change = {5, REPL_ENTRY_CHANGE, configuration(), ""};
+    EXPECT_EQ(decode_append({change, command}, 0), OK);
+    EXPECT_EQ(decode_append({command}, 0), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({}, 0), OK);
 }
 
 TEST(ReplMessage, AChangeThatDoesNotDecodeIsRefused)
 {
-    EXPECT_EQ(append_of({{5, REPL_ENTRY_CHANGE, "", ""}}), ERR_CORRUPT);
-    EXPECT_EQ(append_of({{5, REPL_ENTRY_CHANGE, configuration().substr(0, 20), ""}}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{5, REPL_ENTRY_CHANGE, "", ""}}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{5, REPL_ENTRY_CHANGE, configuration().substr(0, 20), ""}}), ERR_CORRUPT);
 }
 
 TEST(ReplMessage, TermsAscendAndTheMessagesIsTheHighest)
 {
-    EXPECT_EQ(append_of({{5, REPL_ENTRY_COMMAND, "x", ""}, {7, REPL_ENTRY_COMMAND, "y", ""}}), OK);
-    EXPECT_EQ(append_of({{6, REPL_ENTRY_COMMAND, "x", ""}, {5, REPL_ENTRY_COMMAND, "y", ""}}), ERR_CORRUPT);
-    EXPECT_EQ(append_of({{4, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT); /* below the entry in front */
-    EXPECT_EQ(append_of({{8, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT);
-    EXPECT_EQ(append_of({{0, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT);
-    EXPECT_EQ(append_of({{0, REPL_ENTRY_CHANGE, configuration(), ""}}, 0), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{5, REPL_ENTRY_COMMAND, "x", ""}, {7, REPL_ENTRY_COMMAND, "y", ""}}), OK);
+    EXPECT_EQ(decode_append({{6, REPL_ENTRY_COMMAND, "x", ""}, {5, REPL_ENTRY_COMMAND, "y", ""}}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{4, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT); /* below the entry in front */
+    EXPECT_EQ(decode_append({{8, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{0, REPL_ENTRY_COMMAND, "x", ""}}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({{0, REPL_ENTRY_CHANGE, configuration(), ""}}, 0), ERR_CORRUPT);
 }
 
 TEST(ReplMessage, EntriesAreBoundedInNumberAndSize)
 {
-    const Entry small = {5, REPL_ENTRY_COMMAND, "x", ""};
-    EXPECT_EQ(append_of(std::vector<Entry>(REPL_MESSAGE_ENTRIES_MAX, small)), OK);
-    EXPECT_EQ(append_of(std::vector<Entry>(REPL_MESSAGE_ENTRIES_MAX + 1, small)), ERR_CORRUPT);
-    Entry large = {5, REPL_ENTRY_COMMAND, std::string(1000, 'd'), std::string(REPL_ENTRY_BYTES_MAX - 1000, 'b')};
-    EXPECT_EQ(append_of({large}), OK);
+    const WireEntry small = {5, REPL_ENTRY_COMMAND, "x", ""};
+    EXPECT_EQ(decode_append(std::vector<WireEntry>(REPL_MESSAGE_ENTRIES_MAX, small)), OK);
+    EXPECT_EQ(decode_append(std::vector<WireEntry>(REPL_MESSAGE_ENTRIES_MAX + 1, small)), ERR_CORRUPT);
+    WireEntry large = {5, REPL_ENTRY_COMMAND, std::string(1000, 'd'), std::string(REPL_ENTRY_BYTES_MAX - 1000, 'b')};
+    EXPECT_EQ(decode_append({large}), OK);
     large.data += "d";
-    EXPECT_EQ(append_of({large}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({large}), ERR_CORRUPT);
     large.body.clear();
     large.data = std::string(REPL_ENTRY_BYTES_MAX + 1, 'd');
-    EXPECT_EQ(append_of({large}), ERR_CORRUPT);
+    EXPECT_EQ(decode_append({large}), ERR_CORRUPT);
 }
 
 TEST(ReplMessage, TheTimeOfSendingIsThereOrNot)
 {
     struct repl_message m = message(REPL_MESSAGE_APPEND_RESULT);
-    std::string without = encode(m);
+    std::string without = encode_message(m);
     m.sent_ms = 1;
-    std::string with = encode(m);
+    std::string with = encode_message(m);
     EXPECT_EQ(with.size(), without.size() + 8);
     EXPECT_EQ(decode(without), OK);
     EXPECT_EQ(decode(with), OK);
@@ -333,46 +334,46 @@ TEST(ReplMessage, NumbersThatWouldWrapAreRefused)
 {
     struct repl_message m = message(REPL_MESSAGE_APPEND_RESULT);
     m.index = REPL_NUMBER_MAX;
-    EXPECT_EQ(decode(encode(m)), OK);
+    EXPECT_EQ(decode(encode_message(m)), OK);
     m.index++;
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m.index = 0;
     m.term = REPL_NUMBER_MAX;
-    EXPECT_EQ(decode(encode(m)), OK);
+    EXPECT_EQ(decode(encode_message(m)), OK);
     m.term++;
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
 }
 
 TEST(ReplMessage, WhatRaftWouldNotExpectIsRefused)
 {
     struct repl_message m = message(REPL_MESSAGE_VOTE);
     m.term = 0;
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m = message(REPL_MESSAGE_VOTE);
     m.from = {0};
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m = message(REPL_MESSAGE_VOTE);
     m.to = {0};
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m = message(REPL_MESSAGE_APPEND);
     m.index_term = 5; /* of entry 0 */
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     std::string conf = configuration();
     m = message(REPL_MESSAGE_SNAPSHOT);
     m.configuration = view(conf);
     m.index_term = 5;
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m.index = 3;
-    EXPECT_EQ(decode(encode(m)), OK);
+    EXPECT_EQ(decode(encode_message(m)), OK);
     m.index_term = 0;
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m.index_term = 5;
     m.configuration = view(conf.substr(0, 0));
-    EXPECT_EQ(decode(encode(m)), ERR_CORRUPT);
+    EXPECT_EQ(decode(encode_message(m)), ERR_CORRUPT);
     m = message(REPL_MESSAGE_COPY_PULL);
     m.term = 0; /* not raft's */
-    EXPECT_EQ(decode(encode(m)), OK);
-    std::string bytes = encode(m);
+    EXPECT_EQ(decode(encode_message(m)), OK);
+    std::string bytes = encode_message(m);
     bytes[0] = REPL_MESSAGE_HEALTH + 1;
     EXPECT_EQ(decode(bytes), ERR_CORRUPT);
     bytes[0] = 0;
@@ -403,7 +404,7 @@ TEST(ReplMessage, EntriesAreAddedBehindWhatTheBufferHas)
 
 /* --- configurations --- */
 
-enum err configuration_of(const std::vector<struct raft_server_info> &servers, const std::string &address)
+enum err decode_configuration(const std::vector<struct raft_server_info> &servers, const std::string &address)
 {
     std::string s(9, '\0');
     struct raft_server_info out[RAFT_SERVERS_MAX];
@@ -422,19 +423,19 @@ enum err configuration_of(const std::vector<struct raft_server_info> &servers, c
 
 TEST(RaftConfigurationGet, RefusesWhatTheLibraryWouldRefuseHalfWay)
 {
-    EXPECT_EQ(configuration_of({{{1}, RAFT_ROLE_VOTER}, {{2}, RAFT_ROLE_STANDBY}}, ""), OK);
-    EXPECT_EQ(configuration_of({{{1}, RAFT_ROLE_VOTER}, {{1}, RAFT_ROLE_STANDBY}}, ""), ERR_CORRUPT);
-    EXPECT_EQ(configuration_of({{{1}, RAFT_ROLE_VOTER}}, "2"), ERR_CORRUPT);
-    EXPECT_EQ(configuration_of({{{1}, RAFT_ROLE_STANDBY}, {{2}, RAFT_ROLE_SPARE}}, ""), ERR_CORRUPT); /* no voter */
-    EXPECT_EQ(configuration_of({{{0}, RAFT_ROLE_VOTER}}, ""), ERR_CORRUPT);
-    EXPECT_EQ(configuration_of({}, ""), ERR_CORRUPT);
+    EXPECT_EQ(decode_configuration({{{1}, RAFT_ROLE_VOTER}, {{2}, RAFT_ROLE_STANDBY}}, ""), OK);
+    EXPECT_EQ(decode_configuration({{{1}, RAFT_ROLE_VOTER}, {{1}, RAFT_ROLE_STANDBY}}, ""), ERR_CORRUPT);
+    EXPECT_EQ(decode_configuration({{{1}, RAFT_ROLE_VOTER}}, "2"), ERR_CORRUPT);
+    EXPECT_EQ(decode_configuration({{{1}, RAFT_ROLE_STANDBY}, {{2}, RAFT_ROLE_SPARE}}, ""), ERR_CORRUPT); /* no voter */
+    EXPECT_EQ(decode_configuration({{{0}, RAFT_ROLE_VOTER}}, ""), ERR_CORRUPT);
+    EXPECT_EQ(decode_configuration({}, ""), ERR_CORRUPT);
     std::vector<struct raft_server_info> many;
     for (uint64_t i = 1; i <= RAFT_SERVERS_MAX; i++) {
         many.push_back({{i}, RAFT_ROLE_VOTER});
     }
-    EXPECT_EQ(configuration_of(many, ""), OK);
+    EXPECT_EQ(decode_configuration(many, ""), OK);
     many.push_back({{99}, RAFT_ROLE_VOTER});
-    EXPECT_EQ(configuration_of(many, ""), ERR_CORRUPT);
+    EXPECT_EQ(decode_configuration(many, ""), ERR_CORRUPT);
 }
 
 } // namespace

@@ -12,6 +12,9 @@ extern "C" {
 
 #include "volume_fixture.h"
 
+constexpr enum raft_server_role VOTER = RAFT_ROLE_VOTER;
+constexpr enum raft_server_role STANDBY = RAFT_ROLE_STANDBY;
+
 constexpr struct shard_id SHARD = {0};
 
 struct Mail {

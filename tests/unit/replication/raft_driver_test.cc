@@ -186,7 +186,7 @@ struct Server {
     uint64_t cut_from = UINT64_MAX; /* the lowest index that was replaced */
 };
 
-struct Packet {
+struct RaftPacket {
     struct repl_message m;
     std::vector<Entry> entries;
 };
@@ -266,7 +266,7 @@ class Group : public testing::Test
             }
         }
         for (size_t i = 0; i < u.n_messages; i++) {
-            Packet l = {u.messages[i], {}};
+            RaftPacket l = {u.messages[i], {}};
             l.m.from = {s->id};
             for (size_t k = 0; k < l.m.n_entries; k++) {
                 l.entries.push_back(s->log[l.m.index + k]);
@@ -287,7 +287,7 @@ class Group : public testing::Test
             }
         }
     }
-    void receive(Server *s, const Packet &l)
+    void receive(Server *s, const RaftPacket &l)
     {
         std::vector<struct repl_entry> entries(l.entries.size() + 1);
         struct raft_driver_update u;
@@ -312,9 +312,9 @@ class Group : public testing::Test
                 }
             }
             for (int i = 0; i < 20 && !wire.empty(); i++) {
-                std::vector<Packet> packets;
+                std::vector<RaftPacket> packets;
                 packets.swap(wire);
-                for (const Packet &l : packets) {
+                for (const RaftPacket &l : packets) {
                     if (l.m.from.v != isolated && l.m.to.v != isolated) {
                         receive(&servers[l.m.to.v - 1], l);
                     }
@@ -362,7 +362,7 @@ class Group : public testing::Test
         return u.n_messages == 1 ? u.messages[0] : m;
     }
     std::vector<Server> servers;
-    std::vector<Packet> wire;
+    std::vector<RaftPacket> wire;
     uint64_t now = 1000;
     uint64_t isolated = 0;
     unsigned drift_percent = 0;
@@ -401,7 +401,7 @@ TEST_F(Group, WithOneServerDownNewEntriesGoToTheOtherAtOnce)
     for (int i = 0; i < 20; i++) {
         submit(l, 1);
         size_t told = 0;
-        for (const Packet &x : wire) {
+        for (const RaftPacket &x : wire) {
             told += x.m.to.v != isolated && !x.entries.empty();
         }
         EXPECT_EQ(told, 1u) << "write " << i;

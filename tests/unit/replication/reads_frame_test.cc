@@ -26,7 +26,7 @@ std::string frame(enum reads_frame_kind kind, size_t n)
 }
 
 /* From a block of exactly these bytes, so that a read past the end is seen. */
-enum err decode(const std::string &s, struct reads_frame *out)
+enum err decode_frame(const std::string &s, struct reads_frame *out)
 {
     std::vector<char> exact(s.begin(), s.end());
     enum err e = reads_frame_get(slice_make(exact.data(), exact.size()), out);
@@ -62,10 +62,10 @@ TEST(ReadsFrame, EveryTruncationAndWhatFollowsIsCorrupt)
     std::string s = frame(READS_FRAME_PONG, 3);
     struct reads_frame f;
     for (size_t n = 0; n < s.size(); n++) {
-        EXPECT_EQ(decode(s.substr(0, n), &f), ERR_CORRUPT) << n;
+        EXPECT_EQ(decode_frame(s.substr(0, n), &f), ERR_CORRUPT) << n;
     }
-    EXPECT_EQ(decode(s + "x", &f), ERR_CORRUPT);
-    EXPECT_EQ(decode(s + s.substr(READS_FRAME_HEAD_BYTES, READS_FRAME_ROW_BYTES), &f), ERR_CORRUPT);
+    EXPECT_EQ(decode_frame(s + "x", &f), ERR_CORRUPT);
+    EXPECT_EQ(decode_frame(s + s.substr(READS_FRAME_HEAD_BYTES, READS_FRAME_ROW_BYTES), &f), ERR_CORRUPT);
 }
 
 TEST(ReadsFrame, EveryFlippedBitIsRefusedOrReadsWithinTheBytes)
@@ -75,7 +75,7 @@ TEST(ReadsFrame, EveryFlippedBitIsRefusedOrReadsWithinTheBytes)
         std::string flipped = s;
         struct reads_frame f;
         flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << bit % 8));
-        enum err e = decode(flipped, &f);
+        enum err e = decode_frame(flipped, &f);
         EXPECT_EQ(e == OK, bit >= 32 || bit == 0) << bit; /* the first bit makes a pong of it */
     }
 }
@@ -85,12 +85,12 @@ TEST(ReadsFrame, KindVersionAndNumberOfRowsAreLookedAt)
     struct reads_frame f;
     std::string s = frame(READS_FRAME_PING, 1);
     s[1] = 2;
-    EXPECT_EQ(decode(s, &f), ERR_UNSUPPORTED);
+    EXPECT_EQ(decode_frame(s, &f), ERR_UNSUPPORTED);
     s = frame(READS_FRAME_PING, 1);
     s[0] = 1;
-    EXPECT_EQ(decode(s, &f), ERR_CORRUPT);
-    EXPECT_EQ(decode(frame(READS_FRAME_PING, 0), &f), ERR_CORRUPT);
-    EXPECT_EQ(decode(frame(READS_FRAME_PING, READS_FRAME_ROWS_MAX + 1), &f), ERR_CORRUPT);
+    EXPECT_EQ(decode_frame(s, &f), ERR_CORRUPT);
+    EXPECT_EQ(decode_frame(frame(READS_FRAME_PING, 0), &f), ERR_CORRUPT);
+    EXPECT_EQ(decode_frame(frame(READS_FRAME_PING, READS_FRAME_ROWS_MAX + 1), &f), ERR_CORRUPT);
 }
 
 } // namespace

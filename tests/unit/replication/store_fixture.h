@@ -11,6 +11,10 @@ extern "C" {
 #include "storage/kv/kv_mem.h"
 }
 
+/* The replica that the tests of logs and bodies use, and the key prefix of its state. */
+constexpr uint32_t R = 3;
+constexpr uint8_t PREFIX[5] = {0, 0, 0, R, 'S'};
+
 class Store : public testing::Test
 {
   protected:

@@ -4,9 +4,6 @@
 namespace
 {
 
-constexpr enum raft_server_role VOTER = RAFT_ROLE_VOTER;
-constexpr enum raft_server_role STANDBY = RAFT_ROLE_STANDBY;
-
 using Servers = std::vector<struct raft_server_info>;
 
 /* An even number of voters: two ways to take one away have majorities without a common server. */

@@ -8,7 +8,7 @@ extern "C" {
 namespace
 {
 
-constexpr uint64_t RATE = 1 << 20;
+constexpr uint64_t COPY_BYTES_PER_S = 1 << 20;
 constexpr uint64_t RECEIVER = 3;
 
 class CopyTurns : public Peers
@@ -40,7 +40,7 @@ class CopyTurns : public Peers
 TEST_F(CopyTurns, ACopyIsSentNoFasterThanTheRate)
 {
     log_entries_max = 8;
-    copy_bytes_per_s = RATE;
+    copy_bytes_per_s = COPY_BYTES_PER_S;
     open(1);
     run(100);
     fill(SHARD.v, 250); /* 5 MB */
@@ -56,7 +56,7 @@ TEST_F(CopyTurns, ACopyIsSentNoFasterThanTheRate)
         deliver();
         turn(1);
         turn(3);
-        ASSERT_LE(bytes, COPY_RATE_BURST_BYTES + 2 * 200 * 1024 + RATE * (clock.ms - began) / 1000);
+        ASSERT_LE(bytes, COPY_RATE_BURST_BYTES + 2 * 200 * 1024 + COPY_BYTES_PER_S * (clock.ms - began) / 1000);
     }
     EXPECT_GT(bytes, 5000000u);
     EXPECT_GT(clock.ms - began, 3000u);
@@ -71,7 +71,7 @@ TEST_F(CopyTurns, ACopyIsSentNoFasterThanTheRate)
 TEST_F(CopyTurns, ASourceThatMayNotSendYetWakesUpByItself)
 {
     log_entries_max = 8;
-    copy_bytes_per_s = RATE;
+    copy_bytes_per_s = COPY_BYTES_PER_S;
     open(1);
     run(100);
     fill(SHARD.v, 150);
@@ -100,7 +100,7 @@ TEST_F(CopyTurns, TheRowsOfACopyThatIsNoUseAreDeleted)
 {
     const std::string rows("\0\0\0\2", 4); /* the second replica of node 3 */
     log_entries_max = 8;
-    copy_bytes_per_s = RATE;
+    copy_bytes_per_s = COPY_BYTES_PER_S;
     open(1);
     run(100);
     fill(SHARD.v, 150);

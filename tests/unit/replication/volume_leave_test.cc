@@ -4,9 +4,6 @@
 namespace
 {
 
-constexpr enum raft_server_role VOTER = RAFT_ROLE_VOTER;
-constexpr enum raft_server_role STANDBY = RAFT_ROLE_STANDBY;
-
 class Left : public Peers
 {
   protected:

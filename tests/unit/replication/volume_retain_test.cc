@@ -4,8 +4,6 @@
 namespace
 {
 
-constexpr enum raft_server_role VOTER = RAFT_ROLE_VOTER;
-constexpr enum raft_server_role STANDBY = RAFT_ROLE_STANDBY;
 constexpr uint64_t ENTRIES = 32;
 
 class Retention : public Peers

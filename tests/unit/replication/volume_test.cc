@@ -11,6 +11,7 @@ extern "C" {
 }
 
 #include "volume_fixture.h"
+#include "tests/support/polling.hh"
 
 namespace
 {
@@ -743,13 +744,10 @@ TEST(VolumeOnLmdb, ReadersFollowWhileTheVolumeWrites)
         acked = m[1].indexes.back();
     }
     kv_publish(kv);
-    for (int i = 0; i < 10000 && reads.load() < 50; i++) {
-        std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
+    EXPECT_TRUE(eventually([&] { return reads.load() >= 50; }));
     stop = true;
     reader.join();
     EXPECT_EQ(wrong.load(), 0);
-    EXPECT_GE(reads.load(), 50);
     volume_close(v);
     kv_close(kv);
     buf_fini(&why);

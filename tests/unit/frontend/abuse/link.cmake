@@ -1,1 +1,1 @@
-set(LINK pb_abuse)
+set(LINK pb_replaces_functions pb_abuse)

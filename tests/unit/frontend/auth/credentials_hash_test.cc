@@ -6,6 +6,7 @@ extern "C" {
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,8 @@ extern "C" {
 #include "frontend/auth/auth.h"
 #include "proto/base/scope.h"
 }
+
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -72,10 +75,14 @@ const std::string argon2_tail = "$c2FsdHNhbHRzYWx0c2FsdA$" + std::string(43, 'A'
 
 TEST(PasswordHash, WhatDovecotWritesTakesItsPasswordAndNoOther)
 {
+    std::set<std::string> schemes;
     for (const Vector &v : doveadm_vectors()) {
         Imported i(v.hash);
         EXPECT_TRUE(i.takes(v.password)) << v.hash;
-        EXPECT_FALSE(i.takes("x" + v.password)) << v.hash;
+        /* Each wrong password costs an Argon2 hash, so the short run tries one for each scheme. */
+        if (schemes.insert(v.hash.substr(0, v.hash.find('}'))).second || is_thorough()) {
+            EXPECT_FALSE(i.takes("x" + v.password)) << v.hash;
+        }
         EXPECT_EQ(Imported(i.exported()).exported(), i.exported());
     }
 }

@@ -1,1 +1,1 @@
-set(LINK pb_auth pb_node)
+set(LINK pb_test_backend pb_auth pb_node)

@@ -25,7 +25,7 @@ TEST_F(SessionTest, ACallReturnsTheUnpackedReply)
     });
 }
 
-TEST_F(SessionTest, TheMethodsOwnRefusalComesAtOnce)
+TEST_F_ALSO_TIMED(SessionTest, TheMethodsOwnRefusalComesAtOnce)
 {
     Account a = make_account("a", 1);
     Session s(port());
@@ -34,7 +34,7 @@ TEST_F(SessionTest, TheMethodsOwnRefusalComesAtOnce)
     sel.name = (char *)"No such folder";
     uint64_t before = clock_mono_ms(clock_system());
     EXPECT_EQ(ERR_NOTFOUND, call_on(s, a, METHOD_SELECT, &sel.base));
-    EXPECT_LT(clock_mono_ms(clock_system()) - before, 5000u);
+    EXPECT_LT(clock_mono_ms(clock_system()) - before, time_limit_ms(5000));
     EXPECT_EQ(ERR_LIMIT, call_on(s, a, METHOD_APPEND, nullptr, 0, std::string(RPC_FRAME_BYTES_MAX, 'x')));
 }
 
@@ -65,7 +65,7 @@ TEST_F(SessionTest, ACallWaitsForANodeThatComesBackAndIsAppliedOnce)
     EXPECT_EQ(1u, inbox(a).messages);
 }
 
-TEST_F(SessionTest, WithoutANodeACallEndsAtItsDeadline)
+TEST_F_ALSO_TIMED(SessionTest, WithoutANodeACallEndsAtItsDeadline)
 {
     Account a = make_account("a", 1);
     down();
@@ -76,7 +76,7 @@ TEST_F(SessionTest, WithoutANodeACallEndsAtItsDeadline)
     const enum err e = call_on(s, a, METHOD_ACCOUNT, &req.base, 600);
     EXPECT_TRUE(e == ERR_UNAVAILABLE || e == ERR_TIMEOUT) << e; /* the second if a pause ends after the deadline */
     uint64_t took = clock_mono_ms(clock_system()) - before;
-    EXPECT_LT(took, 3000u);
+    EXPECT_LT(took, time_limit_ms(3000));
     EXPECT_FALSE(backend_ready(backend));
 }
 
@@ -200,7 +200,7 @@ struct Watching {
 
 } // namespace
 
-TEST_F(SessionTest, EverySessionOfAnAccountIsWokenByItsChangesAndNoOther)
+TEST_F_ALSO_TIMED(SessionTest, EverySessionOfAnAccountIsWokenByItsChangesAndNoOther)
 {
     Account a = make_account("a", 1), b = make_account("b", 1);
     Watching one(port(), backend, ref_of(a)), other(port(), backend, ref_of(b));
@@ -209,7 +209,8 @@ TEST_F(SessionTest, EverySessionOfAnAccountIsWokenByItsChangesAndNoOther)
     Watching two(port(), backend, ref_of(a));
     int before_one = one.s.notified, before_two = two.s.notified, before_other = other.s.notified;
     ASSERT_EQ(OK, deliver(message("wake up"), a).e());
-    EXPECT_TRUE(eventually([&] { return one.s.notified > before_one && two.s.notified > before_two; }, 2000));
+    EXPECT_TRUE(
+        eventually([&] { return one.s.notified > before_one && two.s.notified > before_two; }, time_limit_ms(2000)));
     uint64_t modseq = inbox(a).modseq;
     EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one.w) == modseq; }));
     EXPECT_EQ(before_other, other.s.notified);
@@ -259,7 +260,7 @@ TEST_F(SessionTest, AWatchWithoutMemoryIsRefusedWholly)
     s.run([&](struct conn *) { backend_watch_remove(w); });
 }
 
-TEST_F(SessionTest, AChangeWhileTheLinkIsDownIsNoticedWithinSeconds)
+TEST_F_ALSO_TIMED(SessionTest, AChangeWhileTheLinkIsDownIsNoticedWithinSeconds)
 {
     Account a = make_account("a", 1);
     Watching one(port(), backend, ref_of(a));
@@ -282,5 +283,6 @@ TEST_F(SessionTest, AChangeWhileTheLinkIsDownIsNoticedWithinSeconds)
     pub_url = pub;
     int before = one.s.notified;
     up();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one.w) == modseq && one.s.notified > before; }, 5000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one.w) == modseq && one.s.notified > before; },
+                           time_limit_ms(5000)));
 }

@@ -8,6 +8,11 @@ extern "C" {
 
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
+inline uint64_t now_ms()
+{
+    return clock_mono_ms(clock_system());
+}
+
 /* The node table of a test, as every node tells it. */
 struct Row {
     uint64_t node;

@@ -17,13 +17,7 @@ extern "C" {
 namespace
 {
 
-constexpr int kTimeout = 60000;
 constexpr uint64_t kIndex = 77; /* of the directory's log */
-
-uint64_t now_ms()
-{
-    return clock_mono_ms(clock_system());
-}
 
 long threads()
 {
@@ -63,7 +57,7 @@ class ManyNodes : public ClusterTest
         cfg.rpc_urls = nodes[1]->url.c_str();
         cfg.pub_url = nodes[1]->pub.c_str();
         ASSERT_EQ(OK, backend_open(&cfg, &backend, nullptr));
-        ASSERT_TRUE(eventually([&] { return knows_all(); }, kTimeout));
+        ASSERT_TRUE(eventually([&] { return knows_all(); }));
     }
 
     bool knows_all()
@@ -333,14 +327,14 @@ TEST_F(ManyNodes, WithoutALeaderInTheMapACallTriesTheShardsReplicas)
     EXPECT_LE(calls(METHOD_ACCOUNT), 2);
 }
 
-TEST_F(ManyNodes, ANodeThatHangsIsNoticedByTheCallThatWaitsForIt)
+TEST_F_ALSO_TIMED(ManyNodes, ANodeThatHangsIsNoticedByTheCallThatWaitsForIt)
 {
     found(20, 20);
     nodes[first_holder(9)]->pause();
     elect(9, first_holder(10), false);
     const uint64_t began = now_ms();
     EXPECT_EQ(first_holder(10), call(9));
-    EXPECT_LT(now_ms() - began, 6000u);
+    EXPECT_LT(now_ms() - began, time_limit_ms(6000));
 }
 
 TEST_F(ManyNodes, ANodeThatComesBackAtOnceInAnotherClusterGetsNoCall)
@@ -423,14 +417,14 @@ TEST_F(ManyNodes, SessionsAreToldAsChangesInOneCallToEachNode)
     log_in(most, 1, 1999, 2);
     log_in(*few, 1, 3, 1);
     log_in(doomed, 2000, 1, 1);
-    ASSERT_TRUE(eventually([&] { return locked(begun) == 4002; }, kTimeout)) << begun;
+    ASSERT_TRUE(eventually([&] { return locked(begun) == 4002; })) << begun;
     const int before = calls(METHOD_SESSION_CHANGES);
     few.reset();
     {
         std::lock_guard<std::mutex> g(mutex);
         doubtful.insert(2000);
     }
-    ASSERT_TRUE(eventually([&] { return locked(ended) == 3 && doomed.closed; }, kTimeout));
+    ASSERT_TRUE(eventually([&] { return locked(ended) == 3 && doomed.closed; }));
     EXPECT_LE(calls(METHOD_SESSION_CHANGES) - before, 8);
     EXPECT_EQ(4002u, locked(begun));
     EXPECT_EQ(1, calls(METHOD_SESSIONS));

@@ -8,11 +8,6 @@ extern "C" {
 namespace
 {
 
-uint64_t now_ms()
-{
-    return clock_mono_ms(clock_system());
-}
-
 /* A call that runs while the test goes on. */
 struct Pending {
     Session s;
@@ -156,7 +151,7 @@ TEST_F(ClusterTest, OneNodeWithoutATableAnswersEverything)
     EXPECT_EQ(1u, call(900)) << "a shard that the map does not have";
 }
 
-TEST_F(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
+TEST_F_ALSO_TIMED(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
 {
     everybody({1, 1, 1, 1}, 5);
     nodes[1]->answer = [](const struct rpc_request *, uint64_t *hint) {
@@ -182,7 +177,7 @@ TEST_F(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
             quickest_ms = std::min(quickest_ms, now_ms() - began);
         }
     });
-    EXPECT_LT(quickest_ms, 5u) << "the shortest pause of a retry is 5 ms";
+    EXPECT_LT(quickest_ms, time_limit_ms(5)) << "the shortest pause of a retry is 5 ms";
     EXPECT_EQ(before + 200, metric("pillarbox_route_not_leader_total"));
     EXPECT_EQ(nodes[1]->ids(METHOD_ACCOUNT), nodes[3]->ids(METHOD_ACCOUNT));
     EXPECT_EQ(0, nodes[2]->calls(METHOD_ACCOUNT));
@@ -230,7 +225,7 @@ TEST_F(ClusterTest, TheHighestTermWins)
     EXPECT_GT(metric("pillarbox_route_changes_total"), 0);
 }
 
-TEST_F(ClusterTest, ADeadNodesCallsGoToItsSuccessor)
+TEST_F_ALSO_TIMED(ClusterTest, ADeadNodesCallsGoToItsSuccessor)
 {
     everybody({2, 2, 2, 2}, 5);
     start(nodes[1]->url);
@@ -241,13 +236,13 @@ TEST_F(ClusterTest, ADeadNodesCallsGoToItsSuccessor)
     std::this_thread::sleep_for(std::chrono::milliseconds(600));
     everybody({3, 3, 3, 3}, 6);
     EXPECT_EQ(3u, p.finish());
-    EXPECT_LT(p.took, 3000u);
+    EXPECT_LT(p.took, time_limit_ms(3000));
     std::vector<std::string> ids = nodes[3]->ids(METHOD_ACCOUNT);
     ASSERT_FALSE(nodes[1]->ids(METHOD_ACCOUNT).empty());
     EXPECT_EQ(nodes[1]->ids(METHOD_ACCOUNT).back(), ids.back()) << "the same request all the way";
 }
 
-TEST_F(ClusterTest, APausedNodesCallIsTakenBackWhenAnotherLeads)
+TEST_F_ALSO_TIMED(ClusterTest, APausedNodesCallIsTakenBackWhenAnotherLeads)
 {
     everybody({2, 2, 2, 2}, 5);
     start(nodes[1]->url);
@@ -259,13 +254,13 @@ TEST_F(ClusterTest, APausedNodesCallIsTakenBackWhenAnotherLeads)
     nodes[1]->leads({3, 3, 3, 3}, 6);
     nodes[3]->leads({3, 3, 3, 3}, 6);
     EXPECT_EQ(3u, p.finish());
-    EXPECT_LT(p.took, 2500u);
+    EXPECT_LT(p.took, time_limit_ms(2500));
     EXPECT_EQ(nodes[2]->ids(METHOD_ACCOUNT).back(), nodes[3]->ids(METHOD_ACCOUNT).back());
     nodes[2]->resume(); /* its late replies */
     EXPECT_EQ(3u, call(1));
 }
 
-TEST_F(ClusterTest, ANodeThatStopsAnsweringIsAskedLastUntilItAnswers)
+TEST_F_ALSO_TIMED(ClusterTest, ANodeThatStopsAnsweringIsAskedLastUntilItAnswers)
 {
     everybody({2, 2, 2, 2}, 5);
     nodes[3]->answer = [](const struct rpc_request *, uint64_t *) { return OK; };
@@ -278,11 +273,11 @@ TEST_F(ClusterTest, ANodeThatStopsAnsweringIsAskedLastUntilItAnswers)
     EXPECT_NE(2u, p.finish());
     EXPECT_EQ(OK, p.status);
     EXPECT_GT(p.took, 1500u);
-    EXPECT_LT(p.took, 5000u);
+    EXPECT_LT(p.took, time_limit_ms(5000));
     EXPECT_EQ(before + 1, metric("pillarbox_circuit_opens_total"));
     uint64_t began = now_ms();
     EXPECT_NE(2u, call(1));
-    EXPECT_LT(now_ms() - began, 1000u);
+    EXPECT_LT(now_ms() - began, time_limit_ms(1000));
     nodes[2]->resume();
     EXPECT_TRUE(eventually([&] { return call(1) == 2; }));
 }
@@ -333,7 +328,7 @@ TEST_F(ClusterTest, ACallToAHungNodeIsTakenBackWhenTheWinnerOfAKnownTermIsNamed)
     EXPECT_EQ(3u, p.finish());
 }
 
-TEST_F(ClusterTest, WithoutALeaderACallEndsAtItsDeadlineAndTheNextOneWorks)
+TEST_F_ALSO_TIMED(ClusterTest, WithoutALeaderACallEndsAtItsDeadlineAndTheNextOneWorks)
 {
     everybody({0, 0, 0, 0}, 5);
     start(nodes[1]->url, false);
@@ -344,7 +339,7 @@ TEST_F(ClusterTest, WithoutALeaderACallEndsAtItsDeadlineAndTheNextOneWorks)
     EXPECT_EQ(0u, call(1, 1200, &e));
     EXPECT_TRUE(e == ERR_UNAVAILABLE || e == ERR_TIMEOUT) << err_name(e); /* the last try may be under way then */
     EXPECT_GE(now_ms() - began, 600u);
-    EXPECT_LT(now_ms() - began, 2500u);
+    EXPECT_LT(now_ms() - began, time_limit_ms(2500));
     everybody({3, 3, 3, 3}, 6);
     EXPECT_EQ(3u, call(1));
     EXPECT_TRUE(eventually([&] { return backend_ready(backend); }));
@@ -573,16 +568,16 @@ TEST_F(TwoClusters, AClusterThatReplacesOursGetsNoCallOfThisProcess)
 namespace
 {
 
-struct Watching {
+struct RoutedWatch {
     Session s;
     struct backend_watch *w = nullptr;
 
-    Watching(uint16_t port, struct backend *b, struct account_ref ref) : s(port)
+    RoutedWatch(uint16_t port, struct backend *b, struct account_ref ref) : s(port)
     {
         s.run([&](struct conn *c) { EXPECT_EQ(OK, backend_watch_add(b, &ref, c, &w)); });
     }
 
-    ~Watching()
+    ~RoutedWatch()
     {
         s.run([&](struct conn *) { backend_watch_remove(w); });
     }
@@ -599,8 +594,8 @@ class ClusterHints : public ClusterTest
         nodes[1]->modseqs[101] = 10;
         nodes[2]->modseqs[102] = 20;
         start(nodes[1]->url);
-        one = std::make_unique<Watching>(server_port(server, 0), backend, ref(1));
-        two = std::make_unique<Watching>(server_port(server, 0), backend, ref(2));
+        one = std::make_unique<RoutedWatch>(server_port(server, 0), backend, ref(1));
+        two = std::make_unique<RoutedWatch>(server_port(server, 0), backend, ref(2));
         beat();
         ASSERT_TRUE(eventually([&] {
             beat();
@@ -642,7 +637,7 @@ class ClusterHints : public ClusterTest
         return nodes[1]->calls(METHOD_WATCH) + nodes[2]->calls(METHOD_WATCH) + nodes[3]->calls(METHOD_WATCH);
     }
 
-    std::unique_ptr<Watching> one, two;
+    std::unique_ptr<RoutedWatch> one, two;
 };
 
 TEST_F(ClusterHints, HintsOfEveryNodeCount)
@@ -661,18 +656,18 @@ TEST_F(ClusterHints, HintsOfEveryNodeCount)
     EXPECT_EQ(before, checks()) << "each node's count is its own";
 }
 
-TEST_F(ClusterHints, LostHintsOfANodeAreLookedForInItsShards)
+TEST_F_ALSO_TIMED(ClusterHints, LostHintsOfANodeAreLookedForInItsShards)
 {
     watch_two();
     int before_one = nodes[1]->calls(METHOD_WATCH);
     nodes[2]->change([&] { nodes[2]->modseqs[102] = 25; });
     nodes[2]->seq++; /* lost */
     nodes[2]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(two->w) == 25; }, 2000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(two->w) == 25; }, time_limit_ms(2000)));
     EXPECT_EQ(before_one, nodes[1]->calls(METHOD_WATCH));
 }
 
-TEST_F(ClusterHints, ASilentNodesShardsAreLookedAt)
+TEST_F_ALSO_TIMED(ClusterHints, ASilentNodesShardsAreLookedAt)
 {
     watch_two();
     int before_one = nodes[1]->calls(METHOD_WATCH);
@@ -683,22 +678,22 @@ TEST_F(ClusterHints, ASilentNodesShardsAreLookedAt)
             nodes[3]->heartbeat();
             return backend_watch_modseq(two->w) == 26;
         },
-        5000));
+        time_limit_ms(5000)));
     EXPECT_EQ(before_one, nodes[1]->calls(METHOD_WATCH));
 }
 
-TEST_F(ClusterHints, ANewEpochOfANodeMakesItsShardsBeLookedAt)
+TEST_F_ALSO_TIMED(ClusterHints, ANewEpochOfANodeMakesItsShardsBeLookedAt)
 {
     watch_two();
     int before_two = nodes[2]->calls(METHOD_WATCH);
     nodes[1]->change([&] { nodes[1]->modseqs[101] = 15; });
     nodes[1]->epoch++;
     nodes[1]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 15; }, 2000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 15; }, time_limit_ms(2000)));
     EXPECT_EQ(before_two, nodes[2]->calls(METHOD_WATCH));
 }
 
-TEST_F(ClusterHints, AShardWithANewLeaderIsLookedAtThere)
+TEST_F_ALSO_TIMED(ClusterHints, AShardWithANewLeaderIsLookedAtThere)
 {
     watch_two();
     int before_one = nodes[1]->calls(METHOD_WATCH);
@@ -709,29 +704,29 @@ TEST_F(ClusterHints, AShardWithANewLeaderIsLookedAtThere)
             beat();
             return backend_watch_modseq(two->w) == 30;
         },
-        4000));
+        time_limit_ms(4000)));
     EXPECT_EQ(before_one, nodes[1]->calls(METHOD_WATCH)) << "shard 1 has not moved";
     EXPECT_EQ(10u, backend_watch_modseq(one->w));
 }
 
-TEST_F(ClusterHints, ACheckFollowsAnAccountToItsShard)
+TEST_F_ALSO_TIMED(ClusterHints, ACheckFollowsAnAccountToItsShard)
 {
     watch_two();
     nodes[1]->change([&] { nodes[1]->moved[101] = 2; });
     nodes[2]->change([&] { nodes[2]->modseqs[101] = 50; });
     nodes[1]->seq++;
     nodes[1]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 50; }, 3000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 50; }, time_limit_ms(3000)));
     settle();
     int at_one = nodes[1]->calls(METHOD_WATCH);
     nodes[2]->change([&] { nodes[2]->modseqs[101] = 51; });
     nodes[2]->seq++;
     nodes[2]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 51; }, 3000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 51; }, time_limit_ms(3000)));
     EXPECT_EQ(at_one, nodes[1]->calls(METHOD_WATCH));
 }
 
-TEST_F(ClusterHints, AHintFromAnotherShardSaysWhereTheAccountLives)
+TEST_F_ALSO_TIMED(ClusterHints, AHintFromAnotherShardSaysWhereTheAccountLives)
 {
     watch_two();
     nodes[2]->publish(2, 101, 60);
@@ -739,29 +734,29 @@ TEST_F(ClusterHints, AHintFromAnotherShardSaysWhereTheAccountLives)
     nodes[2]->change([&] { nodes[2]->modseqs[101] = 61; });
     nodes[2]->seq++; /* the next one is lost */
     nodes[2]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 61; }, 3000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 61; }, time_limit_ms(3000)));
 }
 
-TEST_F(ClusterHints, TheFirstHintAfterAMoveMayBeLost)
+TEST_F_ALSO_TIMED(ClusterHints, TheFirstHintAfterAMoveMayBeLost)
 {
     watch_two();
     nodes[1]->change([&] { nodes[1]->moved[101] = 2; });
     nodes[2]->change([&] { nodes[2]->modseqs[101] = 70; });
     nodes[1]->publish(1, 101, 0);
     nodes[2]->seq++;
-    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 70; }, 5000));
+    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 70; }, time_limit_ms(5000)));
 }
 
-TEST_F(ClusterHints, AWatchThatBeganInTheOldShardFollowsTheFirstCall)
+TEST_F_ALSO_TIMED(ClusterHints, AWatchThatBeganInTheOldShardFollowsTheFirstCall)
 {
     watch_two();
     nodes[1]->change([&] { nodes[1]->answer = moved_from(1, 2); });
     nodes[2]->change([&] { nodes[2]->modseqs[101] = 80; });
     EXPECT_EQ(2u, call(1));
-    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 80; }, 5000));
+    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 80; }, time_limit_ms(5000)));
 }
 
-TEST_F(ClusterHints, ACheckFollowsHintsToTheLeader)
+TEST_F_ALSO_TIMED(ClusterHints, ACheckFollowsHintsToTheLeader)
 {
     watch_two();
     nodes[1]->change([&] {
@@ -776,10 +771,10 @@ TEST_F(ClusterHints, ACheckFollowsHintsToTheLeader)
     });
     nodes[1]->seq++;
     nodes[1]->heartbeat();
-    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 40; }, 2000));
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 40; }, time_limit_ms(2000)));
 }
 
-TEST_F(ClusterHints, ASessionThatCouldNotReadIsWokenWhenItsShardAnswers)
+TEST_F_ALSO_TIMED(ClusterHints, ASessionThatCouldNotReadIsWokenWhenItsShardAnswers)
 {
     watch_two();
     nodes[2]->change(
@@ -794,7 +789,7 @@ TEST_F(ClusterHints, ASessionThatCouldNotReadIsWokenWhenItsShardAnswers)
             beat();
             return two->s.notified > before;
         },
-        3000));
+        time_limit_ms(3000)));
     EXPECT_EQ(before_one, one->s.notified);
     settle();
     before = two->s.notified;

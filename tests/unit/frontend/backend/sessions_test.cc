@@ -3,8 +3,6 @@
 namespace
 {
 
-constexpr int kSeconds = 10000;
-
 class SessionsTest : public SessionTest
 {
   protected:
@@ -56,11 +54,11 @@ TEST_F(SessionsTest, ANewPasswordEndsThoseThatIdleAndNoOthers)
     begin(b, bob);
     password(bob, 1); /* the same in another form */
     password(alice, 0);
-    EXPECT_TRUE(eventually([&] { return a.closed.load(); }, kSeconds));
+    EXPECT_TRUE(eventually([&] { return a.closed.load(); }));
     EXPECT_FALSE(b.closed);
     EXPECT_FALSE(stranger.closed);
     EXPECT_EQ(OK, disable(bob, true));
-    EXPECT_TRUE(eventually([&] { return b.closed.load(); }, kSeconds));
+    EXPECT_TRUE(eventually([&] { return b.closed.load(); }));
     EXPECT_FALSE(stranger.closed);
 }
 
@@ -76,7 +74,7 @@ TEST_F(SessionsTest, ACommandThatRunsIsCutAtItsNextStep)
         cut = conn_ended(c) && conn_write_str(c, "x") == ERR_CLOSED;
     });
     password(alice, 0);
-    EXPECT_TRUE(eventually([&] { return a.closed.load(); }, kSeconds));
+    EXPECT_TRUE(eventually([&] { return a.closed.load(); }));
     EXPECT_TRUE(cut);
     a.forget();
 }

@@ -380,7 +380,7 @@ TEST_F(UploadAndLevels, TheFirstMailOfANewClusterWaitsForTheLevel)
     EXPECT_EQ("z", send(m));
 }
 
-TEST_F(UploadAndLevels, AClusterThatStaysAtItsFirstLevelIsNotWaitedForAgain)
+TEST_F_ALSO_TIMED(UploadAndLevels, AClusterThatStaysAtItsFirstLevelIsNotWaitedForAgain)
 {
     begin(LEVEL_PACKED, LEVEL_FIRST);
     Mail m = Mails::of(3000, {one});
@@ -389,7 +389,7 @@ TEST_F(UploadAndLevels, AClusterThatStaysAtItsFirstLevelIsNotWaitedForAgain)
     for (int i = 0; i < 3; i++) {
         EXPECT_EQ("p", send(m));
     }
-    EXPECT_LT(clock_mono_ms(clock_system()) - before, 6000u);
+    EXPECT_LT(clock_mono_ms(clock_system()) - before, time_limit_ms(6000));
 }
 
 TEST_F(UploadAndLevels, AHomeFailsAloneAndWhatNobodyUsesIsGivenBack)

@@ -157,7 +157,7 @@ TEST(HttpRequest, escapes_are_decoded_and_bad_ones_refused)
 constexpr size_t LARGE_BYTES = 32 << 20;
 std::atomic<int> large_ended;
 
-err serve(http_exchange *x)
+err serve(struct http_exchange *x)
 {
     const std::string path = str(x->request.path);
     if (path == "/fail") {
@@ -181,7 +181,7 @@ err serve(http_exchange *x)
     return http_respond_text(x, 200, text.c_str());
 }
 
-err admit(http_exchange *x)
+err admit(struct http_exchange *x)
 {
     return slice_eq_str(x->request.path, "/closed") ? http_respond_text(x, 401, "no") : OK;
 }
@@ -194,8 +194,16 @@ class HttpServer : public testing::Test
 
     HttpServer()
     {
-        server.proto = {"test",           nullptr,           sizeof(http_exchange), HTTP_HEAD_BYTES_MAX, 0,
-                        http_server_open, http_server_input, http_server_event,     http_server_close,   nullptr};
+        server.proto = {"test",
+                        nullptr,
+                        sizeof(struct http_exchange),
+                        HTTP_HEAD_BYTES_MAX,
+                        0,
+                        http_server_open,
+                        http_server_input,
+                        http_server_event,
+                        http_server_close,
+                        nullptr};
         server.serve = serve;
         server.admit = admit;
         server.body_bytes_max = 2 * HTTP_SERVER_BODIES_BYTES_MAX;
@@ -294,7 +302,7 @@ TEST_F(HttpServer, a_slow_reader_is_cut_off)
     server.body_ms = 200;
     large_ended = OK;
     Client c = connect("GET /large HTTP/1.0\r\n\r\n");
-    EXPECT_TRUE(net_test::eventually([&] { return c.exactly(1024), large_ended == ERR_CLOSED; }));
+    EXPECT_TRUE(eventually([&] { return c.exactly(1024), large_ended == ERR_CLOSED; }));
 }
 
 TEST_F(HttpServer, large_bodies_share_a_budget_and_give_it_back)

@@ -1,1 +1,1 @@
-set(LINK pb_imap pb_node)
+set(LINK pb_test_backend pb_imap pb_node)

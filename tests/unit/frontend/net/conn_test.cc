@@ -11,6 +11,11 @@ class ConnTest : public BothBackends
 };
 NET_BOTH_BACKENDS(ConnTest);
 
+class TimedConnTest : public ConnTest
+{
+};
+NET_BOTH_BACKENDS(TimedConnTest);
+
 TEST_P(ConnTest, greets_echoes_and_says_goodbye)
 {
     Server s(GetParam(), {});
@@ -195,7 +200,7 @@ TEST_P(ConnTest, a_client_that_does_not_read_is_evicted_and_others_go_on)
     EXPECT_EQ(how, "<error>"); /* reset */
 }
 
-TEST_P(ConnTest, a_client_that_reads_slowly_but_steadily_is_not_evicted)
+TEST_P(TimedConnTest, a_client_that_reads_slowly_but_steadily_is_not_evicted)
 {
     Server::Options o;
     o.stall_ms = 400;
@@ -289,7 +294,7 @@ TEST_P(ConnTest, an_idle_session_is_told_and_may_stay)
     EXPECT_GE(now_ms() - start, 890U);
 }
 
-TEST_P(ConnTest, input_starts_the_idle_time_anew_and_a_running_command_does_not_count)
+TEST_P(TimedConnTest, input_starts_the_idle_time_anew_and_a_running_command_does_not_count)
 {
     Server::Options o;
     o.proto = &line_proto_short_idle;

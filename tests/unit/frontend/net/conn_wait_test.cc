@@ -22,7 +22,7 @@ class ConnWaitTest : public BothBackends
             EXPECT_EQ(all.back().line(), "HELLO") << i;
             all.back().send(what);
         }
-        EXPECT_LT(now_ms() - begin, limit_ms) << "the last ones waited for the first to be given up";
+        EXPECT_LT(now_ms() - begin, time_limit_ms(limit_ms)) << "the last ones waited for the first to be given up";
         return all;
     }
     void works(uint16_t port)
@@ -32,10 +32,11 @@ class ConnWaitTest : public BothBackends
         EXPECT_EQ(c.line(), "HELLO");
         c.send("ECHO x\r\n");
         EXPECT_EQ(c.line(), "x");
-        EXPECT_LT(now_ms() - begin, 3000U);
+        EXPECT_LT(now_ms() - begin, time_limit_ms(3000));
     }
 };
 NET_BOTH_BACKENDS(ConnWaitTest);
+NET_ALSO_TIMED(ConnWaitTest);
 
 } // namespace
 

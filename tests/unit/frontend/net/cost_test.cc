@@ -1,4 +1,4 @@
-/* What a connection costs. The rate is printed, not checked: run it with --gtest_also_run_disabled_tests. */
+/* What a connection costs. */
 #include <malloc.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -102,23 +102,6 @@ class OtherProcess
     int from;
 };
 
-/* Processor time that the loop's thread has used. */
-uint64_t loop_cpu_us(struct loop *l)
-{
-    struct Task {
-        struct loop_task task;
-        std::atomic<uint64_t> us;
-    } t = {{}, {0}};
-    t.task.fn = [](struct loop *, struct loop_task *lt) {
-        struct timespec ts;
-        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
-        ((Task *)lt)->us = (uint64_t)ts.tv_sec * 1000000 + (uint64_t)ts.tv_nsec / 1000;
-    };
-    loop_post(l, &t.task);
-    EXPECT_TRUE(eventually([&] { return t.us != 0; }));
-    return t.us;
-}
-
 } // namespace
 
 class CostTest : public BothBackends
@@ -217,7 +200,7 @@ TEST_P(CostTest, stacks_of_idle_fibers_are_given_back)
     loop_post(l, &t.task);
     EXPECT_TRUE(eventually([&] { return ended == 200; }));
     EXPECT_GT(resident_bytes(), before + 15 * 1024 * 1024);
-    EXPECT_TRUE(eventually([&] { return resident_bytes() < before + 3 * 1024 * 1024; }, 5000));
+    EXPECT_TRUE(eventually([&] { return resident_bytes() < before + 3 * 1024 * 1024; }));
     loop_stop(l);
     thread.join();
     loop_free(l);
@@ -256,45 +239,6 @@ void overflow()
 TEST(FiberDeathTest, an_overflowing_stack_meets_its_guard_page)
 {
     EXPECT_EXIT(overflow(), ::testing::KilledBySignal(SIGSEGV), "");
-}
-
-TEST_P(CostTest, DISABLED_echo_round_trips_on_one_loop)
-{
-    const int connections = 64;
-    Server s(GetParam(), {});
-    std::atomic<bool> stop{false};
-    uint64_t total = 0;
-    std::thread driver([&] {
-        std::vector<Client> c;
-        std::vector<struct pollfd> fds;
-        for (int i = 0; i < connections; i++) {
-            c.emplace_back(s.port());
-            c.back().line();
-            c.back().send("ECHO 0123456789\r\n");
-            fds.push_back({c.back().fd(), POLLIN, 0});
-        }
-        while (!stop) {
-            poll(fds.data(), fds.size(), 100);
-            for (auto &f : fds) {
-                char b[64];
-                if ((f.revents & POLLIN) != 0 && recv(f.fd, b, sizeof(b), 0) == 12) {
-                    total++;
-                    if (::send(f.fd, "ECHO 0123456789\r\n", 17, MSG_NOSIGNAL) != 17) {
-                        return;
-                    }
-                }
-            }
-        }
-    });
-    uint64_t start = now_ms();
-    uint64_t cpu = loop_cpu_us(server_loop(s.server, 0));
-    sleep_ms(3000);
-    cpu = loop_cpu_us(server_loop(s.server, 0)) - cpu;
-    stop = true;
-    driver.join();
-    printf("echo round trips on one loop, %d connections, client on the other core: %.0f/s, %.1f us of the loop's "
-           "processor each\n",
-           connections, (double)total * 1000.0 / (double)(now_ms() - start), (double)cpu / (double)total);
 }
 
 #endif

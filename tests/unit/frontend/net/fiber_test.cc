@@ -59,6 +59,11 @@ class FiberTest : public BothBackends
 };
 NET_BOTH_BACKENDS(FiberTest);
 
+class TimedFiberTest : public FiberTest
+{
+};
+NET_BOTH_BACKENDS(TimedFiberTest);
+
 struct Toil {
     std::atomic<bool> stop{false};
     std::atomic<int> ended{0};
@@ -106,7 +111,7 @@ struct WithoutFakeStacks {
 
 } // namespace
 
-TEST_P(FiberTest, those_that_yield_leave_the_loop_to_the_others)
+TEST_P(TimedFiberTest, those_that_yield_leave_the_loop_to_the_others)
 {
     start();
     Toil t;

@@ -74,6 +74,7 @@ class LoopTest : public BothBackends
 {
 };
 NET_BOTH_BACKENDS(LoopTest);
+NET_ALSO_TIMED(LoopTest);
 
 TEST_P(LoopTest, timers_fire_late_by_little_and_never_early)
 {
@@ -93,7 +94,7 @@ TEST_P(LoopTest, timers_fire_late_by_little_and_never_early)
         EXPECT_EQ(timers[i].count, 1);
         uint64_t took = timers[i].fired_ms - start;
         EXPECT_GE(took + 2, (uint64_t)i * 7) << i; /* two clocks, each cut to milliseconds */
-        EXPECT_LE(took, (uint64_t)i * 7 + 300) << i;
+        EXPECT_LE(took, (uint64_t)i * 7 + time_limit_ms(300)) << i;
     }
 }
 

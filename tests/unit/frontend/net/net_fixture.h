@@ -24,6 +24,8 @@ extern "C" {
 #include "frontend/net/server.h"
 }
 
+#include "tests/support/polling.hh"
+
 namespace net_test
 {
 
@@ -37,18 +39,6 @@ inline uint64_t now_ms()
     return (uint64_t)std::chrono::duration_cast<std::chrono::milliseconds>(
                std::chrono::steady_clock::now().time_since_epoch())
         .count();
-}
-
-/* Polls until the condition holds; false after 10 s. */
-inline bool eventually(const std::function<bool()> &f, unsigned limit_ms = 10000)
-{
-    for (unsigned t = 0; t < limit_ms; t += 5) {
-        if (f()) {
-            return true;
-        }
-        sleep_ms(5);
-    }
-    return f();
 }
 
 inline bool have_io_uring()
@@ -76,7 +66,7 @@ class Client
         }
         int on = 1;
         setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-        struct timeval tv = {10, 0};
+        struct timeval tv = {GENEROUS_MS / 1000, 0};
         setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv));
         setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &tv, sizeof(tv));
         struct sockaddr_in a = {};
@@ -86,7 +76,7 @@ class Client
         ok_ = connect(fd_, (struct sockaddr *)&a, sizeof(a)) == 0;
         if (!ok_ && errno == EINTR) { /* the connection goes on being made */
             struct pollfd p = {fd_, POLLOUT, 0};
-            while (poll(&p, 1, 10000) < 0 && errno == EINTR) {
+            while (poll(&p, 1, GENEROUS_MS) < 0 && errno == EINTR) {
             }
             int error = 0;
             socklen_t n = sizeof(error);
@@ -231,7 +221,7 @@ class Server
         unsigned per_ip = 0;
         unsigned fibers = 0;
         uint64_t stall_ms = 5000;
-        uint64_t handshake_ms = 2000;
+        uint64_t handshake_ms = GENEROUS_MS;
         size_t high = 64 * 1024;
         uint64_t budget = 0;
         const struct conn_proto *proto = &line_proto;
@@ -307,4 +297,9 @@ inline std::string backend_name(const ::testing::TestParamInfo<enum io_backend> 
 
 #define NET_BOTH_BACKENDS(suite)                                                                                       \
     INSTANTIATE_TEST_SUITE_P(Backends, suite, ::testing::Values(IO_BACKEND_IO_URING, IO_BACKEND_EPOLL),                \
+                             net_test::backend_name)
+
+/* Runs the suite a second time, with the limits that it passes to time_limit_ms(). */
+#define NET_ALSO_TIMED(suite)                                                                                          \
+    INSTANTIATE_TEST_SUITE_P(Timed, suite, ::testing::Values(IO_BACKEND_IO_URING, IO_BACKEND_EPOLL),                   \
                              net_test::backend_name)

@@ -151,7 +151,7 @@ TEST_P(ServerTest, drain_says_goodbye_to_idle_sessions_and_lets_commands_finish)
     busy.send("SLEEP 200\r\nECHO also\r\n");
     sleep_ms(50);
     uint64_t start = now_ms();
-    std::thread drain([&] { server_drain(s.server, 5000); });
+    std::thread drain([&] { server_drain(s.server, 2 * GENEROUS_MS); });
     EXPECT_EQ(idle.line(), "* BYE draining");
     EXPECT_EQ(idle.line(), "<eof>");
     idle.shut();
@@ -163,7 +163,7 @@ TEST_P(ServerTest, drain_says_goodbye_to_idle_sessions_and_lets_commands_finish)
     Client late(s.port());
     EXPECT_FALSE(late.ok());
     drain.join();
-    EXPECT_LT(now_ms() - start, 3000U);
+    EXPECT_LT(now_ms() - start, GENEROUS_MS) << "the drain waited for its deadline";
     EXPECT_EQ(server_connections(s.server), 0U);
     EXPECT_EQ(s.shared.closed, 2);
 }

@@ -1,1 +1,1 @@
-set(LINK pb_pop3)
+set(LINK pb_replaces_functions pb_pop3)

@@ -9,7 +9,7 @@ extern "C" {
 namespace
 {
 
-std::string send(const std::string &in, size_t a, size_t b, uint64_t lines)
+std::string send_stuffed(const std::string &in, size_t a, size_t b, uint64_t lines)
 {
     pop3_stuff s;
     buf out;
@@ -34,7 +34,8 @@ void expect(const std::string &in, uint64_t lines, const std::string &want)
 {
     for (size_t a = 0; a <= in.size(); a++) {
         for (size_t b = a; b <= in.size(); b++) {
-            ASSERT_EQ(send(in, a, b, lines), want) << testing::PrintToString(in) << " cut at " << a << ", " << b;
+            ASSERT_EQ(send_stuffed(in, a, b, lines), want)
+                << testing::PrintToString(in) << " cut at " << a << ", " << b;
         }
     }
 }

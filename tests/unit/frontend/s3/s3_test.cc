@@ -9,6 +9,8 @@ extern "C" {
 #include "proto/base/mem.h"
 }
 
+#include "tests/support/polling.hh"
+
 namespace
 {
 
@@ -183,7 +185,7 @@ TEST_F(S3, without_time_for_retries_there_is_one_attempt)
 }
 
 /* Each of these would take a minute. */
-TEST_F(S3, cancel_ends_a_pause_a_stalled_answer_a_stalled_handshake_and_later_calls)
+TEST_F_ALSO_TIMED(S3, cancel_ends_a_pause_a_stalled_answer_a_stalled_handshake_and_later_calls)
 {
     const std::pair<std::string, std::string> cases[] = {
         {"http", answer(503, "", "Retry-After: 60\r\n")}, {"http", "HTTP/1.1 2"}, {"https", ""}};
@@ -195,7 +197,7 @@ TEST_F(S3, cancel_ends_a_pause_a_stalled_answer_a_stalled_handshake_and_later_ca
         usleep(200000);
         b->cancel(b);
         caller.join();
-        EXPECT_LT(clock_mono_ms(clock_system()) - start_ms, 10000u) << text;
+        EXPECT_LT(clock_mono_ms(clock_system()) - start_ms, time_limit_ms(10000)) << text;
         server.says({answer(200)});
         EXPECT_EQ(get(), ERR_UNAVAILABLE);
         EXPECT_PRED2(has, text_of(why), "cancelled");

@@ -1,1 +1,1 @@
-set(LINK pb_sieve_host pb_node)
+set(LINK pb_test_node pb_sieve_host pb_node)

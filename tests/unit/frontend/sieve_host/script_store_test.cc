@@ -288,7 +288,7 @@ TEST_F(ScriptStore, a_wrong_name_marks_nobody)
     EXPECT_FALSE(marked());
 }
 
-TEST_F(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the_time)
+TEST_F_ALSO_TIMED(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the_time)
 {
     Pb__HasScripts mark = PB__HAS_SCRIPTS__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
@@ -298,7 +298,7 @@ TEST_F(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the
     const uint64_t begun = clock_wall_ms(clock_system());
     mark.set_ms = begun - BACKEND_RESOLVED_MS - 2700; /* 3 s are allowed for clocks and the write */
     set(setting, alice.name);
-    EXPECT_LT(activation_ms(), BACKEND_RESOLVED_MS);
+    EXPECT_LT(activation_ms(), time_limit_ms(BACKEND_RESOLVED_MS));
     EXPECT_GE(clock_wall_ms(clock_system()), begun + 300);
 
     const Pb__Setting *stored;
@@ -307,7 +307,7 @@ TEST_F(ScriptStore, only_the_first_activation_waits_and_only_for_the_rest_of_the
     mark.known = true;
     mark.set_ms = begun + 3600000; /* by a clock that was ahead */
     set(setting, alice.name);
-    EXPECT_LT(activation_ms(), BACKEND_RESOLVED_MS);
+    EXPECT_LT(activation_ms(), time_limit_ms(BACKEND_RESOLVED_MS));
 }
 
 TEST_F(ScriptStore, an_answer_that_was_long_under_way_is_cached_for_less)

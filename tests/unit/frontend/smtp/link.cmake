@@ -1,1 +1,1 @@
-set(LINK pb_smtp)
+set(LINK pb_replaces_functions pb_smtp)

@@ -15,13 +15,13 @@ extern "C" {
 namespace
 {
 
-struct Checked {
+struct SpfOutcome {
     std::string verdict, domain, explanation;
     bool of_helo;
 };
 
-Checked check(Published &dns, const std::string &sender, const std::string &ip = "192.0.2.1",
-              const std::string &helo = "client.test", bool explain = true)
+SpfOutcome check_spf(Published &dns, const std::string &sender, const std::string &ip = "192.0.2.1",
+                     const std::string &helo = "client.test", bool explain = true)
 {
     SCOPED_ARENA(memory, 1024); /* only the result is left there */
     spf_query q = {{}, helo.c_str(), sender.c_str(), explain};
@@ -122,7 +122,7 @@ TEST(Spf, the_public_suite_passes)
             publish(dns, name);
         }
         for (const Node &t : scenario["tests"].items) {
-            Checked got = check(dns, t["mailfrom"].text, t["host"].text, t["helo"].text);
+            SpfOutcome got = check_spf(dns, t["mailfrom"].text, t["host"].text, t["helo"].text);
             bool right = got.verdict == t["result"].text;
             for (const Node &allowed : t["result"].items) {
                 right |= got.verdict == allowed.text;
@@ -155,21 +155,21 @@ TEST(Spf, international_senders_are_asked_for_by_their_a_labels)
     dns.add("xn--kln-sna.test", DNS_A, "127.0.0.2");
     dns.add("a%2Bb.xn--kln-sna.test", DNS_A, "127.0.0.2");
     dns.add("j%C3%B6rg.xn--kln-sna.test", DNS_A, "127.0.0.2");
-    EXPECT_EQ("pass", check(dns, "a+b@Köln.test").verdict);
-    EXPECT_EQ("xn--kln-sna.test", check(dns, "a+b@Köln.test").domain);
-    EXPECT_EQ("softfail", check(dns, "jörg@köln.test").verdict) << "RFC 8616: such a local part matches nothing";
+    EXPECT_EQ("pass", check_spf(dns, "a+b@Köln.test").verdict);
+    EXPECT_EQ("xn--kln-sna.test", check_spf(dns, "a+b@Köln.test").domain);
+    EXPECT_EQ("softfail", check_spf(dns, "jörg@köln.test").verdict) << "RFC 8616: such a local part matches nothing";
 }
 
 TEST(Spf, the_domain_is_behind_the_last_at_sign_or_is_the_greeting)
 {
     Published dns;
     dns.add("d.test", DNS_TXT, "v=spf1 +all");
-    EXPECT_EQ("other.test", check(dns, "\"a@d.test\"@other.test").domain);
-    Checked bounce = check(dns, "", "192.0.2.1", "D.test.");
+    EXPECT_EQ("other.test", check_spf(dns, "\"a@d.test\"@other.test").domain);
+    SpfOutcome bounce = check_spf(dns, "", "192.0.2.1", "D.test.");
     EXPECT_EQ("pass d.test", bounce.verdict + " " + bounce.domain);
     EXPECT_TRUE(bounce.of_helo);
     for (const char *helo : {"", "[192.0.2.1]", "a;b.test", "a\r\nb.test"}) {
-        Checked got = check(dns, "", "192.0.2.1", helo);
+        SpfOutcome got = check_spf(dns, "", "192.0.2.1", helo);
         EXPECT_EQ("none", got.verdict + got.domain) << helo;
     }
 }
@@ -179,10 +179,10 @@ TEST(Spf, macros_make_names_that_no_host_has)
     Published dns;
     dns.add("d.test", DNS_TXT, "v=spf1 exists:%{s}.%{d99999999999999999999999} -all");
     dns.add("srs0=x+y@d.test.d.test", DNS_A, "127.0.0.2");
-    EXPECT_EQ("pass", check(dns, "SRS0=x+y@d.test").verdict);
-    EXPECT_EQ("fail", check(dns, repeated("x", 3000) + "@d.test").verdict);
+    EXPECT_EQ("pass", check_spf(dns, "SRS0=x+y@d.test").verdict);
+    EXPECT_EQ("fail", check_spf(dns, repeated("x", 3000) + "@d.test").verdict);
     dns.add("zero.test", DNS_TXT, "v=spf1 +all exists:%{d0}");
-    EXPECT_EQ("permerror", check(dns, "a@zero.test").verdict);
+    EXPECT_EQ("permerror", check_spf(dns, "a@zero.test").verdict);
 }
 
 TEST(Spf, an_explanation_is_fetched_on_request_and_is_fit_for_a_header_field)
@@ -190,9 +190,10 @@ TEST(Spf, an_explanation_is_fetched_on_request_and_is_fit_for_a_header_field)
     Published dns;
     dns.add("d.test", DNS_TXT, "v=spf1 -all exp=why.test");
     dns.add("why.test", DNS_TXT, "(%{l}) " + repeated("%{d}", 100));
-    EXPECT_EQ("", check(dns, "a@d.test", "192.0.2.1", "client.test", false).explanation);
+    EXPECT_EQ("", check_spf(dns, "a@d.test", "192.0.2.1", "client.test", false).explanation);
     EXPECT_EQ(0u, dns.asked.count("why.test"));
-    EXPECT_EQ(("??a???b?? " + repeated("d.test", 100)).substr(0, 400), check(dns, "\"a\\\r\nb\"@d.test").explanation);
+    EXPECT_EQ(("??a???b?? " + repeated("d.test", 100)).substr(0, 400),
+              check_spf(dns, "\"a\\\r\nb\"@d.test").explanation);
 }
 
 TEST(Spf, mx_hosts_without_ipv6_do_not_spoil_the_record)
@@ -204,7 +205,7 @@ TEST(Spf, mx_hosts_without_ipv6_do_not_spoil_the_record)
         dns.add("d.test", DNS_MX, host);
         dns.add(host, DNS_A, "192.0.2.9");
     }
-    EXPECT_EQ("pass", check(dns, "a@d.test", "2001:db8::1").verdict);
+    EXPECT_EQ("pass", check_spf(dns, "a@d.test", "2001:db8::1").verdict);
     EXPECT_EQ(3u, dns.round_trips) << "the record, its terms, the hosts";
 }
 
@@ -220,9 +221,9 @@ TEST(Spf, questions_go_ahead_only_for_terms_that_could_be_reached)
     spf_query q = {{}, "client.test", "a@D.test", false};
     spf_prefetch(&dns, &q);
     EXPECT_EQ(std::set<std::string>{"d.test"}, dns.asked);
-    EXPECT_EQ("pass", check(dns, "a@d.test", "192.0.2.7").verdict);
+    EXPECT_EQ("pass", check_spf(dns, "a@d.test", "192.0.2.7").verdict);
     EXPECT_EQ(1u, dns.asked.size());
-    EXPECT_EQ("permerror", check(dns, "a@d.test").verdict);
+    EXPECT_EQ("permerror", check_spf(dns, "a@d.test").verdict);
     EXPECT_EQ(11u, dns.asked.size());
     EXPECT_EQ(2u, dns.round_trips);
 }
@@ -235,8 +236,8 @@ TEST(Spf, eleven_records_of_the_largest_size_fit)
         dns.add(std::to_string(i) + ".test", DNS_TXT, filler + " include:" + std::to_string(i + 1) + ".test -all");
     }
     dns.add("10.test", DNS_TXT, filler + " ip4:192.0.2.0/31");
-    EXPECT_EQ("pass", check(dns, "a@0.test").verdict);
-    EXPECT_EQ("fail", check(dns, "a@0.test", "192.0.2.2").verdict);
+    EXPECT_EQ("pass", check_spf(dns, "a@0.test").verdict);
+    EXPECT_EQ("fail", check_spf(dns, "a@0.test", "192.0.2.2").verdict);
 }
 
 TEST(Spf, lack_of_memory_is_a_temporary_error_and_never_a_fail)
@@ -250,7 +251,7 @@ TEST(Spf, lack_of_memory_is_a_temporary_error_and_never_a_fail)
     bool failed = true;
     for (uint64_t n = 1; failed; n++) {
         mem_fail_nth(n);
-        std::string verdict = check(dns, "a@d.test").verdict;
+        std::string verdict = check_spf(dns, "a@d.test").verdict;
         failed = mem_fail_fired();
         mem_fail_nth(0);
         EXPECT_EQ(failed ? "temperror" : "pass", verdict) << n;

@@ -14,7 +14,7 @@ namespace
 const uint64_t interesting[] = {
     0, 1, 0x7f, 0x80, 0x3fff, 0x4000, 0xffffffff, 1ULL << 32, 1ULL << 56, (1ULL << 63) - 1, 1ULL << 63, UINT64_MAX};
 
-struct slice of(const std::vector<uint8_t> &v)
+struct slice slice_of_vector(const std::vector<uint8_t> &v)
 {
     return slice_make(v.data(), v.size());
 }
@@ -103,7 +103,7 @@ TEST(Varint, HasOneEncodingForEveryValue)
         {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01},
     };
     for (const auto &b : bad) {
-        struct reader r = reader_make(of(b));
+        struct reader r = reader_make(slice_of_vector(b));
         EXPECT_EQ(reader_varint(&r), 0u);
         EXPECT_TRUE(r.failed);
     }
@@ -112,7 +112,7 @@ TEST(Varint, HasOneEncodingForEveryValue)
 TEST(Reader, ReadsFieldsInOrder)
 {
     std::vector<uint8_t> in = {7, 0x34, 0x12, 4, 3, 2, 1, 8, 7, 6, 5, 4, 3, 2, 1, 'x', 'y'};
-    struct reader r = reader_make(of(in));
+    struct reader r = reader_make(slice_of_vector(in));
     EXPECT_EQ(reader_u8(&r), 7);
     EXPECT_EQ(reader_le16(&r), 0x1234);
     EXPECT_EQ(reader_le32(&r), 0x01020304u);
@@ -128,7 +128,7 @@ TEST(Reader, ReadsFieldsInOrder)
 TEST(Reader, StaysFailedAfterTheFirstFailure)
 {
     std::vector<uint8_t> in = {1, 2, 3};
-    struct reader r = reader_make(of(in));
+    struct reader r = reader_make(slice_of_vector(in));
     EXPECT_EQ(reader_le32(&r), 0u);
     EXPECT_TRUE(r.failed);
     EXPECT_EQ(reader_u8(&r), 0);
@@ -140,7 +140,7 @@ TEST(Reader, StaysFailedAfterTheFirstFailure)
 TEST(Reader, HugeLengthsAndAnEmptyInputFail)
 {
     std::vector<uint8_t> in = {1, 2, 3};
-    struct reader r = reader_make(of(in));
+    struct reader r = reader_make(slice_of_vector(in));
     EXPECT_EQ(reader_bytes(&r, SIZE_MAX).n, 0u);
     EXPECT_TRUE(r.failed);
     r = reader_make(slice_make(nullptr, 0));
@@ -158,7 +158,7 @@ TEST(Reader, NeverReadsPastHostileInput)
         for (auto &b : in) {
             b = static_cast<uint8_t>(random() % 3 == 0 ? 0xff : random());
         }
-        struct reader r = reader_make(of(in));
+        struct reader r = reader_make(slice_of_vector(in));
         for (int i = 0; i < 30; i++) {
             size_t left = reader_left(&r);
             bool failed = r.failed;

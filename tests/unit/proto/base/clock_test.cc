@@ -11,7 +11,7 @@ TEST(Clock, WallTimeIsTheEpochsMilliseconds)
     uint64_t before = static_cast<uint64_t>(time(nullptr)) * 1000;
     uint64_t now = clock_wall_ms(clock_system());
     EXPECT_GE(now + 1000, before);
-    EXPECT_LE(now, before + 10000);
+    EXPECT_LE(now, static_cast<uint64_t>(time(nullptr) + 2) * 1000);
 }
 
 TEST(Clock, MonotonicClocksNeverGoBack)

@@ -16,17 +16,17 @@ extern "C" {
 namespace
 {
 
-struct Item {
+struct MapItem {
     int key;
     struct hmap_node node;
 };
 
-Item *item_of(struct hmap_node *n)
+MapItem *item_of(struct hmap_node *n)
 {
-    return HMAP_ENTRY(n, Item, node);
+    return HMAP_ENTRY(n, MapItem, node);
 }
 
-Item *find(const struct hmap *m, int key, uint64_t hash)
+MapItem *find(const struct hmap *m, int key, uint64_t hash)
 {
     for (struct hmap_node *n = hmap_first(m, hash); n != nullptr; n = hmap_next(n)) {
         EXPECT_EQ(n->hash, hash);
@@ -62,17 +62,17 @@ TEST(Hmap, BehavesAsAMapUnderRandomOperationsAndCollisions)
 {
     for (uint64_t spread : {1ULL, 7ULL, 1ULL << 40}) {
         std::mt19937 random(static_cast<unsigned>(spread));
-        std::map<int, std::unique_ptr<Item>> model;
+        std::map<int, std::unique_ptr<MapItem>> model;
         struct hmap m;
         hmap_init(&m);
         for (int i = 0; i < 6000; i++) {
             int key = static_cast<int>(random() % 700);
             uint64_t hash = static_cast<uint64_t>(key) * 0x100000001ULL % spread;
             auto at = model.find(key);
-            Item *found = find(&m, key, hash);
+            MapItem *found = find(&m, key, hash);
             ASSERT_EQ(found, at == model.end() ? nullptr : at->second.get());
             if (found == nullptr) {
-                auto item = std::make_unique<Item>();
+                auto item = std::make_unique<MapItem>();
                 item->key = key;
                 ASSERT_EQ(hmap_insert(&m, &item->node, hash), OK);
                 model[key] = std::move(item);
@@ -97,14 +97,14 @@ TEST(Hmap, TheCurrentNodeMayBeRemovedAndFreedWhileIterating)
     struct hmap m;
     hmap_init(&m);
     for (int i = 0; i < 500; i++) {
-        Item *item = new Item();
+        MapItem *item = new MapItem();
         item->key = i;
         ASSERT_EQ(hmap_insert(&m, &item->node, static_cast<uint64_t>(i) % 50), OK);
     }
     std::set<int> seen;
     struct hmap_iter it = hmap_iter_make(&m);
     for (struct hmap_node *n = hmap_iter_next(&it); n != nullptr; n = hmap_iter_next(&it)) {
-        Item *item = item_of(n);
+        MapItem *item = item_of(n);
         EXPECT_TRUE(seen.insert(item->key).second);
         if (item->key % 3 != 0) {
             hmap_remove(&m, n);
@@ -123,7 +123,7 @@ TEST(Hmap, TheCurrentNodeMayBeRemovedAndFreedWhileIterating)
 TEST(Hmap, EqualHashesAreAllFound)
 {
     struct hmap m;
-    Item items[100];
+    MapItem items[100];
     hmap_init(&m);
     for (int i = 0; i < 100; i++) {
         items[i].key = i;
@@ -140,7 +140,7 @@ TEST(Hmap, EqualHashesAreAllFound)
 TEST(Hmap, OnlyTheFirstArrayIsNeededAndAFailedGrowthIsHarmless)
 {
     struct hmap m;
-    Item items[100];
+    MapItem items[100];
     hmap_init(&m);
     mem_fail_nth(1);
     EXPECT_EQ(hmap_insert(&m, &items[0].node, 0), ERR_NOMEM);
@@ -162,8 +162,8 @@ TEST(Hmap, OnlyTheFirstArrayIsNeededAndAFailedGrowthIsHarmless)
 TEST(HmapDeathTest, RemovingAStrangerAborts)
 {
     struct hmap m;
-    Item in = {};
-    Item out = {};
+    MapItem in = {};
+    MapItem out = {};
     hmap_init(&m);
     ASSERT_EQ(hmap_insert(&m, &in.node, 1), OK);
     out.node.hash = 1;

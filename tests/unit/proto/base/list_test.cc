@@ -9,7 +9,7 @@ extern "C" {
 namespace
 {
 
-struct Item {
+struct ListItem {
     int v;
     struct list node;
 };
@@ -18,7 +18,7 @@ std::vector<int> values(struct list *head)
 {
     std::vector<int> out;
     LIST_FOREACH (it, head) {
-        out.push_back(LIST_ENTRY(it, Item, node)->v);
+        out.push_back(LIST_ENTRY(it, ListItem, node)->v);
     }
     return out;
 }
@@ -28,7 +28,7 @@ std::vector<int> values(struct list *head)
 TEST(List, PushesAtBothEndsAndPopsInOrder)
 {
     struct list head;
-    Item items[4] = {{0, {}}, {1, {}}, {2, {}}, {3, {}}};
+    ListItem items[4] = {{0, {}}, {1, {}}, {2, {}}, {3, {}}};
     list_init(&head);
     EXPECT_TRUE(list_empty(&head));
     EXPECT_EQ(list_pop_front(&head), nullptr);
@@ -46,14 +46,14 @@ TEST(List, PushesAtBothEndsAndPopsInOrder)
 TEST(List, TheSafeLoopMayRemoveItsNode)
 {
     struct list head;
-    Item items[6];
+    ListItem items[6];
     list_init(&head);
     for (int i = 0; i < 6; i++) {
         items[i].v = i;
         list_push_back(&head, &items[i].node);
     }
     LIST_FOREACH_SAFE (it, &head) {
-        if (LIST_ENTRY(it, Item, node)->v % 2 == 0) {
+        if (LIST_ENTRY(it, ListItem, node)->v % 2 == 0) {
             list_remove(it);
         }
     }

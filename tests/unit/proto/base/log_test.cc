@@ -15,7 +15,6 @@ extern "C" {
 #include <functional>
 #include <map>
 #include <random>
-#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
@@ -58,16 +57,21 @@ class Json
         } while (s.at(i) == ',' && ++i);
         want('}');
         if (i != s.size()) {
-            throw std::runtime_error("more after the object");
+            reject("more after the object");
         }
         return out;
     }
 
   private:
+    void reject(const std::string &reason) const
+    {
+        ADD_FAILURE() << reason << " in " << s;
+    }
+
     void want(char c)
     {
         if (s.at(i) != c) {
-            throw std::runtime_error(std::string("wanted ") + c + " at " + std::to_string(i));
+            reject(std::string("wanted ") + c + " at " + std::to_string(i));
         }
         i++;
     }
@@ -80,7 +84,7 @@ class Json
         size_t digits = w.find_first_not_of('-') == 1 ? 1 : 0;
         bool number = w.size() > digits && w.find_first_not_of("0123456789", digits) == std::string::npos;
         if (!number && w != "null") {
-            throw std::runtime_error("bad word " + w);
+            reject("bad word " + w);
         }
         return w;
     }
@@ -92,7 +96,7 @@ class Json
         while (s.at(i) != '"') {
             unsigned char c = static_cast<unsigned char>(s[i]);
             if (c < 0x20) {
-                throw std::runtime_error("raw control character");
+                reject("raw control character");
             }
             out += c == '\\' ? escape() : utf8();
         }
@@ -108,7 +112,7 @@ class Json
             return std::string(1, c);
         }
         if (c != 'u' || s.find_first_not_of("0123456789abcdef", i) < i + 4) {
-            throw std::runtime_error("bad escape");
+            reject("bad escape");
         }
         unsigned v = static_cast<unsigned>(std::stoul(s.substr(i, 4), nullptr, 16));
         i += 4;
@@ -125,19 +129,20 @@ class Json
         unsigned char c = static_cast<unsigned char>(s[i]);
         size_t n = c < 0x80 ? 1 : c >> 5 == 6 ? 2 : c >> 4 == 14 ? 3 : c >> 3 == 30 ? 4 : 0;
         if (n == 0 || i + n > s.size()) {
-            throw std::runtime_error("bad UTF-8 lead");
+            reject("bad UTF-8 lead");
+            return s.substr(i++, 1);
         }
         uint32_t v = n == 1 ? c : c & (0x7fU >> n);
         for (size_t k = 1; k < n; k++) {
             unsigned char t = static_cast<unsigned char>(s[i + k]);
             if (t >> 6 != 2) {
-                throw std::runtime_error("bad UTF-8 tail");
+                reject("bad UTF-8 tail");
             }
             v = v << 6 | (t & 63);
         }
         static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
         if (v < least[n] || v > 0x10ffff || (v >= 0xd800 && v <= 0xdfff)) {
-            throw std::runtime_error("bad UTF-8 value");
+            reject("bad UTF-8 value");
         }
         i += n;
         return s.substr(i - n, n);
@@ -153,12 +158,7 @@ std::vector<std::pair<std::string, std::string>> fields_of(const std::string &li
     EXPECT_LE(line.size(), 4096u);
     EXPECT_EQ(line.find('\n'), line.size() - 1) << line;
     std::string body = line.substr(0, line.size() - 1);
-    try {
-        return Json(body).object();
-    } catch (const std::exception &e) {
-        ADD_FAILURE() << e.what() << " in " << body;
-        return {};
-    }
+    return Json(body).object();
 }
 
 std::map<std::string, std::string> map_of(const std::string &line)

@@ -11,6 +11,8 @@ extern "C" {
 #include <set>
 #include <thread>
 
+#include "tests/support/polling.hh"
+
 namespace
 {
 
@@ -132,14 +134,6 @@ struct Gated {
         pool_close(pool);
     }
 
-    template <class F> static bool eventually(F holds)
-    {
-        for (int i = 0; i < 20000 && !holds(); i++) {
-            std::this_thread::sleep_for(std::chrono::milliseconds(1));
-        }
-        return holds();
-    }
-
     void add(int n)
     {
         pool_lock(pool);
@@ -157,7 +151,7 @@ TEST(Pool, no_work_waits_for_a_blocked_thread_while_another_is_idle)
     g.add(Gated::kThreads - 2);
     g.add(1);
     g.add(1);
-    EXPECT_TRUE(Gated::eventually([&] { return g.begun == Gated::kThreads; }));
+    EXPECT_TRUE(eventually([&] { return g.begun == Gated::kThreads; }));
 }
 
 TEST(Pool, one_piece_after_the_other_is_left_to_one_thread)
@@ -166,7 +160,7 @@ TEST(Pool, one_piece_after_the_other_is_left_to_one_thread)
     g.open = true;
     for (int n = 1; n <= 20; n++) {
         g.add(1);
-        ASSERT_TRUE(Gated::eventually([&] { return g.in_vain >= Gated::kThreads + n && g.begun == n; }));
+        ASSERT_TRUE(eventually([&] { return g.in_vain >= Gated::kThreads + n && g.begun == n; }));
     }
     EXPECT_EQ(1u, g.threads.size());
 }

@@ -11,7 +11,7 @@ extern "C" {
 namespace
 {
 
-struct Item {
+struct QueueItem {
     struct queue_node node; /* first, so that a node is its item */
     int producer;
     int number;
@@ -22,8 +22,8 @@ struct Item {
 TEST(Queue, TellsTheProducerWhetherToWakeTheConsumer)
 {
     struct queue q;
-    Item a = {};
-    Item b = {};
+    QueueItem a = {};
+    QueueItem b = {};
     queue_init(&q);
     EXPECT_EQ(queue_take(&q), nullptr);
     EXPECT_TRUE(queue_push(&q, &a.node));
@@ -41,7 +41,7 @@ TEST(Queue, LosesNothingAndKeepsEachProducersOrder)
     const int each = 5000;
     struct queue q;
     queue_init(&q);
-    std::vector<std::vector<Item>> items(producers, std::vector<Item>(each));
+    std::vector<std::vector<QueueItem>> items(producers, std::vector<QueueItem>(each));
     std::vector<std::thread> threads;
     std::atomic<int> wakes{0};
     for (int p = 0; p < producers; p++) {
@@ -59,7 +59,7 @@ TEST(Queue, LosesNothingAndKeepsEachProducersOrder)
         struct queue_node *n = queue_take(&q);
         takes += n != nullptr;
         for (; n != nullptr; n = n->next, got++) {
-            auto *item = reinterpret_cast<Item *>(n);
+            auto *item = reinterpret_cast<QueueItem *>(n);
             ASSERT_EQ(item->number, next[item->producer]);
             next[item->producer]++;
         }

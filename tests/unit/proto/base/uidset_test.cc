@@ -15,6 +15,8 @@ extern "C" {
 #include "proto/base/mem.h"
 }
 
+#include "tests/support/thorough.hh"
+
 namespace
 {
 
@@ -32,12 +34,12 @@ struct Set : uidset {
     }
 };
 
-struct Buf : buf {
-    explicit Buf(size_t limit = 1 << 20)
+struct SetBuf : buf {
+    explicit SetBuf(size_t limit = 1 << 20)
     {
         buf_init(this, limit);
     }
-    ~Buf()
+    ~SetBuf()
     {
         buf_fini(this);
     }
@@ -105,7 +107,7 @@ void fill(struct uidset *s, Model *m, std::mt19937 &random, uint32_t universe)
 
 std::string format(const struct uidset *s)
 {
-    Buf b;
+    SetBuf b;
     EXPECT_EQ(uidset_format(s, &b), OK);
     struct slice t = buf_slice(&b);
     return t.n == 0 ? std::string() : std::string(reinterpret_cast<const char *>(t.p), t.n);
@@ -113,7 +115,7 @@ std::string format(const struct uidset *s)
 
 std::vector<uint8_t> encode(const struct uidset *s)
 {
-    Buf b;
+    SetBuf b;
     EXPECT_EQ(uidset_encode(s, &b), OK);
     struct slice t = buf_slice(&b);
     return std::vector<uint8_t>(t.p, t.p + t.n);
@@ -147,7 +149,7 @@ TEST(Uidset, AnEmptySetAnswersZero)
 
 TEST(Uidset, BehavesAsASetUnderRandomOperations)
 {
-    for (unsigned seed = 0; seed < 60; seed++) {
+    for (unsigned seed = 0; seed < short_or_thorough(15u, 60u); seed++) {
         std::mt19937 random(seed);
         uint32_t universe = 5 + random() % 150;
         Set s;
@@ -277,7 +279,7 @@ TEST(Uidset, FormatsAsAnImapSequenceSet)
     ASSERT_EQ(uidset_add_range(&s, 10, 11), OK);
     EXPECT_EQ(format(&s), "1:3,7,10:11");
     for (size_t limit = 1; limit < 12; limit++) {
-        Buf b(limit);
+        SetBuf b(limit);
         ASSERT_EQ(buf_append_u8(&b, '!'), OK);
         EXPECT_EQ(uidset_format(&s, &b), ERR_LIMIT);
         EXPECT_TRUE(slice_eq_str(buf_slice(&b), "!"));

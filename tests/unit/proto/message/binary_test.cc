@@ -20,7 +20,7 @@ const string BASE64 = "Content-Transfer-Encoding: base64\r\n";
 const string EIGHT_BIT = "Content-Transfer-Encoding: 8bit\r\n";
 const string MESSAGE = "Content-Type: message/rfc822\r\n";
 
-string multipart(const string &boundary, const string &subtype = "mixed")
+string multipart_header(const string &boundary, const string &subtype = "mixed")
 {
     return "Content-Type: multipart/" + subtype + "; boundary=\"" + boundary + "\"\r\n";
 }
@@ -73,7 +73,7 @@ TEST(Binary, ABodyThatEndsWithTheMessageKeepsItsLastLineEnd)
 
 TEST(Binary, LinesOfBase64Have76Characters)
 {
-    const string line = repeat("YWFh", 19), front = multipart("b") + "\r\n--b\r\n";
+    const string line = repeat("YWFh", 19), front = multipart_header("b") + "\r\n--b\r\n";
     const std::pair<size_t, string> rows[] = {
         {57, line}, {58, line + "\r\nYQ=="}, {59, line + "\r\nYWE="}, {114, line + "\r\n" + line}};
     for (const auto &[n, encoded] : rows) {
@@ -87,7 +87,7 @@ TEST(Binary, LinesOfBase64Have76Characters)
 
 TEST(Binary, TheLineEndInFrontOfADelimiterIsNotEncoded)
 {
-    const string front = multipart("b") + "\r\n--b\r\n";
+    const string front = multipart_header("b") + "\r\n--b\r\n";
     const std::pair<string, string> rows[] = {{"--b--", "--b--"},
                                               {"\r\n--b--", "\r\n--b--"},
                                               {"\r\r\n--b-- \r\n\r", "DQ==\r\n--b-- \r\n\r"},
@@ -103,9 +103,9 @@ TEST(Binary, TheLineEndInFrontOfADelimiterIsNotEncoded)
 TEST(Binary, ContainersAreRelabelledAndDigestsHoldMessages)
 {
     auto message = [](const string &container, const string &leaf, const string &body) {
-        return container + multipart("d", "digest") + "\r\n--d\r\n" + container + "\r\n" + leaf + "\r\n" + body +
-               "\r\n--d\r\n" + MESSAGE + container + "\r\n" + multipart("i") + "\r\n--i\r\n" + leaf + "\r\n" + body +
-               "\r\n--d--\r\n--i\r\n" + BINARY + "\r\nan epilogue\r\n";
+        return container + multipart_header("d", "digest") + "\r\n--d\r\n" + container + "\r\n" + leaf + "\r\n" + body +
+               "\r\n--d\r\n" + MESSAGE + container + "\r\n" + multipart_header("i") + "\r\n--i\r\n" + leaf + "\r\n" +
+               body + "\r\n--d--\r\n--i\r\n" + BINARY + "\r\nan epilogue\r\n";
     };
     expect_at_every_split(message(BINARY, BINARY, "\n"), message(EIGHT_BIT, BASE64, "Cg=="));
 }
@@ -114,7 +114,7 @@ TEST(Binary, TheFieldIsFoundInAnySpellingAndChangedEachTime)
 {
     expect_at_every_split("content-transfer-encoding :(so)\r\n BINARY\r\nA: b\r\n" + EIGHT_BIT + "\r\nx",
                           "content-transfer-encoding: base64\r\nA: b\r\n" + BASE64 + "\r\neA==");
-    const string front = multipart("b") + "\r\n--b\r\n";
+    const string front = multipart_header("b") + "\r\n--b\r\n";
     expect_at_every_split(front + BINARY + "--b\r\n" + BINARY, front + BASE64 + "--b\r\n" + BASE64);
 }
 
@@ -133,7 +133,7 @@ TEST(Binary, MailWithoutBinaryPartsKeepsItsOctets)
 
 TEST(Binary, WhatTheParserWouldNotLookIntoIsRefused)
 {
-    for (const string &container : {MESSAGE + "\r\n", multipart("b") + "\r\n--b\r\n"}) {
+    for (const string &container : {MESSAGE + "\r\n", multipart_header("b") + "\r\n--b\r\n"}) {
         const string deepest = repeat(container, msg_limits_default.depth_max);
         EXPECT_EQ(convert(deepest + BINARY + "\r\nx"), deepest + BASE64 + "\r\neA==");
         EXPECT_EQ(convert(deepest + container), "ERR_LIMIT");
@@ -181,7 +181,7 @@ struct Author {
     {
         const string b = "b" + std::to_string(n_multiparts++) + ".";
         const bool digest = rng() % 3 == 0;
-        string all = header(multipart(b, digest ? "digest" : "mixed"), rng() % 2 == 0) + "a preamble";
+        string all = header(multipart_header(b, digest ? "digest" : "mixed"), rng() % 2 == 0) + "a preamble";
         boundaries.push_back(b);
         for (size_t n = 1 + rng() % 3; n > 0; n--) {
             all += "\r\n--" + b + string(rng() % 3, ' ') + "\r\n";
@@ -251,7 +251,8 @@ TEST(Binary, RandomTreesKeepTheirShapeAndTheOctetsOfEachPart)
 
 TEST(Binary, WithoutMemoryItFailsAndChangesNothing)
 {
-    const string message = multipart("b") + BINARY + "\r\n--b\r\n" + BINARY + "\r\n" + string(5000, '\n') + "--b--";
+    const string message =
+        multipart_header("b") + BINARY + "\r\n--b\r\n" + BINARY + "\r\n" + string(5000, '\n') + "--b--";
     const string whole = convert(message);
     bool fired = true;
     for (uint64_t nth = 1; fired; nth++) {

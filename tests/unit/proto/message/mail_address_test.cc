@@ -10,6 +10,8 @@ extern "C" {
 #include "proto/base/scope.h"
 }
 
+#include "tests/unit/proto/message/parse.h"
+
 namespace
 {
 
@@ -21,11 +23,6 @@ struct slice slice_of(const std::string &s)
 std::string text_of(struct slice s)
 {
     return std::string(s.p, s.p + s.n);
-}
-
-std::string times(int n, const std::string &piece)
-{
-    return n == 0 ? "" : piece + times(n - 1, piece);
 }
 
 TEST(DomainName, each_degree_takes_its_own_names)

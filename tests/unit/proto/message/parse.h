@@ -15,6 +15,15 @@ extern "C" {
 #include "proto/message/message.h"
 }
 
+inline std::string times(size_t n, const std::string &s)
+{
+    std::string out;
+    while (n-- > 0) {
+        out += s;
+    }
+    return out;
+}
+
 inline slice to_slice(const std::string &s)
 {
     return slice_make(s.data(), s.size());

@@ -31,15 +31,6 @@ std::string preview(const std::string &message)
     return Source{crlf(message)}.preview();
 }
 
-std::string times(size_t n, const std::string &s)
-{
-    std::string out;
-    while (n-- > 0) {
-        out += s;
-    }
-    return out;
-}
-
 std::string multipart(const std::vector<std::string> &parts)
 {
     std::string message = "Content-Type: multipart/mixed; boundary=b\n\npreamble";

@@ -8,12 +8,13 @@ extern "C" {
 namespace
 {
 
-const std::string mixed = crlf("Content-Type: multipart/mixed; boundary=b\n\npreamble\n"
-                               "--b\nContent-Transfer-Encoding:\n BASE64\nContent-Type: image/png\n\nAAEC\nA\nwQ=\n"
-                               "--b\n\nas=20it is\n"
-                               "--b\nContent-Type: message/rfc822\n\n"
-                               "Content-Transfer-Encoding: quoted-printable\n\ncaf=C3=A9  \nso=\nft =\n"
-                               "--b\nContent-Transfer-Encoding: base64\n\n\n--b--\nepilogue\n");
+const std::string encoded_parts =
+    crlf("Content-Type: multipart/mixed; boundary=b\n\npreamble\n"
+         "--b\nContent-Transfer-Encoding:\n BASE64\nContent-Type: image/png\n\nAAEC\nA\nwQ=\n"
+         "--b\n\nas=20it is\n"
+         "--b\nContent-Type: message/rfc822\n\n"
+         "Content-Transfer-Encoding: quoted-printable\n\ncaf=C3=A9  \nso=\nft =\n"
+         "--b\nContent-Transfer-Encoding: base64\n\n\n--b--\nepilogue\n");
 const std::string mixed_decoded = crlf("Content-Type: multipart/mixed; boundary=b\n\npreamble\n"
                                        "--b\nContent-Type: image/png\nContent-Transfer-Encoding: binary\n\n") +
                                   std::string("\0\1\2\3\4", 5) +
@@ -23,7 +24,7 @@ const std::string mixed_decoded = crlf("Content-Type: multipart/mixed; boundary=
                                        "--b\nContent-Transfer-Encoding: binary\n\n\n--b--\nepilogue\n");
 
 /* The body of the part with this number; the whole message for none. */
-std::string decoded(const std::string &message, const std::vector<uint32_t> &number)
+std::string decoded_section(const std::string &message, const std::vector<uint32_t> &number)
 {
     Record record(parse(message));
     msg_part part = {};
@@ -44,33 +45,33 @@ std::string decoded(const std::string &message, const std::vector<uint32_t> &num
 
 TEST(SectionDecoder, ALeafLosesItsEncoding)
 {
-    EXPECT_EQ(std::string("\0\1\2\3\4", 5), decoded(mixed, {1}));
-    EXPECT_EQ("as=20it is", decoded(mixed, {2}));
-    EXPECT_EQ("café\r\nsoft =", decoded(mixed, {3, 1}));
-    EXPECT_EQ("", decoded(mixed, {4}));
+    EXPECT_EQ(std::string("\0\1\2\3\4", 5), decoded_section(encoded_parts, {1}));
+    EXPECT_EQ("as=20it is", decoded_section(encoded_parts, {2}));
+    EXPECT_EQ("café\r\nsoft =", decoded_section(encoded_parts, {3, 1}));
+    EXPECT_EQ("", decoded_section(encoded_parts, {4}));
 }
 
 TEST(SectionDecoder, HeadersInTheRangeSayThatTheirBodiesAreDecoded)
 {
-    EXPECT_EQ(mixed_decoded, decoded(mixed, {}));
-    EXPECT_EQ(crlf("Content-Transfer-Encoding: binary\n\ncafé\nsoft ="), decoded(mixed, {3}));
+    EXPECT_EQ(mixed_decoded, decoded_section(encoded_parts, {}));
+    EXPECT_EQ(crlf("Content-Transfer-Encoding: binary\n\ncafé\nsoft ="), decoded_section(encoded_parts, {3}));
     EXPECT_EQ(crlf("To: a\nContent-Transfer-Encoding: binary\n\nhi"),
-              decoded(crlf("Content-Transfer-Encoding: base64\nTo: a\n\naGk=\n"), {}));
+              decoded_section(crlf("Content-Transfer-Encoding: base64\nTo: a\n\naGk=\n"), {}));
 }
 
 TEST(SectionDecoder, AnUnknownEncodingFailsOnlyTheRangesThatHaveIt)
 {
     std::string message = crlf("Content-Type: multipart/mixed; boundary=b\n\n--b\n\nplain\n"
                                "--b\nContent-Transfer-Encoding: x-uuencode\n\nbegin\n--b--\n");
-    EXPECT_EQ("plain", decoded(message, {1}));
-    EXPECT_EQ("ERR_UNSUPPORTED", decoded(message, {2}));
-    EXPECT_EQ("ERR_UNSUPPORTED", decoded(message, {}));
-    EXPECT_EQ("ERR_UNSUPPORTED", decoded(crlf("Content-Transfer-Encoding: x-uuencode\n\n"), {1}));
+    EXPECT_EQ("plain", decoded_section(message, {1}));
+    EXPECT_EQ("ERR_UNSUPPORTED", decoded_section(message, {2}));
+    EXPECT_EQ("ERR_UNSUPPORTED", decoded_section(message, {}));
+    EXPECT_EQ("ERR_UNSUPPORTED", decoded_section(crlf("Content-Transfer-Encoding: x-uuencode\n\n"), {1}));
 }
 
 TEST(SectionDecoder, ItGoesOnAtEverySplitAndAnotherOneAtEveryResumablePlace)
 {
-    Record record(parse(mixed));
+    Record record(parse(encoded_parts));
     uint32_t end = record.r.size_bytes;
     size_t places = 0;
     for (uint32_t at = 0; at <= end; at++) {
@@ -80,14 +81,14 @@ TEST(SectionDecoder, ItGoesOnAtEverySplitAndAnotherOneAtEveryResumablePlace)
         Buf rest;
         ASSERT_EQ(OK, msg_section_decoder_init(&first, &record.r, 0, end));
         ASSERT_EQ(OK, msg_section_decoder_init(&second, &record.r, 0, end));
-        ASSERT_EQ(OK, msg_section_decoder_feed(&first, to_slice(mixed.substr(0, at)), &out.b));
+        ASSERT_EQ(OK, msg_section_decoder_feed(&first, to_slice(encoded_parts.substr(0, at)), &out.b));
         if (msg_section_decoder_resumable(&first)) {
             places++;
             msg_section_decoder_seek(&second, first.place);
-            ASSERT_EQ(OK, msg_section_decoder_feed(&second, to_slice(mixed.substr(at)), &rest.b));
+            ASSERT_EQ(OK, msg_section_decoder_feed(&second, to_slice(encoded_parts.substr(at)), &rest.b));
             ASSERT_EQ(mixed_decoded.substr(first.place.decoded), rest.str()) << at;
         }
-        ASSERT_EQ(OK, msg_section_decoder_feed(&first, to_slice(mixed.substr(at)), &out.b));
+        ASSERT_EQ(OK, msg_section_decoder_feed(&first, to_slice(encoded_parts.substr(at)), &out.b));
         ASSERT_EQ(mixed_decoded, out.str()) << at;
     }
     EXPECT_GT(places, 100u);

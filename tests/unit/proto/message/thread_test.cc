@@ -1,6 +1,6 @@
 #include "tests/unit/proto/message/parse.h"
 
-#include <chrono>
+#include <ctime>
 
 extern "C" {
 #include "proto/base/hash.h"
@@ -51,11 +51,11 @@ TEST(Thread, ManyBlobsCostNoMoreThanTheirLength)
     for (int i = 0; i < 40000; i++) {
         blobs += "[]";
     }
-    auto begin = std::chrono::steady_clock::now();
+    const clock_t begin = clock(); /* CPU time does not depend on the load of the machine. */
     EXPECT_EQ("hello", base(blobs + "hello"));
     EXPECT_EQ("hello", base(blobs + "Re: " + blobs + "hello"));
     EXPECT_EQ("[]", base(blobs));
-    EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(1));
+    EXPECT_LT(clock() - begin, CLOCKS_PER_SEC);
 }
 
 TEST(Thread, HashesTheMeaningOfASubject)

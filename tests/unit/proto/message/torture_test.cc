@@ -36,28 +36,28 @@ std::string text(size_t octets, size_t lines)
            std::to_string(lines) + ")";
 }
 
-const std::string mixed = "Content-Type: multipart/mixed; boundary=b\n\n";
+const std::string mixed_header = "Content-Type: multipart/mixed; boundary=b\n\n";
 
 } // namespace
 
 TEST(Torture, AnUnterminatedMultipartEndsWithTheMessage)
 {
-    EXPECT_EQ("(" + text(1, 0) + text(2, 1) + " \"mixed\")", body(mixed + "--b\n\nx\n--b\n\ny\n"));
+    EXPECT_EQ("(" + text(1, 0) + text(2, 1) + " \"mixed\")", body(mixed_header + "--b\n\nx\n--b\n\ny\n"));
 }
 
 TEST(Torture, AMultipartWithoutItsBoundaryHasAnEmptyPart)
 {
-    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed + "just text\n"));
-    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed));
+    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed_header + "just text\n"));
+    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed_header));
     EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body("Content-Type: multipart/mixed; boundary=b"));
-    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed + "--b--\n"));
+    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed_header + "--b--\n"));
 }
 
 TEST(Torture, ABoundaryAtTheVeryStartOrEndCounts)
 {
-    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed + "--b"));
-    EXPECT_EQ("(" + text(1, 0) + " \"mixed\")", body(mixed + "--b\n\nx\n--b--"));
-    EXPECT_EQ("(" + text(1, 0) + text(0, 0) + " \"mixed\")", body(mixed + "--b\n\nx\n--b"));
+    EXPECT_EQ("(" + text(0, 0) + " \"mixed\")", body(mixed_header + "--b"));
+    EXPECT_EQ("(" + text(1, 0) + " \"mixed\")", body(mixed_header + "--b\n\nx\n--b--"));
+    EXPECT_EQ("(" + text(1, 0) + text(0, 0) + " \"mixed\")", body(mixed_header + "--b\n\nx\n--b"));
 }
 
 TEST(Torture, ABoundaryThatIsAPrefixOfAnotherIsNotTakenForIt)
@@ -70,7 +70,7 @@ TEST(Torture, ABoundaryThatIsAPrefixOfAnotherIsNotTakenForIt)
 
 TEST(Torture, TheInnermostOfTwoEqualBoundariesCounts)
 {
-    std::string m = mixed + "--b\n" + mixed + "--b\n\nx\n--b--\n--b\n\ny\n--b--\n";
+    std::string m = mixed_header + "--b\n" + mixed_header + "--b\n\nx\n--b--\n--b\n\ny\n--b--\n";
     EXPECT_EQ("((" + text(1, 0) + " \"mixed\")" + text(1, 0) + " \"mixed\")", body(m));
 }
 
@@ -96,14 +96,14 @@ TEST(Torture, AHeaderWithoutABodyIsAMessage)
 TEST(Torture, APartHeaderThatADelimiterCutsOffIsAPartWithoutABody)
 {
     EXPECT_EQ("((\"image\" \"gif\" NIL NIL NIL \"7bit\" 0)" + text(1, 0) + " \"mixed\")",
-              body(mixed + "--b\nContent-Type: image/gif\n--b\n\nx\n--b--\n"));
+              body(mixed_header + "--b\nContent-Type: image/gif\n--b\n\nx\n--b--\n"));
     std::string message = "(\"message\" \"rfc822\" NIL NIL NIL \"7bit\" ";
     EXPECT_EQ("(" + message + "0 (NIL NIL NIL NIL NIL NIL NIL NIL NIL NIL) " + text(0, 0) + " 0) \"mixed\")",
-              body(mixed + "--b\nContent-Type: message/rfc822\n--b--\n"));
+              body(mixed_header + "--b\nContent-Type: message/rfc822\n--b--\n"));
     EXPECT_EQ("(" + message + "11 (NIL \"x\" NIL NIL NIL NIL NIL NIL NIL NIL) " + text(0, 0) + " 1) \"mixed\")",
-              body(mixed + "--b\nContent-Type: message/rfc822\n\nSubject: x\n--b--\n"));
+              body(mixed_header + "--b\nContent-Type: message/rfc822\n\nSubject: x\n--b--\n"));
     EXPECT_EQ("(" + message + "12 (NIL \"x\" NIL NIL NIL NIL NIL NIL NIL NIL) " + text(0, 0) + " 2) \"mixed\")",
-              body(mixed + "--b\nContent-Type: message/rfc822\n\nSubject: x\n\n--b--\n"));
+              body(mixed_header + "--b\nContent-Type: message/rfc822\n\nSubject: x\n\n--b--\n"));
 }
 
 TEST(Torture, LinesThatAreNoFieldsDoNotEndTheHeader)
@@ -156,7 +156,7 @@ TEST(Torture, AMegabyteOfHeaderFieldsDoesNotHideTheLast)
 
 TEST(Torture, AHundredThousandPartsAreCountedUpToTheLimit)
 {
-    std::string m = mixed;
+    std::string m = mixed_header;
     for (int i = 0; i < 100000; i++) {
         m += "--b\n\nx\n";
     }
@@ -167,14 +167,14 @@ TEST(Torture, AHundredThousandPartsAreCountedUpToTheLimit)
     /* The last part has the rest, as it stands. */
     EXPECT_EQ(MSG_ENC_BINARY, rec.part(rec.r.n_parts - 1).encoding);
     EXPECT_GT(rec.part(rec.r.n_parts - 1).body_bytes, 600000u);
-    EXPECT_EQ(m.size() - mixed.size() + 6, rec.part(0).body_bytes);
+    EXPECT_EQ(m.size() - mixed_header.size() + 6, rec.part(0).body_bytes);
 }
 
 TEST(Torture, PartsAreLimitedByNumberToo)
 {
     msg_limits limits = msg_limits_default;
     limits.parts_max = 3;
-    std::string m = mixed + "--b\n\n1\n--b\n\n2\n--b\n\n3\n--b--\nend\n";
+    std::string m = mixed_header + "--b\n\n1\n--b\n\n2\n--b\n\n3\n--b--\nend\n";
     std::string bytes = parse(m, limits);
     expect_sound(bytes, m.size());
     EXPECT_EQ("(" + text(1, 0) + "(\"application\" \"octet-stream\" NIL NIL NIL \"binary\" 9) \"mixed\")",
@@ -215,7 +215,7 @@ TEST(Torture, MessagesTenThousandDeepStopAtTheLimit)
 
 TEST(Torture, AllLevelsOfADeepHeaderEndWithOneDelimiter)
 {
-    std::string m = mixed + "--b\n";
+    std::string m = mixed_header + "--b\n";
     for (int i = 0; i < 40; i++) {
         m += "Content-Type: message/rfc822\n\n";
     }
@@ -302,7 +302,7 @@ TEST(Torture, ABoundaryDeclaredWithSpacesAtItsEndCloses)
 TEST(Torture, ALineLongerThanAnyDelimiterIsNone)
 {
     for (size_t padding : {400u, 505u, 506u, 507u, 508u, 509u, 510u, 511u, 512u, 513u, 2000u}) {
-        std::string m = mixed + "--b" + std::string(padding, ' ') + "\n\nx\n--b--\n";
+        std::string m = mixed_header + "--b" + std::string(padding, ' ') + "\n\nx\n--b--\n";
         std::string whole = parse(m);
         ASSERT_EQ(whole, parse_bytewise(m)) << padding;
         EXPECT_EQ(padding + 3 <= 512 ? 1u : 0u, Record(whole).part(1).body_bytes) << padding;
@@ -311,9 +311,9 @@ TEST(Torture, ALineLongerThanAnyDelimiterIsNone)
 
 TEST(Torture, TheRecordStaysWithinEveryLimit)
 {
-    std::string multiparts = mixed;
-    std::string messages = mixed;
-    std::string both = mixed;
+    std::string multiparts = mixed_header;
+    std::string messages = mixed_header;
+    std::string both = mixed_header;
     for (int i = 0; i < 200; i++) {
         std::string inner = "--b\nContent-Type: multipart/x; boundary=i" + std::to_string(i) + "\n\nno part\n";
         std::string message = "--b\nContent-Type: message/rfc822\nContent-Description: " + std::string(i % 50, 'd') +

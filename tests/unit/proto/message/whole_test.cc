@@ -3,6 +3,8 @@
 
 #include <random>
 
+#include "tests/support/thorough.hh"
+
 namespace
 {
 
@@ -158,7 +160,7 @@ void expect_sections(const Record &rec, const Part &m)
 
 TEST(Whole, StructureEnvelopeAndEveryPartAreWhatWasWritten)
 {
-    for (uint32_t seed = 0; seed < 30; seed++) {
+    for (uint32_t seed = 0; seed < short_or_thorough(12u, 30u); seed++) {
         SCOPED_TRACE(seed);
         Writer w(seed);
         Part m = w.message(seed == 0 ? 1000 : 1 + seed * 10, static_cast<int>(seed % 6));

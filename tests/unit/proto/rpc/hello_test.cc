@@ -25,7 +25,7 @@ std::string hello_bytes(const std::string &address = "tcp://10.0.0.7:2102")
     return std::string((const char *)out, n);
 }
 
-enum err decode(const std::string &bytes, struct rpc_hello *out)
+enum err decode_hello(const std::string &bytes, struct rpc_hello *out)
 {
     return rpc_hello_decode(slice_make(bytes.data(), bytes.size()), out);
 }
@@ -34,7 +34,7 @@ enum err decode_with(size_t at, const std::string &change)
 {
     struct rpc_hello h;
     std::string b = hello_bytes();
-    return decode(b.replace(at, change.size(), change), &h);
+    return decode_hello(b.replace(at, change.size(), change), &h);
 }
 
 } // namespace
@@ -44,7 +44,7 @@ TEST(Hello, WhatIsSaidIsHeard)
     for (const std::string &address : {std::string(), std::string("tcp://10.0.0.7:2102"), std::string(255, 'a')}) {
         std::string bytes = hello_bytes(address);
         struct rpc_hello h;
-        ASSERT_EQ(OK, decode(bytes, &h));
+        ASSERT_EQ(OK, decode_hello(bytes, &h));
         EXPECT_EQ(RPC_LANE_BULK, h.lane);
         EXPECT_EQ(0xc1, h.cluster.b[15]);
         EXPECT_EQ(7u, h.from.v);
@@ -59,12 +59,12 @@ TEST(Hello, AnythingShorterOrLongerIsRefused)
     std::string whole = hello_bytes();
     struct rpc_hello h;
     for (size_t n = 0; n < whole.size(); n++) {
-        EXPECT_EQ(ERR_CORRUPT, decode(whole.substr(0, n), &h)) << n;
+        EXPECT_EQ(ERR_CORRUPT, decode_hello(whole.substr(0, n), &h)) << n;
     }
-    EXPECT_EQ(ERR_CORRUPT, decode(whole + "x", &h));
+    EXPECT_EQ(ERR_CORRUPT, decode_hello(whole + "x", &h));
     std::string big = hello_bytes(std::string(255, 'a')) + "a";
     put_le16((uint8_t *)&big[6], 256);
-    EXPECT_EQ(ERR_CORRUPT, decode(big, &h));
+    EXPECT_EQ(ERR_CORRUPT, decode_hello(big, &h));
 }
 
 TEST(Hello, EveryFieldIsChecked)

@@ -223,9 +223,7 @@ struct SlowCall {
             SlowCall *self = (SlowCall *)c->user;
             rpc_reply_fini(&c->reply);
             self->entered = true;
-            while (!self->go) {
-                std::this_thread::sleep_for(1ms);
-            }
+            EXPECT_TRUE(eventually([&] { return self->go.load(); }));
         };
     }
 };

@@ -772,7 +772,7 @@ TEST(LinksPlain, TheFirstConnectionToAnAddressIsTheOneThatStays)
 }
 
 /* A peer whose machine is gone is noticed in the same way, since nothing that we send arrives. */
-TEST(LinksPlain, APeerThatTakesNothingForSilenceMsIsGivenUp)
+TEST(TimedLinks, APeerThatTakesNothingForSilenceMsIsGivenUp)
 {
     Node a(1, nullptr, kCluster, fresh_url("tcp"), "", 1500);
     Port port;
@@ -912,8 +912,8 @@ TEST(LinksPlain, AFloodOfStrangersLeavesTheNodesTheirPlaces)
     Node c(3);
     c.dial(b);
     /* No stranger expires so soon. */
-    ASSERT_TRUE(eventually([&] { return c.send(2, RPC_LANE_CONTROL, "y") == OK; }, 20000ms));
-    ASSERT_TRUE(eventually([&] { return b.count(3, RPC_LANE_CONTROL) == 1; }, 20000ms));
+    ASSERT_TRUE(eventually([&] { return c.send(2, RPC_LANE_CONTROL, "y") == OK; }));
+    ASSERT_TRUE(eventually([&] { return b.count(3, RPC_LANE_CONTROL) == 1; }));
 }
 
 TEST(LinksPlain, OnlyCertificatesOfNodesCount)

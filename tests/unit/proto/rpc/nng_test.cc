@@ -33,16 +33,16 @@ class Nng : public testing::TestWithParam<const char *>
 };
 
 /* A listening socket that does nothing by itself. */
-struct Port {
+struct ListeningPort {
     std::string url;
     int fd = -1;
 
-    explicit Port(const std::string &at) : url(at)
+    explicit ListeningPort(const std::string &at) : url(at)
     {
         EXPECT_EQ(0, rpc_socket_listen(url.c_str(), &fd));
     }
 
-    ~Port()
+    ~ListeningPort()
     {
         close(fd);
         if (!rpc_url_is_tcp(url.c_str())) {
@@ -60,7 +60,7 @@ struct Port {
 };
 
 /* Passes one connection on until the server has sent so many bytes, and ends it in the middle of what it has read. */
-void forward_and_cut(const Port &port, const std::string &server, size_t bytes, bool reset)
+void forward_and_cut(const ListeningPort &port, const std::string &server, size_t bytes, bool reset)
 {
     int fds[2] = {port.accept(), -1};
     ASSERT_EQ(0, rpc_socket_connect(server.c_str(), nullptr, 60000, -1, &fds[1]));
@@ -91,7 +91,7 @@ void forward_and_cut(const Port &port, const std::string &server, size_t bytes, 
 
 /* A node from before SP: it greets first, on the old wire, and echoes each request. */
 struct OldNode {
-    Port port;
+    ListeningPort port;
     std::atomic<bool> stop{false};
     struct rpc_stream *stream = nullptr;
     bool publishes; /* one hint on each connection */
@@ -227,6 +227,11 @@ std::multimap<std::string, uint64_t> nng_threads(const std::string &key, int bas
 
 INSTANTIATE_TEST_SUITE_P(All, Nng, testing::Values("ipc", "tcp", "tls"));
 
+class TimedNng : public Nng
+{
+};
+INSTANTIATE_TEST_SUITE_P(All, TimedNng, testing::Values("ipc", "tcp", "tls"));
+
 /* Fails without nng_patch.c. Each cut has a client of its own, since a client pauses after a short connection. */
 TEST_P(Nng, ACutInTheMiddleOfAMessageEndsEveryCallAndLeavesNothingOpen)
 {
@@ -238,7 +243,7 @@ TEST_P(Nng, ACutInTheMiddleOfAMessageEndsEveryCallAndLeavesNothingOpen)
     size_t open_before = descriptors().size();
     std::mt19937 random(27);
     for (int cut = 0; cut < 40; cut++) {
-        Port port(fresh_url(GetParam()));
+        ListeningPort port(fresh_url(GetParam()));
         struct rpc_client *c = client_open(port.url);
         std::thread proxy(forward_and_cut, std::cref(port), url, 5000 + random() % 20000, cut % 2 == 0);
         Flock *f = new Flock(200); /* stays if a call hangs */
@@ -248,7 +253,7 @@ TEST_P(Nng, ACutInTheMiddleOfAMessageEndsEveryCallAndLeavesNothingOpen)
             sent += f->send(c, i, std::string(cut % 3 == 0 ? 5000 : 200, 'x'), 600000) == OK ? 1 : 0;
         }
         proxy.join();
-        ASSERT_TRUE(eventually([&] { return f->done == sent; }, 20000ms)) << "calls hang after cut " << cut;
+        ASSERT_TRUE(eventually([&] { return f->done == sent; })) << "calls hang after cut " << cut;
         EXPECT_EQ(sent, f->by_status[OK] + f->by_status[ERR_CLOSED]);
         EXPECT_GT(f->by_status[ERR_CLOSED], 0);
         rpc_client_close(c);
@@ -264,7 +269,7 @@ TEST_P(Nng, ACutAtAnyPointOfADialFailsItAndDoesNotLookLikeAnOldNode)
     std::string url = fresh_url(GetParam()), failure;
     ASSERT_EQ(OK, srv.open(url));
     for (size_t bytes = 0; bytes < (tls_of_test == nullptr ? 8 : 600); bytes += 1 + bytes / 8) {
-        Port port(fresh_url(GetParam()));
+        ListeningPort port(fresh_url(GetParam()));
         std::thread proxy(forward_and_cut, std::cref(port), url, bytes, bytes % 2 == 0);
         EXPECT_EQ(ERR_UNAVAILABLE, dial_once(port.url, tls_of_test, 60000, &failure)) << bytes;
         EXPECT_EQ("", failure) << bytes;
@@ -272,18 +277,18 @@ TEST_P(Nng, ACutAtAnyPointOfADialFailsItAndDoesNotLookLikeAnOldNode)
     }
 }
 
-TEST_P(Nng, ADialAtASilentPeerEndsInTime)
+TEST_P(TimedNng, ADialAtASilentPeerEndsInTime)
 {
-    Port port(fresh_url(GetParam()));
+    ListeningPort port(fresh_url(GetParam()));
     std::string failure;
     auto start = std::chrono::steady_clock::now();
     EXPECT_EQ(ERR_UNAVAILABLE, dial_once(port.url, tls_of_test, 50, &failure));
     EXPECT_LT(std::chrono::steady_clock::now() - start, 8s) << "nng's own limit is 10 s, and none in a TLS handshake";
 }
 
-TEST_P(Nng, ClosingDoesNotWaitForADialAtASilentPeer)
+TEST_P(TimedNng, ClosingDoesNotWaitForADialAtASilentPeer)
 {
-    Port port(fresh_url(GetParam()));
+    ListeningPort port(fresh_url(GetParam()));
     struct rpc_client *c = client_open(port.url);
     int accepted = port.accept();
     auto start = std::chrono::steady_clock::now();
@@ -385,7 +390,7 @@ TEST(NngCalls, RequestsThatWereNotSentDoNotLeaveOnTheNextConnection)
     struct rpc_client *c = client_open(url);
     Flock f(2000);
     {
-        Port port(url);
+        ListeningPort port(url);
         int accepted = port.accept();
         ASSERT_EQ(8, write(accepted, "\0SP\0\0\x31\0\0", 8));
         ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));

@@ -19,6 +19,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <random>
 #include <string>
 #include <thread>
 #include <vector>
@@ -33,6 +34,7 @@ extern "C" {
 }
 
 #include "certs_fixture.h"
+#include "tests/support/polling.hh"
 
 using namespace std::chrono_literals;
 
@@ -64,23 +66,11 @@ namespace
         return "tcp://127.0.0.1:" + std::to_string(free_port());
     }
     if (transport == "ipc") {
-        return "ipc:///tmp/pb-rpc-test-" + std::to_string(getpid()) + "-" + std::to_string(i);
+        static const unsigned run =
+            std::random_device{}(); // Process ids repeat, since each test has its own namespace.
+        return "ipc:///tmp/pb-rpc-test-" + std::to_string(run) + "-" + std::to_string(i);
     }
     return "inproc://rpc-test-" + std::to_string(i);
-}
-
-/* Waits for a condition that must become true. The limit is long, for busy machines; a test of a time limit measures
- * the time itself. */
-[[maybe_unused]] bool eventually(const std::function<bool()> &f, std::chrono::milliseconds within = 60000ms)
-{
-    auto until = std::chrono::steady_clock::now() + within;
-    while (!f()) {
-        if (std::chrono::steady_clock::now() > until) {
-            return false;
-        }
-        std::this_thread::sleep_for(2ms);
-    }
-    return true;
 }
 
 /* A server whose handler is a lambda; counts what arrives, by request id. */

@@ -135,7 +135,7 @@ TEST_P(Transport, ASlowServerGivesATimeoutAndItsLateReplyHurtsNobody)
     EXPECT_EQ(ERR_TIMEOUT, rpc_client_call(c, &slow));
     uint64_t took = clock_mono_ms(clock_system()) - before;
     EXPECT_GE(took, 140u);
-    EXPECT_LT(took, 20000u);
+    EXPECT_LT(took, GENEROUS_MS);
     srv.answers = true;
     srv.release();
     for (int i = 0; i < 50; i++) {
@@ -157,14 +157,14 @@ TEST_P(Transport, ACallWithAnEarlierDeadlineThanAllOthersEndsInTime)
     struct rpc_client *c = client_open(url);
     ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));
     Flock flock(1);
-    ASSERT_EQ(OK, flock.send(c, 0, "long", 60000));
+    ASSERT_EQ(OK, flock.send(c, 0, "long", 10 * GENEROUS_MS));
     for (uint32_t timeout_ms : {200u, 100u, 50u}) {
         struct rpc_call call = call_make("short", "", timeout_ms);
         uint64_t before = clock_mono_ms(clock_system());
         EXPECT_EQ(ERR_TIMEOUT, rpc_client_call(c, &call));
         uint64_t took = clock_mono_ms(clock_system()) - before;
         EXPECT_GE(took, timeout_ms - 10);
-        EXPECT_LT(took, timeout_ms + 20000);
+        EXPECT_LT(took, GENEROUS_MS);
     }
     EXPECT_EQ(0, flock.done);
     rpc_client_close(c);
@@ -181,7 +181,7 @@ TEST(Rpc, AWaitingCallDoesNotKeepTheProcessAwake)
     struct rpc_client *c = client_open(url);
     ASSERT_TRUE(eventually([&] { return rpc_client_connected(c); }));
     Flock flock(1);
-    ASSERT_EQ(OK, flock.send(c, 0, "long", 60000));
+    ASSERT_EQ(OK, flock.send(c, 0, "long", 10 * GENEROUS_MS));
     ASSERT_TRUE(eventually([&] { return srv.held_count() == 1; }));
     struct rusage before;
     struct rusage after;

@@ -12,6 +12,7 @@ extern "C" {
 
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -36,7 +37,7 @@ class HiddenKeys : public testing::TestWithParam<bool>
     static std::string key_of(uint64_t n)
     {
         const struct repl_key key = GetParam() ? key_chunk(1, n, 0, 0) : key_index(1, 'S', n);
-        return text(key_slice(&key));
+        return text(repl_key_slice(&key));
     }
     std::string value_for(const std::string &key)
     {
@@ -126,7 +127,7 @@ class HiddenKeys : public testing::TestWithParam<bool>
 TEST_P(HiddenKeys, AWrongBitInAKeyHidesNoRow)
 {
     const PageFile file(dir.file());
-    for (int round = 0; round < 4 && !HasFailure(); round++) {
+    for (int round = 0; round < short_or_thorough(2, 4) && !HasFailure(); round++) {
         std::map<uint64_t, bool> nodes;
         struct kv_txn *t = nullptr;
         commit(40, kv_commit);

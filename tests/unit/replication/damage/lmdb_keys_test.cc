@@ -9,6 +9,7 @@ extern "C" {
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
 #include "repair_fixture.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -154,7 +155,7 @@ TEST_P(LmdbKeys, ARowWithAWrongBitInItsKeyIsHealedWhileMailComes)
     chunks_max = 14;
     deliver_some(10);
     add_second_shard();
-    for (int i = 0; i < 60 && !HasFailure(); i++) {
+    for (int i = 0; i < short_or_thorough(15, 60) && !HasFailure(); i++) {
         checkpoint();
         const uint64_t node = choose_node();
         const std::string key = file->key(node);

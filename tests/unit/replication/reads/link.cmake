@@ -1,2 +1,2 @@
 # The volume is the tests' own: reads.c links nothing of the real one.
-set(LINK pb_replication)
+set(LINK pb_replaces_functions pb_replication)

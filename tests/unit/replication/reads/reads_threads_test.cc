@@ -24,7 +24,7 @@ uint64_t now_ms()
     return clock_mono_ms(clock_system());
 }
 
-struct Frame {
+struct QueuedFrame {
     uint64_t from;
     std::string bytes;
 };
@@ -36,7 +36,7 @@ struct Node {
     Node *all;
     std::mutex lock;
     std::condition_variable wake;
-    std::deque<Frame> inbox;
+    std::deque<QueuedFrame> inbox;
     bool stop = false;
     std::thread link;
 
@@ -56,7 +56,7 @@ struct Node {
                 wake.wait(hold);
                 continue;
             }
-            Frame f = inbox.front();
+            QueuedFrame f = inbox.front();
             inbox.pop_front();
             hold.unlock();
             struct slice bytes = slice_make(f.bytes.data(), f.bytes.size());
@@ -70,13 +70,13 @@ struct Node {
     }
 };
 
-struct Read {
+struct ThreadedRead {
     struct repl_read r; /* first */
     std::atomic<int> answers{0};
     enum err status = OK;
     static void done(struct repl_read *r, enum err status)
     {
-        Read *self = reinterpret_cast<Read *>(r);
+        ThreadedRead *self = reinterpret_cast<ThreadedRead *>(r);
         self->status = status;
         self->answers++;
     }
@@ -161,11 +161,11 @@ TEST(ReadsThreads, EveryReadIsAnsweredOnceByWhicheverThread)
     for (int c = 0; c < 3; c++) {
         clients.emplace_back([&, c] {
             for (int i = 0; i < 500; i++) {
-                Read r;
+                ThreadedRead r;
                 memset(&r.r, 0, sizeof(r.r));
                 r.r.shard.v = static_cast<uint32_t>(i + c) % SHARDS;
                 r.r.deadline_ms = now_ms() + (i % 50 == 0 ? 0 : 20000);
-                r.r.done = Read::done;
+                r.r.done = ThreadedRead::done;
                 repl_reads_begin(nodes[0].reads, &r.r, now_ms());
                 while (r.answers == 0) {
                     std::this_thread::yield();

@@ -13,9 +13,6 @@ using Uids = std::vector<uint32_t>;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
-
 class CrossCopies : public testing::Test
 {
   protected:

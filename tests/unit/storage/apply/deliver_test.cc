@@ -5,9 +5,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
-
 class Deliver : public ::testing::Test
 {
   protected:

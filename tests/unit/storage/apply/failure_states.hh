@@ -34,8 +34,6 @@ namespace failure_cases
 
 using namespace shard_test;
 
-constexpr uint64_t kAlice = 11;
-
 /* An entry to be applied. */
 struct Entry {
     enum method method;

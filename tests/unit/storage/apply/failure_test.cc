@@ -8,6 +8,7 @@
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/archive/archive_requests.h"
 #include "tests/unit/storage/queue/source_mail_requests.h"
+#include "tests/support/thorough.hh"
 
 using namespace failure_cases;
 
@@ -19,7 +20,7 @@ struct Case : Entry {
     std::vector<Entry> staging = {};                 /* these steps of a MULTIAPPEND or an import are */
 };
 
-void prepare(Shard &s, const Case &c)
+void prepare_case(Shard &s, const Case &c)
 {
     failure_cases::prepare(s, c);
     if (!c.crossed.empty()) {
@@ -241,6 +242,17 @@ void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
     }
 }
 
+/* The short run takes one case in `stride`, and a thorough run takes all. */
+void sampled_cases(size_t stride, const std::function<void(uint32_t shard, const Case &)> &loop)
+{
+    size_t number = 0;
+    each_case([&](uint32_t shard, const Case &c) {
+        if (is_thorough() || number++ % stride == 0) {
+            loop(shard, c);
+        }
+    });
+}
+
 /* The entry's head and body, the same for every replica and attempt. */
 struct Attempt {
     struct entry_head head;
@@ -290,8 +302,8 @@ void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::f
 {
     Shard clean(shard);
     Shard hurt(shard);
-    prepare(clean, entry);
-    prepare(hurt, entry);
+    prepare_case(clean, entry);
+    prepare_case(hurt, entry);
     Attempt attempt = attempt_of(clean, entry);
     Result want = attempt(clean);
     ASSERT_EQ(OK, want.error);
@@ -338,7 +350,7 @@ void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const 
                      enum err expected)
 {
     Shard s(shard);
-    prepare(s, entry);
+    prepare_case(s, entry);
     Attempt attempt = attempt_of(s, entry);
     Result want = attempt(s);
     ASSERT_EQ(OK, want.status);
@@ -384,7 +396,7 @@ void fail_each_check(uint32_t shard, const Case &entry, const Fault &arm, const 
                      enum err expected)
 {
     Shard s(shard);
-    prepare(s, entry);
+    prepare_case(s, entry);
     Attempt attempt = attempt_of(s, entry);
     fail_each_check(s, entry, attempt.head, arm, fired, expected);
     if (entry.method != METHOD_STAGE_CHUNK) {
@@ -460,7 +472,7 @@ TEST(Failure, a_failed_allocation_changes_nothing)
 TEST(Failure, a_commit_that_finds_the_disk_full_changes_nothing)
 {
     StoreFault f(&kv_mem_faults::commit_full_nth);
-    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
+    sampled_cases(11, [&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
 }
 
 /* A chunk of a staged body is replication's entry; the state machine counts it. */
@@ -505,8 +517,10 @@ TEST(Failure, a_retry_is_answered_or_fails_and_never_done_twice)
         if (is_a_step(e)) {
             return;
         }
-        fail_each_retry(shard, e, full.arm(), full.fired(), ERR_FULL);
-        fail_each_retry(shard, e, corrupt.arm(), corrupt.fired(), ERR_CORRUPT);
+        if (is_thorough()) {
+            fail_each_retry(shard, e, full.arm(), full.fired(), ERR_FULL);
+            fail_each_retry(shard, e, corrupt.arm(), corrupt.fired(), ERR_CORRUPT);
+        }
         fail_each_retry(shard, e, kMemory, kMemoryFired, ERR_NOMEM);
     });
 }
@@ -518,7 +532,7 @@ TEST(Failure, the_leaders_look_gives_the_failure_back)
         fail_each_check(shard, e, corrupt.arm(), corrupt.fired(), ERR_CORRUPT);
         fail_each_check(shard, e, kMemory, kMemoryFired, ERR_NOMEM);
     };
-    each_case(both);
+    sampled_cases(3, both);
     both(1, {chunk_request()});
 }
 
@@ -526,12 +540,12 @@ TEST(Failure, the_leaders_look_gives_the_failure_back)
  */
 TEST(Failure, a_crash_in_the_commit_leaves_nothing_or_all)
 {
-    each_case([](uint32_t shard, const Case &e) {
+    sampled_cases(13, [](uint32_t shard, const Case &e) {
         for (bool durable : {false, true}) {
             Shard clean(shard);
             Shard hurt(shard);
-            prepare(clean, e);
-            prepare(hurt, e);
+            prepare_case(clean, e);
+            prepare_case(hurt, e);
             Attempt attempt = attempt_of(clean, e);
             auto before = hurt.state();
             Result want = attempt(clean);

@@ -7,8 +7,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-
 class Folders : public ::testing::Test
 {
   protected:

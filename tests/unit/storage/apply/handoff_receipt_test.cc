@@ -15,7 +15,7 @@ namespace
 
 constexpr uint64_t kDay = 24 * 3600 * UINT64_C(1000);
 
-struct Attempt {
+struct HandoffAttempt {
     uint32_t from;
     struct handoff_due due;
     std::string op;
@@ -69,9 +69,9 @@ class LateHandoff : public ::testing::Test, protected Rig
         ASSERT_EQ(OK, two.apply(METHOD_DELIVER, &op.base, 0, mail.raw).status);
     }
     /* Of the shard's first handoff after that entry. */
-    Attempt attempt(uint32_t from = 2, uint64_t after = 0)
+    HandoffAttempt attempt(uint32_t from = 2, uint64_t after = 0)
     {
-        Attempt a = {from, {}, ""};
+        HandoffAttempt a = {from, {}, ""};
         packed_mail::Buffer op;
         EXPECT_EQ(OK, with(from, [&](const struct store *s) {
                       TRY(handoff_due_next(s->t, s->prefix, after, UINT32_MAX, &a.due, &op.b));
@@ -80,7 +80,7 @@ class LateHandoff : public ::testing::Test, protected Rig
         a.op = op.str();
         return a;
     }
-    Result send(const Attempt &a, const std::string *body = nullptr)
+    Result send(const HandoffAttempt &a, const std::string *body = nullptr)
     {
         const struct u128 id = handoff_request_id({a.from}, a.due.index, a.due.slot);
         Options o;
@@ -88,7 +88,7 @@ class LateHandoff : public ::testing::Test, protected Rig
         Shard &to = shard(a.due.to.v);
         return to.apply_head(to.head_of(a.due.method, 0, o), a.op, body != nullptr ? *body : mail.raw);
     }
-    void end(const Attempt &a, const Result &r)
+    void end(const HandoffAttempt &a, const Result &r)
     {
         packed_mail::Buffer done;
         Shard &from = shard(a.from);
@@ -97,7 +97,7 @@ class LateHandoff : public ::testing::Test, protected Rig
     }
     void carry(uint32_t from = 2)
     {
-        const Attempt a = attempt(from);
+        const HandoffAttempt a = attempt(from);
         const Result r = send(a);
         ASSERT_EQ(OK, r.status);
         end(a, r);
@@ -192,10 +192,10 @@ TEST_F(LateHandoff, finds_an_account_that_has_moved_a_month_before)
 TEST_F(LateHandoff, receipts_go_when_their_handoffs_end_though_an_earlier_one_waits)
 {
     accept(kBob);
-    const Attempt waiting = attempt();
+    const HandoffAttempt waiting = attempt();
     for (int i = 0; i <= HANDOFF_NAMES_MAX; i++) {
         accept();
-        const Attempt a = attempt(2, waiting.due.index);
+        const HandoffAttempt a = attempt(2, waiting.due.index);
         end(a, send(a));
     }
     EXPECT_EQ(HANDOFF_NAMES_MAX + 1u, receipts());
@@ -209,8 +209,8 @@ TEST_F(LateHandoff, an_attempt_of_a_former_leader_does_nothing_after_the_release
 {
     accept();
     accept(kBob);
-    const Attempt stale = attempt();
-    const Attempt stale_too = attempt(2, stale.due.index);
+    const HandoffAttempt stale = attempt();
+    const HandoffAttempt stale_too = attempt(2, stale.due.index);
     carry();
     release();
     ASSERT_EQ(0u, receipts());
@@ -224,7 +224,7 @@ TEST_F(LateHandoff, an_attempt_of_a_former_leader_does_nothing_after_the_release
 TEST_F(LateHandoff, a_source_that_lags_does_not_call_a_handoff_ended_that_it_has_not_made_yet)
 {
     accept();
-    Attempt later = attempt();
+    HandoffAttempt later = attempt();
     carry();
     later.due.index = two.index + 5;
     packed_mail::Buffer name;
@@ -247,7 +247,7 @@ TEST_F(LateHandoff, a_copy_that_was_given_up_is_not_delivered_by_a_try_that_come
     ASSERT_EQ(OK, one.apply(METHOD_QUOTA_SET, &quota.base, kAlice).status);
     accept();
     carry();
-    const Attempt late = attempt(1);
+    const HandoffAttempt late = attempt(1);
     const Result full = send(late);
     ASSERT_EQ(ERR_QUOTA, full.status);
     end(late, full);
@@ -263,7 +263,7 @@ TEST_F(LateHandoff, a_copy_that_was_given_up_is_not_delivered_by_a_try_that_come
 TEST_F(LateHandoff, a_reservation_that_has_expired_is_not_taken_for_a_missing_user)
 {
     accept();
-    Attempt staged = attempt();
+    HandoffAttempt staged = attempt();
     const std::string none;
     Message<Pb__OpDeliver> op(pb__op_deliver__unpack(nullptr, staged.op.size(), bin(staged.op).data));
     op->body->staged_index = 77;
@@ -277,7 +277,7 @@ TEST_F(LateHandoff, a_reservation_that_has_expired_is_not_taken_for_a_missing_us
 TEST_F(LateHandoff, clocks_that_differ_do_not_make_it_fail)
 {
     accept();
-    const Attempt a = attempt();
+    const HandoffAttempt a = attempt();
     EXPECT_TRUE(handoff_driver_may_retry(&a.due, ERR_EXPIRED, two.now_ms + 30 * kDay, two.level));
 }
 
@@ -292,7 +292,7 @@ TEST_F(LateHandoff, an_older_one_is_known_by_its_dedupe_record_until_that_is_dro
     ASSERT_EQ(OK, send(attempt()).status);
     EXPECT_EQ(1u, messages());
     time_pass(0);
-    const Attempt unverified = attempt();
+    const HandoffAttempt unverified = attempt();
     EXPECT_TRUE(handoff_driver_may_lack_record(&unverified.due, one.now_ms));
     ASSERT_EQ(OK, send(unverified).status);
     time_pass(kDay);
@@ -304,7 +304,7 @@ TEST_F(LateHandoff, an_older_one_is_applied_once_when_a_new_leader_has_not_heard
 {
     level_set(LEVEL_HANDOFF_RECEIPTS - 1);
     accept();
-    const Attempt unnamed = attempt();
+    const HandoffAttempt unnamed = attempt();
     level_set(LEVEL_HANDOFF_RECEIPTS);
     ASSERT_EQ(OK, send(attempt()).status);
     ASSERT_EQ(OK, send(unnamed).status);

@@ -12,7 +12,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
 constexpr int kReplace = 0;
 constexpr int kAdd = 1;
 constexpr int kRemove = 2;

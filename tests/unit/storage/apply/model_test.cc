@@ -5,6 +5,7 @@
 #include <set>
 
 #include "tests/unit/storage/apply/shard.h"
+#include "tests/support/thorough.hh"
 
 using namespace shard_test;
 
@@ -617,6 +618,6 @@ TEST_P(ModelRun, leaves_byte_equal_state_on_a_second_replica)
     EXPECT_EQ(a.s.state(), b.s.state());
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ModelRun, ::testing::Range<uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, ModelRun, ::testing::Range<uint64_t>(1, short_or_thorough(3, 7)));
 
 } // namespace

@@ -6,7 +6,7 @@ using namespace move_test;
 namespace
 {
 
-void fill(Rig &r)
+void fill_account(Rig &r)
 {
     std::vector<std::string> keywords;
     for (int k = 0; k < 60; k++) {
@@ -91,7 +91,7 @@ uint32_t named_shard(Rig &r)
 TEST(Move, an_account_is_the_same_in_the_other_shard)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     ASSERT_EQ(OK, r.start());
     ASSERT_TRUE(r.run(MOVE_FENCED));
     auto want = comparable(r.rows_of(1));
@@ -113,7 +113,7 @@ TEST(Move, an_account_is_the_same_in_the_other_shard)
 TEST(Move, what_is_kept_travels_and_nothing_of_it_is_dropped_meanwhile)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     auto kept = r.one.kept(kAlice);
     ASSERT_EQ(3u, kept.size());
     ASSERT_EQ(OK, r.start());
@@ -143,7 +143,7 @@ TEST(Move, goes_on_after_any_lost_request_or_answer)
     int requests = 0;
     {
         Rig r;
-        fill(r);
+        fill_account(r);
         ASSERT_EQ(OK, r.start());
         ASSERT_TRUE(r.run());
         requests = r.sent;
@@ -152,7 +152,7 @@ TEST(Move, goes_on_after_any_lost_request_or_answer)
         for (bool new_leader : {false, true}) {
             for (int n = 1; n <= requests; n++) {
                 Rig r;
-                fill(r);
+                fill_account(r);
                 ASSERT_EQ(OK, r.start());
                 std::map<std::string, std::string> want;
                 r.before = [&](const struct mover_request &) {
@@ -196,7 +196,7 @@ TEST(Move, what_was_done_before_the_fence_is_answered_from_its_record_everywhere
 TEST(Move, what_the_fence_refuses_is_not_on_record)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     Options o;
     o.request_id = "0123456789abcdef";
     ASSERT_EQ(OK, r.start());
@@ -233,7 +233,7 @@ TEST(Move, is_given_up_when_the_fence_takes_too_long_and_can_be_made_again)
     int given_up = 0;
     for (int n = 10; n < 100 && !HasFailure(); n++) {
         Rig r;
-        fill(r);
+        fill_account(r);
         ASSERT_EQ(OK, r.start());
         bool waited = false;
         r.before = [&](const struct mover_request &) {
@@ -268,7 +268,7 @@ TEST(Move, is_given_up_when_the_fence_takes_too_long_and_can_be_made_again)
 TEST(Move, there_and_back_again_and_a_day_later_only_the_forwarding_row_is_left)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     for (int round = 0; round < 3; round++) {
         for (uint32_t from : {1u, 2u}) {
             ASSERT_EQ(OK, r.start(kAlice, from, 3 - from));
@@ -300,7 +300,7 @@ TEST(Move, there_and_back_again_and_a_day_later_only_the_forwarding_row_is_left)
 TEST(Move, the_dedupe_records_of_a_copy_that_was_given_up_expire)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     r.two.level = LEVEL_HANDOFF_RECEIPTS;
     r.before = [&](const struct mover_request &q) {
         const bool ready = q.method == METHOD_ARRIVE_END && q.how == PB__OP_ARRIVE_END__HOW__READY;
@@ -319,7 +319,7 @@ TEST(Move, the_dedupe_records_of_a_copy_that_was_given_up_expire)
 TEST(Move, an_outage_after_the_seal_purges_nothing_and_the_move_ends)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     ASSERT_EQ(OK, r.start());
     ASSERT_TRUE(r.run(MOVE_SEALED));
     const auto sealed = r.rows_of(1);
@@ -338,7 +338,7 @@ TEST(Move, it_ends_although_an_older_program_has_purged_the_sealed_account)
     Rig r;
     Pb__OpPurge purge = PB__OP_PURGE__INIT;
     purge.account = kAlice;
-    fill(r);
+    fill_account(r);
     ASSERT_EQ(OK, r.start());
     ASSERT_TRUE(r.run(MOVE_SEALED));
     for (int i = 0; i < 50; i++) {
@@ -484,7 +484,7 @@ TEST(Move, a_thousand_emails_and_more_and_what_is_expunged_meanwhile)
 TEST(Move, a_removed_account_does_not_move)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     ASSERT_EQ(OK, r.start());
     r.step();
     r.step();
@@ -524,7 +524,7 @@ TEST(Move, says_no_clearly)
 TEST(Move, steps_and_pages_that_do_not_fit_change_nothing)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     ASSERT_EQ(OK, r.start());
     ASSERT_TRUE(r.run(MOVE_FENCED));
     auto one = r.rows_of(1);
@@ -588,7 +588,7 @@ TEST(Move, steps_and_pages_that_do_not_fit_change_nothing)
 TEST(Move, reads_say_where_the_account_is)
 {
     Rig r;
-    fill(r);
+    fill_account(r);
     Pb__ReadAccount account = PB__READ_ACCOUNT__INIT;
     account.account = kAlice;
     Pb__ReadWatch watch = PB__READ_WATCH__INIT;

@@ -21,12 +21,12 @@ enum err namespace_set(Shard &s, folder_namespace names, uint64_t account = kAli
     return s.apply(METHOD_NAMESPACE_SET, &op.base, account).status;
 }
 
-struct Login {
+struct LoginPrefix {
     std::string prefix;
     uint64_t version, since;
 };
 
-Login login_of(Shard &s, uint64_t account = kAlice)
+LoginPrefix login_prefix_of(Shard &s, uint64_t account = kAlice)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     req.account = account;
@@ -40,11 +40,11 @@ TEST(NamespaceSet, only_a_change_ends_the_sessions)
     Rig r;
     r.one.level = LEVEL_NAMESPACES;
     ASSERT_EQ(OK, namespace_set(r.one, kCourier));
-    const Login changed = login_of(r.one);
+    const LoginPrefix changed = login_prefix_of(r.one);
     EXPECT_EQ("INBOX.", changed.prefix);
     EXPECT_EQ(changed.version, changed.since);
     ASSERT_EQ(OK, namespace_set(r.one, kCourier));
-    EXPECT_EQ(changed.version, login_of(r.one).version);
+    EXPECT_EQ(changed.version, login_prefix_of(r.one).version);
     EXPECT_EQ(ERR_NOTFOUND, namespace_set(r.one, kCourier, 999));
     EXPECT_EQ("", r.one.check());
 }
@@ -84,7 +84,7 @@ TEST(NamespaceSet, it_outlasts_a_new_password_and_a_move)
     ASSERT_EQ(OK, r.one.apply(METHOD_CREDENTIALS_SET, &password.base, kAlice).status);
     ASSERT_EQ(OK, r.start());
     ASSERT_TRUE(r.run());
-    EXPECT_EQ("INBOX.", login_of(r.two).prefix);
+    EXPECT_EQ("INBOX.", login_prefix_of(r.two).prefix);
 }
 
 TEST(NamespaceSet, a_new_account_has_it_only_from_its_level_on)
@@ -97,7 +97,7 @@ TEST(NamespaceSet, a_new_account_has_it_only_from_its_level_on)
         op.folder_namespace = namespace_message(kCourier);
         r.one.level = level;
         ASSERT_EQ(OK, r.one.apply(METHOD_ACCOUNT_CREATE, &op.base, op.account).status);
-        EXPECT_EQ(prefix, login_of(r.one, op.account).prefix);
+        EXPECT_EQ(prefix, login_prefix_of(r.one, op.account).prefix);
     }
 }
 

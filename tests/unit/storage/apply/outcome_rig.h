@@ -20,138 +20,37 @@ using Counts = std::vector<uint32_t>;
 class OutcomeRig : public QueueRig
 {
   protected:
-    OutcomeRig()
-    {
-        one.level = two.level = LEVEL_SIEVE;
-    }
-
-    Result request(const Delivery &d, const Mail &m, const Options &o = {})
-    {
-        std::string op = delivery_op(d, m.raw.size(), m.record);
-        return apply(d.method, op, d.to[0].account, d.staged_index == 0 ? m.raw : "", o);
-    }
-
-    enum err deliver(const Delivery &d, const Options &o = {})
-    {
-        return request(d, mail, o).status;
-    }
+    OutcomeRig();
+    Result request(const Delivery &d, const Mail &m, const Options &o = {});
+    enum err deliver(const Delivery &d, const Options &o = {});
 
     /* Delivers with this outcome. */
-    enum err decide(const Verdict &v, uint64_t account = kAlice)
-    {
-        return deliver(Delivery{{{account, outcome(v)}}});
-    }
+    enum err decide(const Verdict &v, uint64_t account = kAlice);
 
-    void set_quota(uint64_t account, uint64_t messages)
-    {
-        Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
-        op.account = account;
-        op.quota_messages = messages;
-        ASSERT_EQ(OK, apply(METHOD_QUOTA_SET, wire(op.base), account).status);
-    }
-
-    Counts marks(const std::vector<std::string> &names, uint64_t account = kAlice)
-    {
-        std::vector<std::string> keys(names.size());
-        std::vector<ProtobufCBinaryData> list(names.size());
-        std::transform(names.begin(), names.end(), keys.begin(), key_of);
-        std::transform(keys.begin(), keys.end(), list.begin(), binary);
-        Pb__ReadMarks q = PB__READ_MARKS__INIT;
-        q.account = account;
-        q.keys = list.data();
-        q.n_keys = list.size();
-        Result r = at->read(METHOD_MARKS, &q.base);
-        EXPECT_EQ(OK, r.status);
-        auto answer = UNPACK(Pb__ReadMarksResult, pb__read_marks_result, r);
-        return Counts(answer->counts, answer->counts + answer->n_counts);
-    }
+    void set_quota(uint64_t account, uint64_t messages);
+    Counts marks(const std::vector<std::string> &names, uint64_t account = kAlice);
 
     /* The mailboxes that have mail: "INBOX:2 Lists/a:1". */
-    std::string filled(uint64_t account = kAlice)
-    {
-        Pb__ReadMailboxes q = PB__READ_MAILBOXES__INIT;
-        q.account = account;
-        Result r = at->read(METHOD_MAILBOXES, &q.base);
-        auto list = UNPACK(Pb__ReadMailboxesResult, pb__read_mailboxes_result, r);
-        std::map<std::string, uint32_t> found;
-        for (size_t i = 0; i < list->n_mailboxes; i++) {
-            found[list->mailboxes[i]->name] = list->mailboxes[i]->messages;
-        }
-        std::string text;
-        for (const auto &[name, n] : found) {
-            text += n == 0 ? "" : (text.empty() ? "" : " ") + name + ":" + std::to_string(n);
-        }
-        return text;
-    }
+    std::string filled(uint64_t account = kAlice);
 
     /* Rows of a table of the shard, or with an account of one of its tables. */
-    size_t rows_in(char table, uint64_t account = 0)
-    {
-        size_t n = 0;
-        for (const auto &row : account == 0 ? at->state() : rows_of(at->shard.v, account)) {
-            n += row.first[account == 0 ? 0 : 9] == table;
-        }
-        return n;
-    }
+    size_t rows_in(char table, uint64_t account = 0);
 
     /* The state without what a refusal changes too: accounts' own rows, and the records of requests. */
-    std::map<std::string, std::string> content()
-    {
-        auto rows = at->state();
-        for (auto it = rows.begin(); it != rows.end();) {
-            bool books = it->first[0] == 'a' && (it->first[9] == ACCOUNT_ROW || it->first[9] == ACCOUNT_DEDUPE);
-            it = books ? rows.erase(it) : std::next(it);
-        }
-        return rows;
-    }
+    std::map<std::string, std::string> content();
 
     struct Handed {
         struct handoff_due due;
         std::string op, body;
     };
 
-    std::vector<Handed> handoffs()
-    {
-        return with(at->shard.v, [](const struct store *s) {
-            std::vector<Handed> all;
-            struct handoff_due due = {};
-            for (;;) {
-                SCOPED_BUF(op, 1 << 20);
-                SCOPED_BUF(body, 1 << 20);
-                bool attached;
-                if (handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op) != OK) {
-                    return all;
-                }
-                EXPECT_EQ(OK, content_attachment(s, due.body, &body, &attached));
-                all.push_back({due, str(pb_bytes(buf_slice(&op))), str(pb_bytes(buf_slice(&body)))});
-            }
-        });
-    }
+    std::vector<Handed> handoffs();
 
     /* Sends a handoff twice, as a leader does that has lost the answer, and then removes it. */
-    enum err carry(const Handed &h)
-    {
-        struct u128 id = handoff_request_id(at->shard, h.due.index, h.due.slot);
-        Shard &to = shard(h.due.to.v);
-        Options o = {reinterpret_cast<const char *>(id.b)};
-        for (int i = 0; i < 2; i++) {
-            TRY(to.apply_head(to.head_of(h.due.method, 0, o), h.op, h.body).status);
-            EXPECT_EQ("", to.check());
-        }
-        Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-        done.index = h.due.index;
-        done.shard = h.due.slot;
-        return apply(METHOD_HANDOFF_DONE, wire(done.base)).status;
-    }
+    enum err carry(const Handed &h);
 
     /* Those that are there now. */
-    enum err carry_all()
-    {
-        for (const Handed &h : handoffs()) {
-            TRY(carry(h));
-        }
-        return OK;
-    }
+    enum err carry_all();
 };
 
 } // namespace outcome_rig

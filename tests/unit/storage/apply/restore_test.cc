@@ -11,9 +11,7 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
-constexpr uint64_t kHour = 3600000;
+constexpr uint64_t kOneHourMs = 3600000;
 
 class Restore : public ::testing::Test
 {
@@ -107,7 +105,7 @@ TEST_F(Restore, an_account_comes_back_with_its_mail_and_quota_and_without_its_se
     EXPECT_EQ(ERR_NOTFOUND, s.append(kAlice, "INBOX", simple_mail(2)).status);
     EXPECT_EQ(ERR_LOCKED, restore(kAlice));
     s.purge_all();
-    s.now_ms += 100 * kHour;
+    s.now_ms += 100 * kOneHourMs;
     s.purge_all();
     EXPECT_EQ("", s.check());
     ASSERT_EQ(OK, restore(kAlice));
@@ -153,9 +151,9 @@ TEST_F(Restore, accounts_and_messages_are_dropped_oldest_first)
         ASSERT_EQ(OK, s.append(kBob, "INBOX", simple_mail(i)).status);
     }
     ASSERT_EQ(OK, s.expunge(kBob, inbox, uids({1, 2})).status);
-    uint64_t removed_ms = s.now_ms += kHour;
+    uint64_t removed_ms = s.now_ms += kOneHourMs;
     ASSERT_EQ(OK, remove(kAlice));
-    s.now_ms += kHour;
+    s.now_ms += kOneHourMs;
     ASSERT_EQ(OK, s.expunge(kBob, inbox, uids({3})).status);
     ASSERT_EQ(OK, s.kept_drop(UINT64_MAX, 1).status);
     EXPECT_EQ(1u, listed().size()) << "a message is older";
@@ -201,12 +199,12 @@ TEST_F(Restore, a_name_is_found_by_the_index_only_when_that_has_all_accounts)
                                                                                                                   : 2;
     };
     ASSERT_EQ(OK, rename(kAlice, "twice@example.test"));
-    s.now_ms += kHour; /* a clock that is ahead */
+    s.now_ms += kOneHourMs; /* a clock that is ahead */
     ASSERT_EQ(OK, remove(kAlice));
-    s.now_ms -= kHour;
+    s.now_ms -= kOneHourMs;
     for (uint64_t id = 100; id < 520; id++) {
         s.level = id == 518 ? LEVEL_ACCOUNTS : LEVEL_REMOVED_NAMES;
-        s.now_ms += id == 101 ? 2 * kHour : 0;
+        s.now_ms += id == 101 ? 2 * kOneHourMs : 0;
         ASSERT_EQ(OK, s.create_account(id));
         ASSERT_EQ(OK, rename(id, id % 417 == 101 ? "TWICE@example.test" : "other@example.test"));
         ASSERT_EQ(OK, remove(id));

@@ -16,7 +16,7 @@ using namespace rights_requests;
 namespace
 {
 
-constexpr uint64_t kCarol = 10;
+constexpr uint64_t kCora = 10;
 
 using Texts = std::vector<std::string>;
 
@@ -218,14 +218,14 @@ TEST_F(Rights, below_a_name_without_a_mailbox_those_of_the_nearest_one_count)
 
 TEST_F(Rights, a_renamed_inbox_and_the_new_one_both_have_its_rights_and_not_the_roots)
 {
-    give("", "l", kCarol);
-    give("INBOX", "", kCarol);
+    give("", "l", kCora);
+    give("INBOX", "", kCora);
     give("INBOX", "lr");
     ASSERT_EQ(OK, s.rename(kAlice, "INBOX", "Old").status);
     make({"Later"});
     EXPECT_EQ((Texts{"INBOX lr 0", "Old lr 0"}), listed(s, acting(kBob)));
     EXPECT_EQ((Texts{"Archive l 0", "Drafts l 0", "Junk l 0", "Later l 0", "Sent l 0", "Trash l 0"}),
-              listed(s, acting(kCarol)));
+              listed(s, acting(kCora)));
 }
 
 TEST_F(Rights, a_guests_list_has_only_what_it_may_see)
@@ -266,7 +266,7 @@ TEST_F(Rights, a_users_own_replace_those_of_anyone)
     give("Sent", "lr", GRANTEE_ANYONE);
     give("INBOX", "l");
     EXPECT_EQ((Texts{"INBOX l 0", "Sent lr 0"}), listed(s, acting(kBob)));
-    EXPECT_EQ((Texts{"INBOX lrs 0", "Sent lr 0"}), listed(s, acting(kCarol)));
+    EXPECT_EQ((Texts{"INBOX lrs 0", "Sent lr 0"}), listed(s, acting(kCora)));
     EXPECT_EQ(Texts{"INBOX l 0"}, listed(s, acting(kBob, "example.test", false)));
 }
 
@@ -384,7 +384,7 @@ TEST_F(Rights, an_administrator_of_one_folder_reaches_no_other)
     Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
     make({"A/B"});
     give("A", "la");
-    give("A/B", "l", kCarol);
+    give("A/B", "l", kCora);
     const As bob(s, kBob);
     req.account = op.account = kAlice;
     req.mailbox = op.mailbox = const_cast<char *>("A");
@@ -474,10 +474,10 @@ TEST_F(Uploads, only_a_guest_who_may_insert_into_the_folder_hears_that_the_accou
     ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
     ASSERT_EQ(OK, s.apply(METHOD_QUOTA_SET, &quota.base, kAlice).status);
     give("INBOX", "lrp");
-    give("Junk", "i", kCarol);
+    give("Junk", "i", kCora);
     EXPECT_EQ(ERR_PERM, begin(kBob));
-    EXPECT_EQ(ERR_NOTFOUND, begin(kCarol));
-    EXPECT_EQ(ERR_QUOTA, begin(kCarol, "Junk"));
+    EXPECT_EQ(ERR_NOTFOUND, begin(kCora));
+    EXPECT_EQ(ERR_QUOTA, begin(kCora, "Junk"));
 }
 
 TEST_F(Uploads, one_ends_with_the_right_on_its_folder)
@@ -497,7 +497,7 @@ TEST_F(Uploads, one_ends_with_the_right_on_its_folder)
 TEST_F(Uploads, one_serves_only_the_user_who_has_begun_it)
 {
     give("INBOX", "i", GRANTEE_ANYONE);
-    for (auto [user, other] : {std::pair{kBob, kCarol}, {kBob, kAlice}, {kAlice, kBob}}) {
+    for (auto [user, other] : {std::pair{kBob, kCora}, {kBob, kAlice}, {kAlice, kBob}}) {
         ASSERT_EQ(OK, begin(user));
         EXPECT_EQ(ERR_NOTFOUND, check_chunk(other));
         s.put_staged(at, mail.raw);

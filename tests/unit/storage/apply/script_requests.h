@@ -66,11 +66,6 @@ inline std::string deletion(uint64_t account, std::string name)
     return packed(&op.base);
 }
 
-inline Result apply_packed(Shard &s, enum method m, uint64_t account, const std::string &op)
-{
-    return s.apply_head(s.head_of(m, account, {}), op);
-}
-
 /* "on" is active, "off" is not, and "draft" lacks its last byte. Returns the draft's version. */
 inline uint64_t give_scripts(Shard &s, uint64_t account)
 {

@@ -15,7 +15,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
 constexpr uint32_t kUnit = REPL_BODY_CHUNK_DATA;
 
 class Staging : public ::testing::Test

@@ -9,8 +9,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
 constexpr uint64_t kHour = 3600000;
 
 class Undelete : public ::testing::Test

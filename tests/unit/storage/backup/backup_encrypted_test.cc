@@ -6,6 +6,7 @@ extern "C" {
 
 #include "busy_cluster.h"
 #include "shards.h"
+#include "tests/support/thorough.hh"
 
 using namespace backup_test;
 
@@ -242,7 +243,7 @@ TEST_F(Encrypted, AnOutageIsNotTakenForAGap)
 /* PB_BACKUP_RUNS=10080 is a week. */
 TEST_F(Encrypted, ManyRunsSlowNeitherLaterOnesNorARestore)
 {
-    const uint64_t n = number_of("PB_BACKUP_RUNS", 288);
+    const uint64_t n = number_of("PB_BACKUP_RUNS", short_or_thorough(96, 288));
     const auto requests_of = [this](const std::function<void()> &work) {
         const uint64_t start = store.requests;
         work();
@@ -273,7 +274,7 @@ TEST_F(Encrypted, RemovalSparesForeignObjects)
 
 TEST(EncryptedUnderFaults, EveryTimeHasEachMessageOnceOrIsRefused)
 {
-    const uint64_t seeds = number_of("PB_SIM_SEEDS", 2);
+    const uint64_t seeds = number_of("PB_SIM_SEEDS", short_or_thorough(1, 2));
     uint64_t restored = 0;
     for (uint64_t seed = 1; seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("seed " + std::to_string(seed));

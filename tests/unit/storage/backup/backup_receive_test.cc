@@ -1,11 +1,12 @@
 #include "files.h"
+#include "tests/support/thorough.hh"
 
 using namespace backup_test;
 
 namespace
 {
 
-struct backup_end end_of(uint64_t index)
+struct backup_end end_at_index(uint64_t index)
 {
     struct backup_end e = {};
     e.index = index;
@@ -20,9 +21,9 @@ class Stream : public ::testing::Test
   protected:
     void SetUp() override
     {
-        for (const File &f : {write_file(head_of(BACKUP_FULL, 0), {"rows"}, end_of(10)),
-                              write_file(head_of(BACKUP_FULL, 1), {"more", "rows"}, end_of(20)),
-                              write_file(head_of(BACKUP_LOG, 1, 21, 3), {"entries"}, end_of(25))}) {
+        for (const File &f : {write_file(head_of(BACKUP_FULL, 0), {"rows"}, end_at_index(10)),
+                              write_file(head_of(BACKUP_FULL, 1), {"more", "rows"}, end_at_index(20)),
+                              write_file(head_of(BACKUP_LOG, 1, 21, 3), {"entries"}, end_at_index(25))}) {
             files += f.bytes;
             sent.add(f);
         }
@@ -33,7 +34,7 @@ class Stream : public ::testing::Test
         struct buf b;
         buf_init(&b, 100000);
         EXPECT_EQ(OK, backup_set_print(&set, &b));
-        std::string s = write_file(head_of(BACKUP_MANIFEST, 0), {string_of(buf_slice(&b))}, end_of(0)).bytes;
+        std::string s = write_file(head_of(BACKUP_MANIFEST, 0), {string_of(buf_slice(&b))}, end_at_index(0)).bytes;
         buf_fini(&b);
         return s;
     }
@@ -102,7 +103,7 @@ TEST_F(Stream, IsADirectoryAsIfItHadBeenTakenThere)
 TEST_F(Stream, ThatEndsEarlyIsNoBackup)
 {
     std::string all = files + manifest;
-    for (size_t n = 0; n < all.size(); n += n % 7 + 1) {
+    for (size_t n = 0; n < all.size(); n += n % 7 + short_or_thorough(15, 1)) {
         Folder to;
         ASSERT_EQ(0u, receive(all.substr(0, n), to).find("ERR_CORRUPT the stream: ")) << n;
         ASSERT_FALSE(is_backup(to));

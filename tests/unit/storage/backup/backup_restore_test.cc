@@ -13,6 +13,7 @@ extern "C" {
 
 #include "shards.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
+#include "tests/support/thorough.hh"
 
 using namespace backup_test;
 
@@ -47,7 +48,7 @@ struct Restored {
 
 TEST(BackupRestore, AShardComesBackAtEveryTimeThatTheBackupReaches)
 {
-    for (uint64_t seed = 1; seed <= 4; seed++) {
+    for (uint64_t seed = 1; seed <= short_or_thorough(1u, 4u); seed++) {
         Source src(1, seed);
         Dir dir;
         std::map<uint64_t, Rows> at;       /* by entry time */

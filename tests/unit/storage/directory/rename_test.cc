@@ -13,9 +13,9 @@ using namespace shard_test;
 namespace
 {
 
-using Texts = std::vector<const char *>;
+using CStrings = std::vector<const char *>;
 
-char **writable(const Texts &texts)
+char **writable(const CStrings &texts)
 {
     return const_cast<char **>(texts.data());
 }
@@ -74,7 +74,7 @@ class Rename : public ::testing::Test
         return apply(METHOD_DIR_ACCOUNT_REMOVE, op);
     }
 
-    enum err alias(const char *address, const Texts &targets, const Texts *expected = nullptr)
+    enum err alias(const char *address, const CStrings &targets, const CStrings *expected = nullptr)
     {
         Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
         op.address = const_cast<char *>(address);
@@ -149,7 +149,7 @@ TEST_F(Rename, forward_and_settings_follow_and_the_old_name_leads_to_the_new_one
 
 TEST_F(Rename, the_origin_of_an_alias_counts_from_its_level_on_and_follows_a_forward)
 {
-    const Texts targets = {"x@far.test"};
+    const CStrings targets = {"x@far.test"};
     Pb__OpAliasSet set = PB__OP_ALIAS_SET__INIT;
     set.address = const_cast<char *>("ann@a.test");
     set.targets = writable(targets);
@@ -175,8 +175,8 @@ TEST_F(Rename, the_origin_of_an_alias_counts_from_its_level_on_and_follows_a_for
 
 TEST_F(Rename, a_batch_replaces_aliases_and_gives_ids_from_its_level_on)
 {
-    const Texts names = {"info@a.test", "ann@a.test", "info@a.test", "bob@a.test"};
-    const Texts ids = {"7", "8", "9"};
+    const CStrings names = {"info@a.test", "ann@a.test", "info@a.test", "bob@a.test"};
+    const CStrings ids = {"7", "8", "9"};
     Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
     op.names = writable(names);
     op.n_names = names.size();
@@ -272,7 +272,7 @@ TEST_F(Rename, a_removed_account_gets_a_name_that_is_free)
 
 TEST_F(Rename, an_alias_is_compared_from_the_level_on)
 {
-    const Texts none, one = {"ann@a.test"}, other = {"bob@a.test"};
+    const CStrings none, one = {"ann@a.test"}, other = {"bob@a.test"};
     EXPECT_EQ(ERR_STALE, alias("all@a.test", other, &one));
     ASSERT_EQ(OK, alias("all@a.test", one, &none));
     EXPECT_EQ(ERR_STALE, alias("all@a.test", other, &none));

@@ -16,7 +16,7 @@ using namespace shard_test;
 namespace
 {
 
-using Lines = std::multiset<std::string>;
+using LineSet = std::multiset<std::string>;
 
 class TlsCounts : public ::testing::Test
 {
@@ -44,9 +44,9 @@ class TlsCounts : public ::testing::Test
         return s.apply(METHOD_TLS_COUNT, &op.base, 0).status;
     }
 
-    Lines read(const char *domain = "")
+    LineSet read(const char *domain = "")
     {
-        Lines lines;
+        LineSet lines;
         std::string next;
         do {
             Pb__ReadTlsCounts q = PB__READ_TLS_COUNTS__INIT;
@@ -84,14 +84,14 @@ TEST_F(TlsCounts, sessions_add_up_by_domain_and_result)
     ASSERT_EQ(OK, add({"a.test", "a.test.test", "a.test"}));
     ASSERT_EQ(OK, add({"a.test"}, "-expired"));
     ASSERT_EQ(OK, add({"a.test"}));
-    EXPECT_EQ((Lines{"a.test 6", "a.test 2-expired"}), read("A.test"));
+    EXPECT_EQ((LineSet{"a.test 6", "a.test 2-expired"}), read("A.test"));
     EXPECT_EQ(3u, read().size());
     EXPECT_EQ("", s.check());
 }
 
 TEST_F(TlsCounts, pages_have_each_row_once)
 {
-    Lines want;
+    LineSet want;
     for (int i = 100; i < 550; i++) {
         std::string longest = std::to_string(i) + std::string(250, 'x');
         ASSERT_EQ(OK, add({longest}));
@@ -105,10 +105,10 @@ TEST_F(TlsCounts, rows_last_a_week)
     ASSERT_EQ(OK, add({"old.test"}));
     s.now_ms += uint64_t{DIR_TLS_COUNT_DAYS} * REPORT_DAY_MS;
     ASSERT_EQ(OK, add({"a.test"}));
-    EXPECT_EQ((Lines{"old.test 2", "a.test 2"}), read());
+    EXPECT_EQ((LineSet{"old.test 2", "a.test 2"}), read());
     s.now_ms += REPORT_DAY_MS;
     ASSERT_EQ(OK, add({"a.test"}));
-    EXPECT_EQ((Lines{"a.test 2", "a.test 2"}), read());
+    EXPECT_EQ((LineSet{"a.test 2", "a.test 2"}), read());
     EXPECT_EQ("", s.check());
 }
 
@@ -117,7 +117,7 @@ TEST_F(TlsCounts, a_full_table_loses_its_oldest_rows)
     ASSERT_EQ(OK, add({"old.test"}));
     overwrite(DIRECTORY_TLS_ROWS, "", DIR_TLS_COUNT_ROWS_MAX - 1);
     ASSERT_EQ(OK, add({"a.test", "b.test"}, "", 1));
-    EXPECT_EQ((Lines{"a.test 2", "b.test 2"}), read());
+    EXPECT_EQ((LineSet{"a.test 2", "b.test 2"}), read());
 }
 
 TEST_F(TlsCounts, a_bad_count_refuses_its_batch)
@@ -127,7 +127,7 @@ TEST_F(TlsCounts, a_bad_count_refuses_its_batch)
     EXPECT_EQ(ERR_INVAL, add({"a.test"}, "\x1b[2J"));
     EXPECT_EQ(ERR_INVAL, add({"a.test"}, "", 2));
     EXPECT_EQ(ERR_LIMIT, add(std::vector<std::string>(REPORT_BATCH_MAX + 1, "a.test")));
-    EXPECT_EQ(Lines{}, read());
+    EXPECT_EQ(LineSet{}, read());
 }
 
 TEST_F(TlsCounts, check_finds_a_row_that_is_none)

@@ -4,11 +4,11 @@
 
 #include "kv_fixture.h"
 #include "page_file.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
 
-constexpr uint64_t PAGE = PageFile::PAGE;
 constexpr uint64_t ROWS = 1000;
 
 /* Long keys make a deep tree of few rows. */
@@ -140,7 +140,7 @@ void flip_in_heads(const PageFile &file, uint64_t page, std::mt19937_64 &random)
 TEST_F(CacheVerify, AWrongBitInAnyPageThatATransactionChangesIsFound)
 {
     std::mt19937_64 random(1);
-    for (uint64_t seed = 0; seed < 16; seed++) {
+    for (uint64_t seed = 0; seed < short_or_thorough(4u, 16u); seed++) {
         for (uint64_t page : pages_changed_by(seed)) {
             go_back();
             flip_in_heads(PageFile(dir.file()), page, random);

@@ -52,7 +52,7 @@ void remember(Event e, const std::string &bytes)
     }
 }
 
-void put(std::string &image, uint64_t offset, const std::string &bytes)
+void write_to_image(std::string &image, uint64_t offset, const std::string &bytes)
 {
     image.resize(std::max(image.size(), offset + bytes.size()));
     image.replace(offset, bytes.size(), bytes);
@@ -89,7 +89,7 @@ void Platter::take(const Event &e)
     std::vector<Event> others;
     for (const Event &w : unsynced) {
         if (w.file == e.file) {
-            put(synced[w.file], w.offset, w.bytes);
+            write_to_image(synced[w.file], w.offset, w.bytes);
         } else {
             others.push_back(w);
         }
@@ -109,7 +109,7 @@ Image Platter::cut(const Event *last, double share, std::mt19937_64 &rng) const
         /* Sectors are whole or not written at all; the file is as long as its last write if any of it arrived. */
         for (size_t at = 0; at < w.bytes.size(); at += SECTOR) {
             if (arrives(rng)) {
-                put(image[w.file], w.offset + at, w.bytes.substr(at, SECTOR));
+                write_to_image(image[w.file], w.offset + at, w.bytes.substr(at, SECTOR));
             }
         }
     }

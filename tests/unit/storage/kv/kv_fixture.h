@@ -15,6 +15,8 @@ extern "C" {
 #include "storage/kv/kv_mem.h"
 }
 
+constexpr uint64_t PAGE = 4096; /* The size of LMDB's pages in bytes. */
+
 struct TempDir {
     std::string path;
     explicit TempDir(const std::filesystem::path &where = std::filesystem::temp_directory_path())

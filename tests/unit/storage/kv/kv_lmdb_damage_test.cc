@@ -10,7 +10,6 @@
 namespace
 {
 
-constexpr uint64_t PAGE = PageFile::PAGE;
 /* qemu-user adds a line about the signal. */
 constexpr const char *STOPPED =
     "^[^\n]*\"event\":\"kv.damaged\"[^\n]*node add --replace[^\n]*backup[^\n]*\n(qemu: [^\n]*\n)?$";

@@ -3,27 +3,29 @@
  * when it goes again while the store recovers. */
 #include <cerrno>
 #include <fstream>
+#include <sstream>
 
 #include "disk_sim.h"
 #include "kv_fixture.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
 
 using Rows = std::map<std::string, std::string>;
 
-constexpr int COMMITS = 24;
-constexpr uint64_t CHECKPOINT_BYTES = 24 << 10; /* every few commits */
-constexpr uint64_t SELDOM_BYTES = 160 << 10;    /* much to carry out, ... */
-constexpr uint64_t LITTLE_BYTES = 8 << 10;      /* ... in many transactions */
-constexpr int CHOICES = 1;                      /* of what arrived, for each moment, beside nothing */
+constexpr int CUT_COMMITS = 24;
+constexpr uint64_t CUT_CHECKPOINT_BYTES = 24 << 10; /* every few commits */
+constexpr uint64_t SELDOM_BYTES = 160 << 10;        /* much to carry out, ... */
+constexpr uint64_t LITTLE_BYTES = 8 << 10;          /* ... in many transactions */
+constexpr int CHOICES = 1;                          /* of what arrived, for each moment, beside nothing */
 /* All of it runs in one thread, so it is left out under ThreadSanitizer, which would take long. */
 #ifdef __SANITIZE_THREAD__
 constexpr size_t STEP = 25;
 #else
-constexpr size_t STEP = 1;
+const size_t STEP = short_or_thorough(5, 1);
 #endif
-constexpr uint64_t MAP_BYTES = 64 << 20;
+constexpr uint64_t CUT_MAP_BYTES = 64 << 20;
 
 /* The number of events at the time of a commit, and the store's contents then. */
 struct Mark {
@@ -32,7 +34,7 @@ struct Mark {
     bool deferred = false; /* a power cut may take it back */
 };
 
-std::string random_key(std::mt19937_64 &rng)
+std::string random_row_key(std::mt19937_64 &rng)
 {
     return "key" + std::to_string(rng() % 60);
 }
@@ -43,7 +45,7 @@ enum err commit_some(struct kv *kv, std::mt19937_64 &rng, Rows *io_rows, bool de
     struct kv_txn *t;
     EXPECT_EQ(kv_begin(kv, true, &t), OK);
     for (uint64_t n = 1 + rng() % 8; n > 0; n--) {
-        std::string key = random_key(rng);
+        std::string key = random_row_key(rng);
         if (rng() % 4 == 0) {
             enum err e = kv_del(t, str(key));
             EXPECT_TRUE(e == OK || e == ERR_NOTFOUND);
@@ -96,15 +98,15 @@ class PowerCut : public testing::Test
         disk::record = nullptr;
     }
     /* A store from its creation on. */
-    void live(uint64_t checkpoint_bytes = CHECKPOINT_BYTES, bool defers = false)
+    void live(uint64_t checkpoint_bytes = CUT_CHECKPOINT_BYTES, bool defers = false)
     {
         QuickDir dir;
         struct kv *kv = nullptr;
         Rows rows;
         disk::record = &events;
-        ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, checkpoint_bytes), OK);
+        ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES, checkpoint_bytes), OK);
         marks.push_back({events.size(), rows});
-        for (int i = 0; i < COMMITS; i++) {
+        for (int i = 0; i < CUT_COMMITS; i++) {
             bool deferred = defers && i % 4 != 0;
             ASSERT_EQ(commit_some(kv, rng, &rows, deferred), OK);
             marks.push_back({events.size(), rows, deferred});
@@ -137,7 +139,8 @@ class PowerCut : public testing::Test
         struct kv *kv = nullptr;
         std::string why;
         lay_down(image, dir.file());
-        ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, CHECKPOINT_BYTES, &why), OK) << "event " << n << ": " << why;
+        ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES, CUT_CHECKPOINT_BYTES, &why), OK)
+            << "event " << n << ": " << why;
         Rows got = rows_of(kv);
         int acked = acked_at(n);
         size_t next = static_cast<size_t>(acked + 1);
@@ -151,7 +154,7 @@ class PowerCut : public testing::Test
         EXPECT_EQ(commit_some(kv, rng, &rows), OK);
         EXPECT_EQ(rows_of(kv), rows);
         kv_close(kv);
-        ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES), OK);
+        ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES), OK);
         EXPECT_EQ(rows_of(kv), rows);
         kv_close(kv);
     }
@@ -185,7 +188,7 @@ class PowerCut : public testing::Test
         std::vector<disk::Event> again;
         lay_down(image, dir.file());
         disk::record = &again;
-        ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, LITTLE_BYTES), OK);
+        ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES, LITTLE_BYTES), OK);
         disk::record = nullptr;
         kv_close(kv);
         disk::Platter platter;
@@ -209,7 +212,7 @@ class PowerCut : public testing::Test
 TEST_F(PowerCut, AtAnyMomentLeavesTheLastCommitOrTheOneUnderWay)
 {
     live();
-    ASSERT_GT(events.size(), size_t{3 * COMMITS});
+    ASSERT_GT(events.size(), size_t{3 * CUT_COMMITS});
     cut_at_each(events.size(), CHOICES);
 }
 
@@ -244,7 +247,9 @@ disk::Image image_of(const std::string &path)
     disk::Image out;
     for (const std::string &f : VOLUME_FILES) {
         std::ifstream in(path + f, std::ios::binary);
-        out[f] = {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+        std::ostringstream bytes;
+        bytes << in.rdbuf();
+        out[f] = bytes.str();
     }
     return out;
 }
@@ -256,15 +261,15 @@ TEST_F(PowerCut, WhileItCarriesOutMuchLosesNothingEither)
     QuickDir dir;
     struct kv *kv = nullptr;
     Rows rows;
-    ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, LITTLE_BYTES), OK);
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES, LITTLE_BYTES), OK);
     for (int i = 0; i < 60; i++) {
         rows["key" + std::to_string(i)] = std::string(2000, 'x');
         put(kv, "key" + std::to_string(i), std::string(2000, 'x'));
     }
     kv_close(kv);
-    ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, 64 << 20), OK);
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, CUT_MAP_BYTES, 64 << 20), OK);
     for (int i = 0; i < 80; i++) {
-        std::string key = random_key(rng);
+        std::string key = random_row_key(rng);
         rows[key] = std::string(2000, static_cast<char>('a' + i % 26));
         put(kv, key, rows[key]);
     }

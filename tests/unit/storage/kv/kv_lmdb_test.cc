@@ -236,7 +236,7 @@ TEST(KvLmdb, RunsOutOfReaderSlotsPolitely)
     buf_fini(&why);
 }
 
-TEST(KvLmdb, AFlushDelayHoldsEachCommitAndNothingElse)
+TEST(TimedKvLmdb, AFlushDelayHoldsEachCommitAndNothingElse)
 {
     using steady = std::chrono::steady_clock;
     TempDir dir;

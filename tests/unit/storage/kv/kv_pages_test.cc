@@ -19,9 +19,7 @@ extern "C" {
 namespace
 {
 
-constexpr size_t PAGE = 4096;
-
-std::string key_of(unsigned i)
+std::string varied_key(unsigned i)
 {
     char text[32];
     snprintf(text, sizeof(text), "key-%06u", i);
@@ -36,7 +34,7 @@ void fill(struct kv *kv, unsigned commits)
         struct kv_txn *t;
         ASSERT_EQ(kv_begin(kv, true, &t), OK);
         for (unsigned i = 0; i < 400; i++) {
-            std::string key = key_of(static_cast<unsigned>(random() % 3000));
+            std::string key = varied_key(static_cast<unsigned>(random() % 3000));
             if (random() % 3 == 0) {
                 enum err e = kv_del(t, str(key));
                 ASSERT_TRUE(e == OK || e == ERR_NOTFOUND);

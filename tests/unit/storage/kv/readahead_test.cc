@@ -10,7 +10,7 @@
 namespace
 {
 
-constexpr int kRows = 8000; /* of a page each */
+constexpr int kChunks = 8000; /* of a page each */
 constexpr long kPage = 4096;
 
 struct Cost {
@@ -24,14 +24,14 @@ Cost cost_so_far()
     return {r.ru_inblock * 512, r.ru_majflt};
 }
 
-std::string key_of(int i)
+std::string chunk_key(int i)
 {
     char text[16];
     snprintf(text, sizeof(text), "k%07d", i);
     return text;
 }
 
-std::string value_of(int i)
+std::string chunk_value(int i)
 {
     return std::string(KV_CHUNK_BYTES, static_cast<char>('a' + i % 26));
 }
@@ -47,8 +47,8 @@ class ColdStore : public testing::Test
         dir = new TempDir(std::filesystem::read_symlink("/proc/self/exe").parent_path());
         ASSERT_EQ(open_lmdb(dir->file(), &kv), OK);
         ASSERT_EQ(kv_begin(kv, true, &t), OK);
-        for (int i = 0; i < kRows; i++) {
-            ASSERT_EQ(kv_put(t, str(key_of(i)), str(value_of(i))), OK);
+        for (int i = 0; i < kChunks; i++) {
+            ASSERT_EQ(kv_put(t, str(chunk_key(i)), str(chunk_value(i))), OK);
         }
         ASSERT_EQ(kv_commit(t), OK);
         kv_close(kv);
@@ -95,13 +95,13 @@ class ColdStore : public testing::Test
     {
         struct slice key;
         struct slice value;
-        ASSERT_EQ(kv_cursor_seek(c, str(key_of(from)), &key, &value), OK);
+        ASSERT_EQ(kv_cursor_seek(c, str(chunk_key(from)), &key, &value), OK);
         if (prefetch) {
             kv_cursor_prefetch(c, static_cast<size_t>(n));
         }
         for (int i = from; i < from + n; i++) {
             ASSERT_TRUE(i == from || kv_cursor_next(c, &key, &value) == OK);
-            ASSERT_EQ(text(value), value_of(i));
+            ASSERT_EQ(text(value), chunk_value(i));
         }
     }
 
@@ -112,8 +112,8 @@ class ColdStore : public testing::Test
 TEST_F(ColdStore, RowsThatLieFarApartCostTheirOwnPages)
 {
     const Cost cost = cost_of([](struct kv_txn *t, struct kv_cursor *) {
-        for (int i = 0; i < kRows; i += 80) {
-            ASSERT_EQ(get(t, key_of(i)), value_of(i));
+        for (int i = 0; i < kChunks; i += 80) {
+            ASSERT_EQ(get(t, chunk_key(i)), chunk_value(i));
         }
     });
     EXPECT_GE(cost.bytes, 100 * kPage);
@@ -130,19 +130,19 @@ TEST_F(ColdStore, ABodyIsReadAtOnceAndNothingBehindIt)
 
 TEST_F(ColdStore, AScanByACursorSeldomWaits)
 {
-    const Cost cost = cost_of([](struct kv_txn *, struct kv_cursor *c) { walk(c, 0, kRows, false); });
-    EXPECT_GE(cost.bytes, kRows * kPage * 9 / 10);
-    EXPECT_LE(cost.waits, kRows / 32);
+    const Cost cost = cost_of([](struct kv_txn *, struct kv_cursor *c) { walk(c, 0, kChunks, false); });
+    EXPECT_GE(cost.bytes, kChunks * kPage * 9 / 10);
+    EXPECT_LE(cost.waits, kChunks / 32);
 }
 
 TEST_F(ColdStore, AScanByKeysSeldomWaits)
 {
     const Cost cost = cost_of([](struct kv_txn *t, struct kv_cursor *) {
-        for (int i = kRows - 1; i >= 0; i--) {
-            ASSERT_EQ(get(t, key_of(i)), value_of(i));
+        for (int i = kChunks - 1; i >= 0; i--) {
+            ASSERT_EQ(get(t, chunk_key(i)), chunk_value(i));
         }
     });
-    EXPECT_LE(cost.waits, kRows / 32);
+    EXPECT_LE(cost.waits, kChunks / 32);
 }
 
 } // namespace

@@ -13,6 +13,7 @@ extern "C" {
 }
 
 #include "tests/unit/storage/apply/move_rig.h"
+#include "tests/support/thorough.hh"
 
 using namespace move_test;
 
@@ -320,7 +321,7 @@ TEST_P(SummaryRun, agrees_with_a_scan_before_during_and_after_it_is_made)
     EXPECT_GT(box.summary_rows(), 6u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SummaryRun, ::testing::Range<uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, SummaryRun, ::testing::Range<uint64_t>(1, short_or_thorough(2, 5)));
 
 /* --- cost --- */
 

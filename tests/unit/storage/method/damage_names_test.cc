@@ -12,8 +12,8 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 5;
-constexpr uint64_t kBob = 6;
+constexpr uint64_t kFirstAccount = 5;
+constexpr uint64_t kSecondAccount = 6;
 using Names = std::vector<std::string>;
 
 struct Store {
@@ -44,9 +44,9 @@ class Damage : public ::testing::Test
   protected:
     void SetUp() override
     {
-        ASSERT_EQ(OK, s.create_account(kAlice));
-        ASSERT_EQ(OK, s.create_account(kBob));
-        inbox = s.mailbox_id(kAlice, "INBOX");
+        ASSERT_EQ(OK, s.create_account(kFirstAccount));
+        ASSERT_EQ(OK, s.create_account(kSecondAccount));
+        inbox = s.mailbox_id(kFirstAccount, "INBOX");
     }
 
     /* Returns the index of its body. */
@@ -56,17 +56,17 @@ class Damage : public ::testing::Test
         Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
         Pb__BodySource body = PB__BODY_SOURCE__INIT;
         Pb__OpAppend op = PB__OP_APPEND__INIT;
-        op.account = begin.account = kAlice;
+        op.account = begin.account = kFirstAccount;
         body.size = begin.size = static_cast<uint32_t>(mail.raw.size());
         body.staged_index = s.index;
-        EXPECT_EQ(OK, s.apply(METHOD_STAGE_BEGIN, &begin.base, kAlice).status);
+        EXPECT_EQ(OK, s.apply(METHOD_STAGE_BEGIN, &begin.base, kFirstAccount).status);
         for (size_t off = 0; off < mail.raw.size(); off += STAGE_CHUNK_BYTES) {
             s.put_staged(body.staged_index, mail.raw.substr(off, STAGE_CHUNK_BYTES), off);
         }
         op.mailbox = const_cast<char *>("INBOX");
         op.body = &body;
         op.record = bin(mail.record);
-        EXPECT_EQ(OK, s.apply(METHOD_APPEND, &op.base, kAlice).status);
+        EXPECT_EQ(OK, s.apply(METHOD_APPEND, &op.base, kFirstAccount).status);
         return body.staged_index;
     }
 
@@ -139,7 +139,7 @@ class Damage : public ::testing::Test
 
     std::string message_key(uint32_t uid) const
     {
-        return "Sa" + be(kAlice, 8) + "m" + be(inbox, 4) + be(uid, 4);
+        return "Sa" + be(kFirstAccount, 8) + "m" + be(inbox, 4) + be(uid, 4);
     }
 
     Store store;
@@ -150,13 +150,13 @@ class Damage : public ::testing::Test
 
 TEST_F(Damage, ABodyHasTheNamesOfAllItsMessages)
 {
-    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
+    ASSERT_EQ(OK, s.append(kFirstAccount, "INBOX", simple_mail(1)).status);
     const uint64_t body = s.index;
-    ASSERT_EQ(OK, s.deliver({kAlice, kBob}, simple_mail(2)).status);
-    ASSERT_EQ(OK, s.create(kAlice, "Work/2026").status);
-    ASSERT_EQ(OK, s.copy(kAlice, inbox, uids({2}), "Work/2026").status);
+    ASSERT_EQ(OK, s.deliver({kFirstAccount, kSecondAccount}, simple_mail(2)).status);
+    ASSERT_EQ(OK, s.create(kFirstAccount, "Work/2026").status);
+    ASSERT_EQ(OK, s.copy(kFirstAccount, inbox, uids({2}), "Work/2026").status);
     s.keeps = true;
-    ASSERT_EQ(OK, s.expunge(kAlice, inbox, uids({2})).status);
+    ASSERT_EQ(OK, s.expunge(kFirstAccount, inbox, uids({2})).status);
     EXPECT_EQ(
         Names({"user5@example.test Work/2026 1", "user5@example.test INBOX 2 kept", "user6@example.test INBOX 1"}),
         names_of_body(body));
@@ -175,9 +175,9 @@ TEST_F(Damage, APieceHasTheNameOfItsMessage)
 
 TEST_F(Damage, DamagedRowsAreNamedAndSteppedOver)
 {
-    const std::string email = "Sa" + be(kAlice, 8) + "e" + be(2, 8);
+    const std::string email = "Sa" + be(kFirstAccount, 8) + "e" + be(2, 8);
     for (int i = 1; i <= 3; i++) {
-        ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(i)).status);
+        ASSERT_EQ(OK, s.append(kFirstAccount, "INBOX", simple_mail(i)).status);
     }
     overwrite(message_key(1), std::string(62, 'x'));
     overwrite(email, std::string(200, 'x'));
@@ -189,9 +189,9 @@ TEST_F(Damage, DamagedRowsAreNamedAndSteppedOver)
 TEST_F(Damage, ALargeShardIsNamedInPagesWithoutAGapOrADouble)
 {
     const uint64_t body = s.index;
-    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
+    ASSERT_EQ(OK, s.append(kFirstAccount, "INBOX", simple_mail(1)).status);
     for (uint32_t n = 1; n < 4608; n += std::min(n, 512u)) {
-        ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, std::min(n, 512u)), "INBOX").status);
+        ASSERT_EQ(OK, s.copy(kFirstAccount, inbox, uid_range(1, std::min(n, 512u)), "INBOX").status);
     }
     const Names names = names_of_body(body);
     EXPECT_GT(pages, 1);
@@ -213,8 +213,8 @@ TEST_F(Damage, AScrubFindsEveryChunkAndPieceThatIsMissing)
     s.level = LEVEL_PACKED;
     for (uint32_t packs : {0u, PACKED_ALL}) {
         s.packs = packs;
-        ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1, noise)).status);
-        ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(2, noise.substr(0, 2000))).status);
+        ASSERT_EQ(OK, s.append(kFirstAccount, "INBOX", simple_mail(1, noise)).status);
+        ASSERT_EQ(OK, s.append(kFirstAccount, "INBOX", simple_mail(2, noise.substr(0, 2000))).status);
     }
     ASSERT_EQ(0, scrub());
     Shard stored(1, 7, store.inner);

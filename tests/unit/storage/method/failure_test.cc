@@ -44,7 +44,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
 constexpr uint64_t kLogFirst = 1000000;
 constexpr uint64_t kLeaving = 61;
 constexpr uint64_t kArriving = 62;

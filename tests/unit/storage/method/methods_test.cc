@@ -13,8 +13,6 @@ using namespace shard_test;
 namespace
 {
 
-constexpr uint64_t kAlice = 11;
-
 class Methods : public ::testing::Test
 {
   protected:

@@ -11,8 +11,6 @@ namespace
 
 using namespace shard_test;
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
 constexpr uint64_t kLocal = 13;
 constexpr auto kGranted = PB__READ_PROXY_LEASES_RESULT__VERDICT__GRANTED;
 constexpr auto kRefused = PB__READ_PROXY_LEASES_RESULT__VERDICT__REFUSED;

@@ -11,9 +11,6 @@ namespace
 
 using namespace shard_test;
 
-constexpr uint64_t kAlice = 11;
-constexpr uint64_t kBob = 12;
-
 struct Running {
     uint64_t account;
     uint64_t version;

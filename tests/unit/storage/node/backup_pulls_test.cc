@@ -170,7 +170,7 @@ TEST_F(Copies, TheLogsArePinnedUntilTheLastBackupsPinHasEnded)
 }
 
 /* Whoever waits for a batch while the node stops is answered: it would not stop otherwise. */
-TEST_F(Copies, ANodeStopsWhileABackupWaitsForTheRate)
+TEST_F_ALSO_TIMED(Copies, ANodeStopsWhileABackupWaitsForTheRate)
 {
     copy_bytes_per_s = 300000;
     up();
@@ -190,7 +190,7 @@ TEST_F(Copies, ANodeStopsWhileABackupWaitsForTheRate)
     auto before = std::chrono::steady_clock::now();
     node_stop(node);
     node = nullptr;
-    EXPECT_LT(std::chrono::steady_clock::now() - before, std::chrono::seconds(8));
+    EXPECT_LT(std::chrono::steady_clock::now() - before, std::chrono::milliseconds(time_limit_ms(8000)));
     const enum err e = last.get_future().get();
     EXPECT_TRUE(e == ERR_SHUTDOWN || e == ERR_UNAVAILABLE) << err_name(e); /* the latter: it was between two pulls */
     receiver.join();

@@ -7,13 +7,13 @@ extern "C" {
 namespace
 {
 
-constexpr uint64_t kHourMs = 3600000;
+constexpr uint64_t kOneHourMs = 3600000;
 
 class ClockWatch : public testing::Test
 {
   protected:
     struct Clock : public ::clock {
-        uint64_t wall = 500000 * kHourMs, mono = kHourMs;
+        uint64_t wall = 500000 * kOneHourMs, mono = kOneHourMs;
     } now;
     struct clock_watch watch = {};
     struct condition self = {};
@@ -45,7 +45,7 @@ TEST_F(ClockWatch, a_jump_ahead_is_doubted_at_once_and_trusted_if_no_verdict_com
 {
     pass(1000);
     EXPECT_FALSE(doubted());
-    now.wall += kHourMs;
+    now.wall += kOneHourMs;
     EXPECT_TRUE(doubted());
     pass(CLOCK_WATCH_VERDICT_MS);
     EXPECT_TRUE(doubted());
@@ -60,7 +60,7 @@ TEST_F(ClockWatch, a_clock_that_the_others_find_far_ahead_stays_doubted)
     pass(1000);
     EXPECT_FALSE(doubted());
     self.clock_ms++;
-    pass(kHourMs);
+    pass(kOneHourMs);
     EXPECT_TRUE(doubted());
     self.clock_off = false;
     pass(CLOCK_WATCH_VERDICT_MS);
@@ -100,12 +100,12 @@ TEST_F(ClockWatch, a_node_that_starts_alone_is_not_doubted_when_others_join)
 TEST_F(ClockWatch, a_pause_a_step_back_and_a_jump_of_a_single_node_are_not_doubted)
 {
     pass(1000);
-    now.wall += kHourMs;
-    now.mono += kHourMs;
+    now.wall += kOneHourMs;
+    now.mono += kOneHourMs;
     EXPECT_FALSE(doubted());
-    now.wall -= kHourMs;
+    now.wall -= kOneHourMs;
     pass(1000, 1);
-    now.wall += 9 * kHourMs;
+    now.wall += 9 * kOneHourMs;
     EXPECT_FALSE(doubted());
     pass(1000);
     EXPECT_FALSE(doubted());

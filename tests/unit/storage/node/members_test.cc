@@ -166,7 +166,7 @@ TEST_F(Members, AStoreOfAnotherNodeOrClusterIsRefused)
     EXPECT_EQ(OK, start()) << why_text;
 }
 
-TEST_F(Members, TheNodeTableIsInTheMapAndInMemoryAsSoonAsItChanges)
+TEST_F_ALSO_TIMED(Members, TheNodeTableIsInTheMapAndInMemoryAsSoonAsItChanges)
 {
     up();
     ASSERT_TRUE(eventually([&] { return node_table_level(node_members(node)) == LEVEL_NOW; }));
@@ -175,7 +175,7 @@ TEST_F(Members, TheNodeTableIsInTheMapAndInMemoryAsSoonAsItChanges)
     EXPECT_EQ(ERR_NOTFOUND, node_table_get(node_members(node), {2}, &row));
     ASSERT_EQ(OK, add("tcp://b:1"));
     EXPECT_EQ(std::vector<std::string>{"2 tcp://b:1 "}, map().nodes);
-    ASSERT_TRUE(eventually([&] { return node_table_generation(node_members(node)) != before; }, 500))
+    ASSERT_TRUE(eventually([&] { return node_table_generation(node_members(node)) != before; }, time_limit_ms(500)))
         << "read after the turn";
     ASSERT_EQ(OK, node_table_get(node_members(node), {2}, &row));
     EXPECT_STREQ("tcp://b:1", row.peer);

@@ -237,7 +237,7 @@ TEST_F(NodeTest, ManyOutstandingWritesGetOneUidEach)
     for (auto &c : load.calls) {
         ASSERT_EQ(OK, rpc_client_send(client, c.get()));
     }
-    ASSERT_TRUE(eventually([&] { return load.done == 600; }, 30000));
+    ASSERT_TRUE(eventually([&] { return load.done == 600; }));
     EXPECT_EQ(600, load.by_status[OK]);
     EXPECT_EQ(400u, inbox(a).messages);
     EXPECT_EQ(200u, inbox(b).messages);
@@ -274,7 +274,7 @@ TEST_F(NodeTest, StoppingUnderLoadAnswersEveryoneAndKeepsWhatItAcknowledged)
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(round * 3));
         down();
-        ASSERT_TRUE(eventually([&] { return load.done == sent; }, 25000));
+        ASSERT_TRUE(eventually([&] { return load.done == sent; }));
         up();
         uint32_t after = inbox(a).messages;
         EXPECT_GE(after - before, (uint32_t)load.by_status[OK]);

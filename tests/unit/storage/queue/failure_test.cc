@@ -11,7 +11,6 @@ namespace
 
 using namespace queue_rig;
 
-constexpr uint32_t kProven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_DSN_LEAVES;
 constexpr uint32_t kUnproven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
 constexpr uint64_t kStuffed = 31; /* in the first shard; its one message fills it */
 

@@ -19,6 +19,8 @@ namespace queue_rig
 using namespace move_test;
 using namespace queue_requests;
 
+constexpr uint32_t kProven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_DSN_LEAVES;
+
 constexpr uint64_t kFull = 13;  /* in the first shard, with a quota of one byte */
 constexpr uint64_t kCarol = 21; /* in the second */
 constexpr uint64_t kNobody = 99;
@@ -33,32 +35,7 @@ struct Stored {
     std::string reply;
 };
 
-inline Stored stored_parcel(const struct store *s, struct parcel_id id)
-{
-    static const char *const states[] = {"ready", "waiting", "leased", "held"};
-    static const char *const actions[] = {"", " failed ", " delayed ", " delivered ", " relayed "};
-    struct parcel p;
-    Pb__QueueParcel *content;
-    SCOPED_ARENA(arena, 1 << 20);
-    if (parcel_get(s, id, &p) != OK || parcel_unpack(&p, &arena, &content) != OK) {
-        throw std::runtime_error("the index names a parcel that cannot be read");
-    }
-    Stored found = {{id.account.v, id.email, id.number, p.row.attempt}, p.row, states[p.row.state], ""};
-    if (content->reply != nullptr) {
-        found.reply = content->reply->text;
-    }
-    if (parcel_is_notice(&p.row)) {
-        found.summary += (content->action < std::size(actions) ? actions[content->action] : " warning ") +
-                         std::string(content->reply->status);
-    }
-    if (content->for_owner) {
-        found.summary += " to " + std::to_string(content->owner != 0 ? content->owner : id.account.v) + ":";
-    }
-    for (size_t i = 0; i < content->n_rcpts; i++) {
-        found.summary += std::string(" ") + content->rcpts[i]->address;
-    }
-    return found;
-}
+Stored stored_parcel(const struct store *s, struct parcel_id id);
 
 class QueueRig : public testing::Test, public Rig
 {
@@ -68,176 +45,38 @@ class QueueRig : public testing::Test, public Rig
     std::string held;      /* of the last answer to send or report */
     uint32_t moved_to = 0; /* of the last receipt */
 
-    QueueRig()
-    {
-        one.level = two.level = LEVEL_QUEUE;
-        EXPECT_EQ(OK, one.create_account(kFull, 1));
-        EXPECT_EQ(OK, two.create_account(kCarol));
-    }
-
+    QueueRig();
     Result apply(enum method m, const std::string &op, uint64_t account = 0, const std::string &body = "",
-                 const Options &o = {})
-    {
-        Result r = at->apply_head(at->head_of(m, account, o), op, body);
-        EXPECT_EQ(OK, r.error);
-        EXPECT_EQ("", at->check());
-        return r;
-    }
-
-    enum err send(const Send &s, const Options &o = {})
-    {
-        uint64_t account = s.mails.empty() ? 0 : s.mails[0].account;
-        Result r =
-            apply(METHOD_SEND, send_op(s, mail.raw, mail.record), account, s.staged_index == 0 ? mail.raw : "", o);
-        held = r.status == OK ? UNPACK(Pb__OpSendResult, pb__op_send_result, r)->held : "";
-        return r.status;
-    }
+                 const Options &o = {});
+    enum err send(const Send &s, const Options &o = {});
 
     /* Alice's message to these addresses, in one parcel. */
-    static TestMail make_message(const std::vector<std::string> &addresses = {"a@x"})
-    {
-        TestMail l = {kAlice};
-        l.parcels.push_back(addresses);
-        return l;
-    }
+    static TestMail make_message(const std::vector<std::string> &addresses = {"a@x"});
 
-    void post(const TestMail &l = make_message())
-    {
-        EXPECT_EQ(OK, send({{l}}));
-    }
-
-    void post_staged(const TestMail &l)
-    {
-        Send s = {{l}};
-        Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
-        begin.account = l.account;
-        begin.size = static_cast<uint32_t>(mail.raw.size());
-        s.staged_index = at->index;
-        ASSERT_EQ(OK, apply(METHOD_STAGE_BEGIN, wire(begin.base), l.account).status);
-        for (size_t off = 0; off < mail.raw.size(); off += STAGE_CHUNK_BYTES) {
-            at->put_staged(s.staged_index, mail.raw.substr(off, STAGE_CHUNK_BYTES), off);
-            EXPECT_EQ("", at->check());
-        }
-        EXPECT_EQ(OK, send(s));
-    }
-
-    bool begin(const Ref &ref)
-    {
-        Result r = apply(METHOD_QUEUE_BEGIN, begin_op({ref}));
-        return str(UNPACK(Pb__OpQueueBeginResult, pb__op_queue_begin_result, r)->taken) == "\1";
-    }
-
-    Ref lease(size_t position = 0)
-    {
-        EXPECT_TRUE(begin(parcel(position).ref));
-        return parcel(position).ref;
-    }
-
-    Pb__QueueReceipt__Status report(const Report &what)
-    {
-        Result r = apply(METHOD_QUEUE_REPORT, report_op(what));
-        auto answer = UNPACK(Pb__OpQueueReportResult, pb__op_queue_report_result, r);
-        held = answer->receipts[0]->held;
-        moved_to = answer->receipts[0]->shard;
-        return answer->receipts[0]->status;
-    }
-
-    void hold(uint64_t account, bool stop = true)
-    {
-        EXPECT_EQ(OK, apply(METHOD_QUEUE_SWITCH, switch_op(account, stop), account).status);
-    }
+    void post(const TestMail &l = make_message());
+    void post_staged(const TestMail &l);
+    bool begin(const Ref &ref);
+    Ref lease(size_t position = 0);
+    Pb__QueueReceipt__Status report(const Report &what);
+    void hold(uint64_t account, bool stop = true);
 
     /* Those that the index has, in the order of their ids. */
-    std::vector<Stored> parcels()
-    {
-        auto all = with(at->shard.v, [](const struct store *s) {
-            std::vector<Stored> found;
-            struct queue_index_entry e;
-            SCOPED(scan_close) struct scan sc = {};
-            EXPECT_EQ(OK, queue_index_open(&sc, s));
-            while (queue_index_next(&sc, &e) == OK) {
-                found.push_back(stored_parcel(s, e.id));
-            }
-            return found;
-        });
-        auto id = [](const Stored &p) { return std::tie(p.ref.account, p.ref.email, p.ref.parcel); };
-        std::sort(all.begin(), all.end(), [&](const Stored &a, const Stored &b) { return id(a) < id(b); });
-        return all;
-    }
+    std::vector<Stored> parcels();
 
-    Stored parcel(size_t position = 0)
-    {
-        return parcels().at(position);
-    }
-
-    std::string queue()
-    {
-        std::string text;
-        for (const Stored &p : parcels()) {
-            text += (text.empty() ? "" : ", ") + p.summary;
-        }
-        return text;
-    }
+    Stored parcel(size_t position = 0);
+    std::string queue();
 
     /* The kinds of the shard's trace events: "ACCEPTED DELIVERED". */
-    std::string history()
-    {
-        std::string text;
-        SCOPED_ARENA(arena, 1 << 24);
-        for (const auto &[k, v] : at->state()) {
-            struct trace_row row;
-            Pb__TraceEvent *event;
-            if (k[0] == SHARD_TRACES &&
-                trace_row_decode(slice_make(&k[1], k.size() - 1), slice_make(v.data(), v.size()), &row) == OK &&
-                trace_row_event(&row, &arena, &event) == OK) {
-                text += text.empty() ? "" : " ";
-                text += protobuf_c_enum_descriptor_get_value(&pb__trace_event__kind__descriptor, event->kind)->name;
-            }
-        }
-        return text;
-    }
+    std::string history();
 
     /* The sites of the events since the last call. */
-    std::vector<uint64_t> announced()
-    {
-        std::vector<uint64_t> sites;
-        size_t n;
-        const struct queue_event *events = storage_fsm_queue_events(at->fsm, &n);
-        for (size_t i = 0; i < n; i++) {
-            sites.push_back(events[i].site);
-        }
-        return sites;
-    }
+    std::vector<uint64_t> announced();
 
-    uint32_t messages(uint64_t account, const std::string &mailbox = "INBOX")
-    {
-        Result r = at->select(account, mailbox);
-        return UNPACK(Pb__ReadSelectResult, pb__read_select_result, r)->info->messages;
-    }
-
-    enum err first_handoff(struct handoff_due *due, struct buf *op)
-    {
-        return with(at->shard.v,
-                    [&](const struct store *s) { return handoff_due_next(s->t, s->prefix, 0, 0, due, op); });
-    }
+    uint32_t messages(uint64_t account, const std::string &mailbox = "INBOX");
+    enum err first_handoff(struct handoff_due *due, struct buf *op);
 
     /* Delivers the first handoff as a node does, and goes on at its target. */
-    enum err follow_handoff()
-    {
-        struct handoff_due due;
-        Shard *from = at;
-        Options o;
-        SCOPED_BUF(op, 1 << 20);
-        TRY(first_handoff(&due, &op));
-        struct u128 id = handoff_request_id(from->shard, due.index, due.slot);
-        o.request_id = reinterpret_cast<const char *>(id.b);
-        at = &shard(due.to.v);
-        TRY(apply(due.method, {reinterpret_cast<const char *>(buf_slice(&op).p), op.len}, 0, mail.raw, o).status);
-        Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
-        done.index = due.index;
-        done.shard = due.slot;
-        return from->apply(METHOD_HANDOFF_DONE, &done.base, 0).status;
-    }
+    enum err follow_handoff();
 };
 
 } // namespace queue_rig

@@ -14,8 +14,6 @@ namespace
 
 using namespace outcome_rig;
 
-constexpr uint32_t kProven = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_DSN_LEAVES;
-
 class SourceMail : public OutcomeRig
 {
   protected:

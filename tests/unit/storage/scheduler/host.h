@@ -20,8 +20,6 @@ using namespace shard_test;
 constexpr uint32_t kLease = 300000;
 constexpr uint64_t kDay = 86400000;
 constexpr uint64_t kSite = 100;
-constexpr uint64_t kAlice = 11; /* in shard 1, as is Bob */
-constexpr uint64_t kBob = 12;
 constexpr uint64_t kCarol = 21; /* in shard 2 */
 
 struct TestMail {

@@ -13,6 +13,8 @@ extern "C" {
 #include "proto/message/view.h"
 }
 
+#include "tests/support/thorough.hh"
+
 using namespace search_test;
 
 namespace
@@ -432,19 +434,19 @@ class SearchRandom : public RunBox
 TEST_F(SearchRandom, programs_over_sample_mails_find_what_a_naive_reference_finds)
 {
     size_t some = 0;
-    for (int i = 0; i < 1500; i++) {
+    for (int i = 0; i < short_or_thorough(400, 1500); i++) {
         Key k = program(static_cast<int>(pick(4)));
         Uids want = expected(k);
         some += !want.empty() && want.size() < facts.size();
         ASSERT_EQ(want, hits(k)) << "program " << i << " op " << k.op << " text '" << k.text << "'";
     }
-    EXPECT_GT(some, 500u) << "programs that decide something";
+    EXPECT_GT(some, short_or_thorough(120u, 500u)) << "programs that decide something";
 }
 
 TEST_F(SearchRandom, every_key_alone_agrees_with_the_reference)
 {
     use_cache(1 << 20);
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < short_or_thorough(200, 500); i++) {
         Key k = leaf();
         ASSERT_EQ(expected(k), hits(k)) << "op " << k.op << " name " << k.name << " text '" << k.text << "'";
         ASSERT_EQ(expected(none_of(k)), run(none_of(k)).uids) << "with the cache: op " << k.op;
@@ -476,7 +478,7 @@ TEST_F(SearchRandom, a_budget_that_ends_anywhere_changes_nothing)
     int most = 0;
     use_cache(8192); /* too small for all columns */
     clock.step = 1;
-    for (int i = 0; i < 300; i++) {
+    for (int i = 0; i < short_or_thorough(80, 300); i++) {
         Key k = program(3);
         Limits l;
         int runs = 0;

@@ -1,1 +1,1 @@
-set(LINK pb_verbs pb_node)
+set(LINK pb_test_node pb_verbs pb_node)

@@ -17,6 +17,7 @@ extern "C" {
 
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/kv/kv_fixture.h"
+#include "tests/support/polling.hh"
 
 using namespace shard_test;
 
@@ -478,9 +479,7 @@ TEST_F(Indexer, its_thread_replaces_a_deleted_file_under_searches_and_changes)
     for (int round = 0; round < 5; round++) {
         std::filesystem::remove(path());
         EXPECT_EQ(OK, indexer_build(x, s.shard, {kBig}));
-        for (int i = 0; info().building && i < 60000; i++) {
-            usleep(1000);
-        }
+        EXPECT_TRUE(eventually([&] { return !info().building; }));
         EXPECT_TRUE(has_accounts());
     }
     done = true;

@@ -12,6 +12,7 @@ extern "C" {
 
 #include "../../../replication/damage/repair_fixture.h"
 #include "../../kv/kv_fixture.h"
+#include "tests/support/polling.hh"
 
 namespace
 {
@@ -47,9 +48,7 @@ class ScrubPass : public Repair
         own_clock.ms += 1000;
         scrub_pass_begin(s);
         EXPECT_EQ(scrub_start(s), OK);
-        for (int i = 0; i < 30000 && scrub_state(s, &next_ms).last.ended_ms == 0; i++) {
-            std::this_thread::sleep_for(std::chrono::milliseconds(2));
-        }
+        EXPECT_TRUE(eventually([&] { return scrub_state(s, &next_ms).last.ended_ms != 0; }));
         scrub_stop(s);
         const struct scrub_state state = scrub_state(s, &next_ms);
         scrub_free(s);

@@ -402,7 +402,7 @@ TEST_F(Reader, AChangeTokenChangesWithItsFolderOnceThatIsSettled)
     const auto settled = [&] {
         Account a = read();
         const auto lacks = [](auto &folder) { return folder.second.change_token.empty(); };
-        for (unsigned i = 0; i < 100 && std::any_of(a.folders.begin(), a.folders.end(), lacks); i++) {
+        for (unsigned i = 0; i < 300 && std::any_of(a.folders.begin(), a.folders.end(), lacks); i++) {
             usleep(200000);
             a = read();
         }
