@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and makes the Debian package for the release that this machine runs, 12 or 13.
 #
-#   package.sh [FOLDER]          puts it into FOLDER (build/package), in place of the package of an earlier run
+#   package.sh [FOLDER]          puts it and its debug symbols into FOLDER (build/package), and removes the package of an earlier run
 #   package.sh --ldap [FOLDER]   the same for the package pillarbox-ldap
 #   --build FOLDER               takes the program from this build; installs and builds nothing
 set -euo pipefail
@@ -40,4 +40,6 @@ cpack --config "$build/CPackConfig.cmake" -P "$name" -B "$work" >"$work/log" 2>&
 mkdir -p "$out"
 rm -f "$out"/"$name"_*.deb
 mv "$work"/"$name"_*.deb "$out/"
+symbols=$(deploy/package/symbols.sh "$build/program/$name" "$out")
+say "keep the debug symbols, which resolve crash reports: $symbols"
 say "install it with: sudo apt install $(printf %q "$out"/"$name"_*.deb)"

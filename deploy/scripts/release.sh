@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and makes a release for this machine's Debian and processor (deploy/docs/RELEASES.md):
-# the packages, the image's archive, the chart's archive, an SBOM and SHA256SUMS.
+# the packages, their debug symbols, the image's archive, the chart's archive, an SBOM and SHA256SUMS.
 #
 #   release.sh [--build FOLDER] [--repository NAME] [FOLDER]
 #

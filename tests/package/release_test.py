@@ -5,6 +5,7 @@ import glob
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -43,10 +44,16 @@ class Release(unittest.TestCase):
         [path] = glob.glob(f"{self.out}/{pattern}")
         return path
 
+    def assert_has_symbols(self, program):
+        [build_id] = re.findall(r"Build ID: (\w+)", output("readelf", "--notes", program))
+        symbols = self.file(f"{os.path.basename(program)}-symbols_{build_id}.debug")
+        [address] = re.findall(r"(?m)^(\w+) T main$", output("nm", symbols))
+        self.assertRegex(output("addr2line", "-e", symbols, address), r"/main\.c:\d+")
+
     def test_the_checksums_cover_every_file(self):
         checked = output("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=self.out).splitlines()
         self.assertEqual(sorted(checked), sorted(name + ": OK" for name in os.listdir(self.out) if name != "SHA256SUMS"))
-        self.assertEqual(len(checked), 5)
+        self.assertEqual(len(checked), 7)
 
     def test_the_packages_have_the_version_of_their_programs(self):
         for name in ("pillarbox", "pillarbox-ldap"):
@@ -54,6 +61,7 @@ class Release(unittest.TestCase):
             self.assertEqual(output("dpkg-deb", "--field", deb, "Version").rpartition("+deb")[0], self.version)
             output("dpkg-deb", "--extract", deb, self.folder + "/deb")
             self.assertEqual(output(f"{self.folder}/deb/usr/bin/{name}", "--version"), f"{name} {self.version}")
+            self.assert_has_symbols(f"{self.folder}/deb/usr/bin/{name}")
 
     def test_the_image_runs_by_its_own_libraries_and_is_labelled(self):
         with tarfile.open(self.file("pillarbox-image_*.tar")) as archive:
@@ -68,6 +76,7 @@ class Release(unittest.TestCase):
         self.assertEqual(config["Labels"]["org.opencontainers.image.version"], self.version)
         self.assertEqual(output("chroot", "--userspec=" + config["User"], self.folder + "/image", *config["Entrypoint"], "version"), "pillarbox " + self.version)
         self.assertEqual(os.stat(self.folder + "/image/var/lib/pillarbox").st_uid, 10001)
+        self.assert_has_symbols(self.folder + "/image/usr/bin/pillarbox")
 
     def test_the_chart_names_the_version_and_runs_the_image(self):
         chart = self.file("pillarbox-*.tgz")
