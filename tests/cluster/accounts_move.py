@@ -15,7 +15,8 @@ import time
 
 import mail
 from crash_load import USERS, address, password
-from nodes_rig import NOTICE_S, SHARDS, Rig, Watcher
+from nodes_rig import SHARDS, Rig, Watcher
+from polling import DEADLINE_S
 from wire import Imap, Pop3, Smtp
 
 DEVICES = 14
@@ -194,7 +195,7 @@ class Devices:
 
     def verify(self):
         for d in self.all:
-            deadline = time.monotonic() + NOTICE_S
+            deadline = time.monotonic() + DEADLINE_S
             while True:  # a copy that was handed to another shard may come a moment later
                 try:
                     rows = d.verify(self.rig.doors[0])

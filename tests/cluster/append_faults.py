@@ -11,7 +11,7 @@ import threading
 
 import pillarbox
 from nodes_rig import Cluster
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 USER = "u0001@example.test"

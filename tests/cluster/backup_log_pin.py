@@ -22,7 +22,7 @@ import mail
 import pillarbox
 from backup_restore import Restored
 from nodes_rig import Cluster
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 USERS = [f"{name}@{pillarbox.DOMAIN}" for name in ("left", "right")]
@@ -79,7 +79,7 @@ class Test:
         argv = [self.program, "ctl", "--data", self.cluster.data(1), "backup", folder, "--rate", RATE]
         with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as ctl, contextlib.ExitStack() as stack:
             stack.callback(ctl.kill)
-            eventually(lambda: len(glob.glob(os.path.join(folder, "0000[12]-*.base"))) == 2, "the second base")
+            eventually(lambda: len(glob.glob(os.path.join(folder, "0000[12]-*.base"))) == 2, "the second base", pause_s=0.02)
             ctl.send_signal(signal.SIGSTOP)
             assert not glob.glob(os.path.join(folder, "*.log")), "ctl was stopped too late"
             self.send(20)

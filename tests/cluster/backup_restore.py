@@ -9,6 +9,7 @@ cluster, twice, without a double; and what cannot be restored says why."""
 
 import datetime
 import hashlib
+import json
 import os
 import random
 import re
@@ -23,10 +24,11 @@ from crash_ledger import Ledger
 from crash_load import TREE_USERS, USERS, Load, address, password
 from crash_look import fetch, mailboxes
 from nodes_rig import SHARDS, Cluster
+from polling import eventually
 from wire import Imap
 
 ACKED_FIRST = 150  # acknowledged before the first backup, and between those that follow
-HANDOFF_S = 2.5    # mail that was acknowledged this long ago has been delivered to its shard
+CLOCK_MARGIN_S = 1  # between the last delivery that a restore must have and the time that it restores to
 AHEAD_UIDS = 1 << 20  # storage/mailbox/ahead.h
 GROWING = ["crash0", "crash2", "crash3"]  # no client deletes from the INBOX of these users
 
@@ -100,10 +102,7 @@ class Test:
 
     def wait_acked(self, more):
         want = self.load.acknowledged() + more
-        deadline = time.monotonic() + 120
-        while self.load.acknowledged() < want:
-            assert time.monotonic() < deadline, f"nothing is acknowledged any more\n{self.cluster.logs()[-15000:]}"
-            time.sleep(0.1)
+        eventually(lambda: self.load.acknowledged() >= want, f"{more} more acknowledgements", pause_s=0.1)
 
     def prepare(self):
         self.cluster.run(*self.cluster.first)
@@ -123,14 +122,15 @@ class Test:
         assert self.load.acknowledged() > before, "nobody was served during the backup"
         self.wait_acked(ACKED_FIRST)
         self.acked = self.deliveries()
-        time.sleep(HANDOFF_S)
+        eventually(lambda: not self.missing(self.ports), "the handoffs of the acknowledged mail")
+        time.sleep(CLOCK_MARGIN_S)
         self.middle = f"{time.time():.3f}"  # a whole second would be its end, and the load may be over by then
         self.backup("--incremental")
         self.wait_acked(ACKED_FIRST)
         self.load.stop()
         self.load.finish(self.ledger)
         assert not self.ledger.ended, f"sessions ended: {self.ledger.ended}"
-        time.sleep(HANDOFF_S)
+        eventually(lambda: json.loads(self.cluster.ctl_status("queue", "--json")).get("handoff") == 0, "the last handoffs")
         self.at_end = whole(self.ports)
         out = self.backup("--incremental")
         assert out.startswith(f"0 bases, {SHARDS + 1} logs"), out
@@ -209,14 +209,13 @@ class Test:
                          f"cluster.peer_listen={at['peer']}", "storage.map_size=8 GiB", "storage.reserve=1 MiB", *more]
                 options = [w for word in words for w in ("--set", word)]
                 nodes.append(pillarbox.Process(os.path.basename(data), [self.program, "storage", *options], self.folder))
-            deadline = time.monotonic() + 120
-            while b["peer"] not in (out := self.try_ctl(first, "node", "list")):
-                assert time.monotonic() < deadline, out
+
+            def is_added():
                 self.try_ctl(first, "node", "add", b["peer"], "--once")
-                time.sleep(0.5)
-            while len(re.findall(r"\t2=standby(?!\()", out := self.try_ctl(first, "shard", "status"))) < SHARDS + 1:
-                assert time.monotonic() < deadline, out
-                time.sleep(0.5)
+                return b["peer"] in self.try_ctl(first, "node", "list")
+            eventually(is_added, "the second node in the list")
+            eventually(lambda: len(re.findall(r"\t2=standby(?!\()", self.try_ctl(first, "shard", "status"))) >= SHARDS + 1,
+                       lambda: "a standby of each shard\n" + self.try_ctl(first, "shard", "status"))
             assert re.findall(r"(?m)^(\d+)\t", self.try_ctl(first, "node", "list")) == ["1", "2"]
         finally:
             ends = [n.terminate() for n in nodes]
@@ -243,18 +242,21 @@ class Test:
                 differ = [(u, rows[u], end[u]) for u in uids if rows[u][1:] != end[u][1:]]
                 assert not differ, f"{user}: {differ[:3]}"
                 assert 0 < len(rows) < len(end), f"{user}: {len(rows)} of {len(end)} in the middle"
-            self.must_have_acked(server.ports)
+            lost = self.missing(server.ports)
+            assert not lost, f"acknowledged by then, and not there: {lost[:10]}"
         print(f"at {self.middle}: " + ", ".join(f"{u} {len(found[u][2])} of {len(self.at_end[u]['INBOX'][2])}" for u in GROWING), flush=True)
 
-    def must_have_acked(self, ports):
+    def missing(self, ports):
+        """The deliveries of self.acked that the server lacks."""
+        lost = []
         for user in GROWING:
             with Imap(ports["imap"]) as c:
                 c.login(address(user), password(user))
                 c.must("EXAMINE INBOX")
                 rows = fetch(c, "1:* (UID BODY.PEEK[HEADER.FIELDS (X-Marker)])").values()
                 have = {b".".join(re.search(rb"X-Marker: (\S+)-(\d+)", r).groups()).decode() for r in rows}
-            lost = [m for m, u in self.acked if u == user and m not in have]
-            assert not lost, f"{user}: acknowledged by then, and not there: {lost[:10]}"
+            lost += [(m, u) for m, u in self.acked if u == user and m not in have]
+        return lost
 
     def one_account(self):
         before = inventory(self.ports, "crash2")

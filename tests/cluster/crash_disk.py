@@ -11,9 +11,9 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 
 import pillarbox
+from polling import eventually
 
 CLONE_NEWNS = 0x20000
 MS_REC_PRIVATE = 0x4000 | 0x40000
@@ -41,13 +41,6 @@ def need(*programs):
 def run(*argv):
     r = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
     assert r.returncode == 0, f"{' '.join(argv)}: {r.returncode}\n{r.stdout}"
-
-
-def wait_for(what, ready, seconds=WAIT_S, show=lambda: ""):
-    deadline = time.monotonic() + seconds
-    while not ready():
-        assert time.monotonic() < deadline, f"{what} did not come within {seconds} s\n{show()}"
-        time.sleep(0.02)
 
 
 class LoopDisk:
@@ -87,10 +80,10 @@ class NbdDisk(LoopDisk):
         log = os.path.join(os.path.dirname(self.image), "nbd.txt")
         self.nbdkit = self._process(log, "nbdkit", "-f", "-U", self.socket, "--filter=error", "--filter=cache", "file", self.image,
                                     "cache=writeback", "error=EIO", "error-pwrite-rate=100%", f"error-file={self.failing}")
-        wait_for("nbdkit", lambda: os.path.exists(self.socket))
+        eventually(lambda: os.path.exists(self.socket), "nbdkit")
         disk = os.path.join(self.fuse, "disk")
         self.nbdfuse = self._process(log, "nbdfuse", disk, "--unix", self.socket)
-        wait_for("nbdfuse", lambda: os.path.exists(disk))
+        eventually(lambda: os.path.exists(disk), "nbdfuse")
         run("mount", "-o", "loop", disk, self.path)
 
     @staticmethod

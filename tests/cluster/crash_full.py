@@ -23,7 +23,7 @@ from crash_rig import Rig
 ROUNDS = 6
 ROUND_MB = 64  # of the disk; the store grows by 20 to 50 in a round
 RESERVES = ["0", "8 MiB"]
-NOTICED_S = 30
+NOTICED_S = 120
 FILLER = "filler"  # a user whom the load leaves alone
 FILLER_BYTES_MIN = 1 << 10
 FILLER_BYTES_MAX = 256 << 10
@@ -91,7 +91,7 @@ def full_round(rig, ballast, reserve, kill_full):
         assert server.processes[0].alive(), f"a full disk ended the server\n{server.logs()[-8000:]}"
         if not kill_full:
             ballast.free()
-            load.wait_acknowledged(load.acknowledged() + 20, 20)
+            load.wait_acknowledged(load.acknowledged() + 20)
         server.kill9()
 
     def restart():

@@ -19,10 +19,10 @@ import time
 from crash_disk import NbdDisk, need
 from crash_rig import Rig
 from pillarbox import ServerError
+from polling import eventually
 
 ROUNDS = 10  # each of CALLS once
 DISK_MB = 1024
-DIE_S = 60
 # (files of the store, system call, how often it is passed at most before it fails). strace counts for each thread by itself:
 # commits write the log and LMDB's pages, the checkpoint's thread has each of its calls once a second.
 LOG, PAGES, CHECKPOINT = ("volume.mdb-wal0", "volume.mdb-wal1"), ("volume.mdb",), ("volume.mdb-checkpoint",)
@@ -33,9 +33,7 @@ CALLS = [(LOG, "fdatasync", 100), (PAGES, "fdatasync", 8), (CHECKPOINT, "pwrite6
 def stopped_itself(rig, what):
     """The process must abort, and say why."""
     p = rig.server.processes[0]
-    deadline = time.monotonic() + DIE_S
-    while p.alive() and time.monotonic() < deadline:
-        time.sleep(0.02)
+    eventually(lambda: not p.alive(), f"the process to stop after {what}")
     status = p.process.poll()
     assert status == -signal.SIGABRT, f"{what}: it ended with {status}, not by itself\n{p.log()[-4000:]}"
     assert '"event":"kv.fatal"' in p.log()[p.log_start:], f"{what}: it did not say why\n{p.log()[-4000:]}"

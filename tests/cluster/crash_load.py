@@ -11,10 +11,10 @@ import random
 import re
 import time
 
-from crash_disk import wait_for
 from crash_ledger import Journal, message
 from crash_look import look_at_box, mailboxes
 from crash_tree import Wrong, decided, inside
+from polling import eventually
 from wire import Closed, Imap, Pop3, Smtp
 
 DOMAIN = "example.test"
@@ -386,8 +386,8 @@ class Load:
         """How many changes so far, by the journals of the running clients."""
         return sum(self.count(ACKNOWLEDGED).values())
 
-    def wait_acknowledged(self, changes, seconds=60):
-        wait_for(f"acknowledgement {changes}", lambda: self.acknowledged() >= changes, seconds)
+    def wait_acknowledged(self, changes):
+        eventually(lambda: self.acknowledged() >= changes, f"acknowledgement {changes}", pause_s=0.02)
 
     def refused(self):
         return sum(self.count(REFUSED).values())

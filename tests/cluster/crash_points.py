@@ -14,8 +14,8 @@ import time
 
 import pillarbox
 from crash_rig import Rig
+from polling import eventually
 
-REACH_S = 90
 # Which passage: places that are passed less often than once an entry. A checkpoint comes once a second.
 PASSAGES = {"start.before": 1, "start.after": 1, "stage.after": 25, "upkeep.after": 40, "commit.before": 200, "commit.after": 200,
             "wal.after": 200, "publish.before": 6, "checkpoint.before": 6, "checkpoint.after": 6, "handoff.before": 30, "handoff.after": 30}
@@ -30,16 +30,11 @@ def places():
     return [(name, may == "true") for name, may in found if not name.startswith(("ctl.", "lease."))]
 
 
-def died_here(server, name):
-    """Waits for the death; whether it came by itself."""
+def await_death(server, what):
     p = server.processes[0]
-    deadline = time.monotonic() + REACH_S
-    while p.alive() and time.monotonic() < deadline:
-        time.sleep(0.01)
-    came = not p.alive()
-    assert not came or p.process.returncode == -signal.SIGKILL, f"{name}: ended with {p.process.returncode}\n{server.logs()[-8000:]}"
+    eventually(lambda: not p.alive(), f"the load to reach {what}", pause_s=0.01)
+    assert p.process.returncode == -signal.SIGKILL, f"{what}: ended with {p.process.returncode}\n{server.logs()[-8000:]}"
     server.kill9()
-    return came
 
 
 def kill_round(rig, name):
@@ -52,9 +47,7 @@ def kill_round(rig, name):
         rig.server.wait_ready()
     except pillarbox.ServerError:
         assert rig.server.processes[0].process.returncode == -signal.SIGKILL, rig.server.logs()[-8000:]
-    came = []
-    rig.round(what, lambda _load: came.append(died_here(rig.server, name)))
-    assert came[0], f"{what} was not reached within {REACH_S} s of load"
+    rig.round(what, lambda _load: await_death(rig.server, what))
 
 
 def error_round(rig, name):

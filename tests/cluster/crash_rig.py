@@ -12,8 +12,8 @@ import time
 import pillarbox
 from crash_ledger import Ledger
 from crash_load import TREE_USERS, USERS, Load, look
+from polling import DEADLINE_S, eventually
 
-SETTLE_S = 30
 # How each protocol says "later".
 TEMPORARY = re.compile(r"^(4\d\d[ -]4\.|\[UNAVAILABLE\]|-ERR \[SYS/TEMP\])")
 
@@ -22,15 +22,16 @@ def whole_look(rig, server, whole, seconds):
     """A look in which nothing is wrong, as soon as all that was acknowledged is there."""
     for text in rig.ledger.refusals:
         assert rig.may_refuse and TEMPORARY.search(text), f"round {rig.rounds}, refused: {text}"
-    deadline = time.monotonic() + seconds
-    while True:
+    seen = missing = None
+
+    def nothing_is_missing():
+        nonlocal seen, missing
         seen = look(server, rig.ledger, whole)
         wrong, missing = rig.ledger.evaluate(seen)
         assert not wrong, f"round {rig.rounds}, {len(wrong)} things are wrong:\n" + "\n".join(wrong[:20])
-        if not missing:
-            return seen
-        assert time.monotonic() < deadline, f"round {rig.rounds}: {len(missing)} acknowledged are missing: {missing[:10]}"
-        time.sleep(0.2)
+        return not missing
+    eventually(nothing_is_missing, lambda: f"{len(missing)} acknowledged changes of round {rig.rounds}: {missing[:10]}", deadline_s=seconds, pause_s=0.2)
+    return seen
 
 
 class Rig:
@@ -77,7 +78,7 @@ class Rig:
 
     def verify(self, whole=False):
         """The server runs again: waits until all that was acknowledged is there; raises for anything wrong."""
-        self.ledger.settle(whole_look(self, self.server, whole, SETTLE_S))
+        self.ledger.settle(whole_look(self, self.server, whole, DEADLINE_S))
 
     def report(self, what):
         stored = sum(len(h.last) for h in self.ledger.history.values())

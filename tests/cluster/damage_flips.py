@@ -18,13 +18,13 @@ import time
 import pillarbox
 from lmdb_pages import PAGE, Pages
 from nodes_rig import Rig
-from queue_case import eventually
+from polling import eventually
 
 NODE = 3
 TOGETHER = 5
 ROUND_FLIPS = 50
 CLUSTER_FLIPS = 100  # then a new one, since a scrub takes longer as the mail grows
-HEAL_S = 90
+HEAL_S = 180
 
 
 class Flips:

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 import pillarbox
 import ports
 from nodes_rig import Cluster
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 USERS = [f"u{n:04}@{pillarbox.DOMAIN}" for n in (1, 2)]  # as dev_cluster.sh names them

@@ -17,6 +17,7 @@ import time
 import mail
 import pillarbox
 import rpc_proxy
+from polling import DEADLINE_S, eventually
 from wire import Imap, Pop3, Smtp
 
 LOAD_S = 15
@@ -116,10 +117,8 @@ def deliver(w, greeting, listener, users, size, methods):
         same(c.reply()[0], 250, "the reply to the message")
     yield
     c.close()
-    deadline = time.monotonic() + 30
     for user in users:
-        while not (found := w.bodies(user, "INBOX", marker)) and time.monotonic() < deadline:
-            time.sleep(0.05)  # a handoff may take a moment
+        found = eventually(lambda: w.bodies(user, "INBOX", marker), f"the handoff of {marker} to {user}")
         same([mail.strip_trace(f, 2) == octets for f in found], [True], f"{marker} of {user}")
 
 
@@ -394,7 +393,7 @@ class Client:
     def work(self, seconds, enough):
         end = time.monotonic() + seconds
         try:
-            while time.monotonic() < end + (0 if enough() else 60):
+            while time.monotonic() < end + (0 if enough() else DEADLINE_S):
                 self.rng.choice((self.append, self.append, self.store, self.copy, self.move, self.expunge))()
                 self.commands += 1
         except BaseException as e:  # the thread's; looked at by the test
@@ -473,7 +472,7 @@ def load(w, seconds, seed):
     for t in threads:
         t.start()
     for t in threads:
-        t.join(seconds + 90)
+        t.join(seconds + 2 * DEADLINE_S)
     faults, loaded = w.proxy.happened(), enough()
     w.proxy.calm()
     for c in clients:

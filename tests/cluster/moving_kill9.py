@@ -19,7 +19,8 @@ from typing import Any, Callable, Iterator
 import account_view
 import dovecot
 from dovecot import Dovecot
-from queue_rig import WAIT_S, QueueRig, wait_until
+from polling import eventually
+from queue_rig import WAIT_S, QueueRig
 from wire import Closed, Imap
 
 VICTIMS = ("ctl", "leader", "frontend")
@@ -86,7 +87,7 @@ class Moving(QueueRig):
 
     def more_mail(self) -> None:
         goal = self.progress + Counter(lmtp=2 * ACCOUNTS, imap=2)
-        wait_until("further mail", lambda: self.progress >= goal, 0.01)
+        eventually(lambda: self.progress >= goal, "further mail", pause_s=0.01)
 
     @contextlib.contextmanager
     def mail_coming(self, users: list[str]) -> Iterator[None]:
@@ -129,7 +130,7 @@ class Moving(QueueRig):
             ctl.send_signal(signal.SIGCONT)
             return False
         try:
-            wait_until(f"the midst of {words}", caught, 0.02)
+            eventually(caught, f"the midst of {words}", pause_s=0.02)
             if victim == "ctl":
                 ctl.kill()
             else:
@@ -182,7 +183,7 @@ class Moving(QueueRig):
         return subjects
 
     def each_message_is_there_once(self) -> None:
-        wait_until("an empty queue", lambda: not self.queued(), 0.5)
+        eventually(lambda: not self.queued(), "an empty queue", pause_s=0.5)
         here, there = Counter(), Counter()
         for user, folders in self.filled.items():
             found = account_view.view({"imap": self.frontends[0]["imap"]}, user, "pw")["folders"]

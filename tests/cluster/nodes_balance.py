@@ -17,6 +17,7 @@ from collections.abc import Callable
 import pillarbox
 from nodes_groups import groups
 from nodes_rig import STEP_S, Cluster, metrics
+from polling import eventually
 from wire import Imap
 
 NODES = range(1, 7)
@@ -45,11 +46,8 @@ class Story:
     def ask(self, *words: str):
         return json.loads(self.c.ctl(*words, "--json"))
 
-    def until(self, condition: Callable[[], object], what: str) -> None:
-        deadline = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < deadline, f"waited {WAIT_S} s for {what}:\n{self.c.ctl('balance', 'status')}{self.c.ctl('shard', 'list')}"
-            time.sleep(0.5)
+    def await_balancer(self, condition: Callable[[], object], what: str) -> None:
+        eventually(condition, lambda: f"{what}\n{self.c.ctl('balance', 'status')}{self.c.ctl('shard', 'list')}", deadline_s=WAIT_S, pause_s=0.5)
 
     def metric(self, node: int, name: str) -> float:
         return float(re.search(rf"(?m)^{re.escape(name)} (\S+)", metrics(self.c.host(node), self.c.base + 81))[1])
@@ -87,7 +85,7 @@ class Story:
                 client.sendmail("stranger@outside.test", [user(u)], make_message(number))
                 self.messages[u].append(number)
         total = sum(map(len, self.messages.values())) * MESSAGE_BYTES
-        self.until(lambda: 0.8 * total < sum(s["bytes"] for s in self.ask("shard", "list")) < 1.5 * total, "the shards' sizes")
+        self.await_balancer(lambda: 0.8 * total < sum(s["bytes"] for s in self.ask("shard", "list")) < 1.5 * total, "the shards' sizes")
 
     def a_stopped_cluster_gives_new_nodes_nothing(self) -> None:
         self.c.ctl("balance", "stop")
@@ -97,7 +95,7 @@ class Story:
                 self.start_with_size(n)
             self.c.run("add-node")
         self.c.nodes = len(NODES)
-        self.until(lambda: self.is_settled() and all(n["capacity_bytes"] for n in self.ask("balance", "status")["nodes"]), "reports")
+        self.await_balancer(lambda: self.is_settled() and all(n["capacity_bytes"] for n in self.ask("balance", "status")["nodes"]), "reports")
         status = self.ask("balance", "status")
         assert status["stopped"] and [o["reason"] for o in status["obstacles"]] == ["stopped"], status
         assert [n["replicas"] for n in status["nodes"]] == [self.shards] * 3 + [0] * 3, status
@@ -111,7 +109,7 @@ class Story:
         status = self.ask("balance", "status")
         assert status["state"] == "moving", status
         settled, moves = self.is_settled(), begun()  # on a busy machine the answer can come after the last move
-        self.until(lambda: self.ask("balance", "status")["state"] != "moving" and self.is_settled(), "rest")
+        self.await_balancer(lambda: self.ask("balance", "status")["state"] != "moving" and self.is_settled(), "rest")
         assert not settled or begun() == moves, f"settled after {moves} of {begun()} moves"
         shards, members = self.ask("shard", "list")[1:], self.members()
         assert all(set(s["planned"]) == members[s["shard"]] and s["pinned"] == (s["shard"] == PINNED) for s in shards), shards
@@ -125,7 +123,7 @@ class Story:
         def fills() -> list[float]:
             return [self.metric(n, "pillarbox_store_used_bytes") / self.metric(n, "pillarbox_store_map_bytes") for n in NODES]
 
-        self.until(lambda: max(f := fills()) - min(f) < 0.1 and max(f) < 0.3, "the same fill")
+        self.await_balancer(lambda: max(f := fills()) - min(f) < 0.1 and max(f) < 0.3, "the same fill")
         print("fill, %:", [round(100 * f, 1) for f in fills()], "leaders:", [self.metric(n, "pillarbox_shards_led") for n in NODES])
 
     def a_rolling_restart_moves_no_replica(self) -> None:
@@ -133,7 +131,7 @@ class Story:
         for n in NODES:
             self.c.kill([n])
             self.start_with_size(n)
-        self.until(lambda: self.ask("balance", "status")["state"] == "even", "rest")
+        self.await_balancer(lambda: self.ask("balance", "status")["state"] == "even", "rest")
         assert self.members() == before
 
     def leaders_move_for_load(self) -> None:
@@ -151,7 +149,7 @@ class Story:
                 for i, client in enumerate(clients):
                     client.must(f"{'SUBSCRIBE' if i % 2 else 'UNSUBSCRIBE'} INBOX")
                 time.sleep(0.05)
-        self.until(lambda: self.ask("balance", "status")["state"] == "even", "rest")
+        self.await_balancer(lambda: self.ask("balance", "status")["state"] == "even", "rest")
         assert all(abs(n["leaders"] - self.shards / 6) < 1 for n in self.ask("balance", "status")["nodes"])
         assert self.members() == before and "load" in {e["reason"] for e in self.events("balance.move")}
 

@@ -9,12 +9,12 @@ import unittest
 from unittest import mock
 
 import pillarbox
-from crash_disk import need, skip, wait_for
+from crash_disk import need, skip
 from nodes_rig import SHARDS, Cluster
+from polling import eventually
 from wall_clock import WallClock
 
 USERS = [f"u{i:04}@example.test" for i in range(1, SHARDS + 1)]  # one in each shard
-WAIT_S = 120
 
 
 class Jump:
@@ -29,11 +29,11 @@ class Jump:
         self.c.kill([2])
         with mock.patch.dict(os.environ, self.clock.environment):
             self.c.run("start-node", "2")
-        wait_for("node 2 leads again", lambda: self.leads() > 1, WAIT_S)
+        eventually(lambda: self.leads() > 1, "node 2 leads again")
         for user in USERS:
             self.c.run("ctl", "--", "user", "remove", user)
         self.clock.move(2 * 86400)
-        wait_for("node 2 has handed its shards over", lambda: self.leads() == 0, WAIT_S)
+        eventually(lambda: self.leads() == 0, "node 2 has handed its shards over")
         self.clock.move(0)
         for user in USERS:
             self.c.run("ctl", "--", "user", "restore", user)

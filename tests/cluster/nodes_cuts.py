@@ -20,7 +20,7 @@ import time
 
 import pillarbox
 from nodes_rig import Rig
-from queue_case import eventually
+from polling import eventually
 
 CUTS = 30
 CALLS, HINTS = 100, 101  # the nodes' ports, above the cluster's base
@@ -93,7 +93,7 @@ class Cutter(multiprocessing.Process):
         calls = self.counts["calls"]
         self.cutting.set()
         for goal in range(calls.value + 1, calls.value + n + 1):
-            eventually(lambda: calls.value >= goal, "the next cut")
+            eventually(lambda: calls.value >= goal, "the next cut", pause_s=0.05)
         eventually(lambda: all(count.value for count in self.counts.values()), "cuts of every kind")
         self.cutting.clear()
 

@@ -15,7 +15,7 @@ import time
 import mail
 import pillarbox
 from nodes_rig import Cluster
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 USER = f"anna@{pillarbox.DOMAIN}"

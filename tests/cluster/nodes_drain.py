@@ -8,8 +8,9 @@ nodes_faults.py: every answer is kept, each message is there once, both frontend
 import threading
 import time
 
-from nodes_groups import SETTLE_S, groups, must_have_voters, must_hold_nothing, wait_settled
+from nodes_groups import groups, must_have_voters, must_hold_nothing, wait_settled
 from nodes_rig import Rig
+from polling import eventually
 
 REPLACE_S = 8  # a node must be dead for so long; the other rounds kill for less
 
@@ -45,19 +46,15 @@ class Drain:
         victim = self.rig.rng.choice([2, 3])
         held = [shard for shard, servers in groups(c).items() if servers.get(victim) == "voter"]
         c.kill([victim])
-        deadline = time.monotonic() + REPLACE_S + SETTLE_S
-        while any(servers.get(victim) == "voter" for servers in groups(c).values()):
-            assert time.monotonic() < deadline, f"node {victim} is dead and still votes: {c.ctl('shard', 'status')}"
-            time.sleep(0.3)
+        eventually(lambda: all(servers.get(victim) != "voter" for servers in groups(c).values()),
+                   lambda: f"the dead node {victim} to lose its votes\n{c.ctl('shard', 'status')}", pause_s=0.3)
         assert held
         must_have_voters(c, 3)
         assert f"{victim}\taway" in c.ctl("node", "list")
         c.run("start-node", str(victim))
         wait_settled(c)
         must_have_voters(c, 3)
-        while f"{victim}\tmember" not in c.ctl("node", "list"):
-            assert time.monotonic() < deadline, c.ctl("node", "list")
-            time.sleep(0.3)
+        eventually(lambda: f"{victim}\tmember" in c.ctl("node", "list"), f"node {victim} to be a member again")
         c.ctl("node", "drain", "4")
 
     def three_to_one(self, c):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How long deliveries wait when a node's process dies, and that resets of its connections depose nobody: nodes_failover.py.
 
-The time counts only with PB_RELEASE_BIN."""
+Times and elections are checked only with PB_TIMED=1."""
 # Covers: replication/raft storage/node/cluster
 
 import os
@@ -14,8 +14,9 @@ import sys
 import time
 
 import pillarbox
+import timing
 from nodes_rig import SHARDS, STEP_S, Cluster, metrics
-from queue_case import eventually
+from polling import eventually
 
 USERS = 16
 ROUNDS = 3
@@ -28,8 +29,7 @@ NODES = (1, 2, 3)
 
 
 def main() -> None:
-    release = os.environ.get("PB_RELEASE_BIN")
-    c = Cluster(release or pillarbox.binary(), frontends=1)
+    c = Cluster(pillarbox.binary(), frontends=1)
 
     def lmtp() -> smtplib.LMTP:
         return smtplib.LMTP("127.0.0.1", c.frontends()[0].ports["lmtp"], local_hostname="client.example.test", timeout=STEP_S)
@@ -60,15 +60,15 @@ def main() -> None:
                 os.kill(c.pid(f"node-{node}"), signal.SIGKILL)
                 deliver_to_all(client)
                 took.append(time.monotonic() - begun)
-                eventually(lambda: total("pillarbox_shards_led", set(NODES) - {node}) == SHARDS + 1, "new epochs of hints")
+                eventually(lambda: total("pillarbox_shards_led", set(NODES) - {node}) == SHARDS + 1, "new epochs of hints", pause_s=0.02)
                 told.append(time.monotonic() - begun)
             eventually(lambda: not os.path.exists(f"/proc/{c.pid(f'node-{node}')}"), "the end of the process")
             c.run("start-node", str(node))
             c.wait_settled()
             time.sleep(1)  # a node that has just started does not vote
         print("all shards took mail again after", ", ".join(f"{t:.2f} s" for t in took))
-        assert not release or statistics.median(took) <= FAILOVER_S, took
-        assert not release or statistics.median(told) <= EPOCH_S, told
+        timing.assert_below(statistics.median(took), FAILOVER_S, "the median failover")
+        timing.assert_below(statistics.median(told), EPOCH_S, "the median wait for new epochs")
 
     def resets_of_a_leaders_links_begin_no_election() -> None:
         node, before = c.leader(), elections()
@@ -80,7 +80,7 @@ def main() -> None:
                 time.sleep(0.5)
                 deliver_to_all(client)
         time.sleep(1)  # the metric is set once a second
-        assert not release or elections() == before
+        assert not timing.TIMED or elections() == before
 
     def a_node_that_was_silent_waits_before_it_leads_again() -> None:
         node = c.leader()
@@ -97,7 +97,7 @@ def main() -> None:
                 c.run("resume", str(node))
             time.sleep(STEADY_S - SILENT_S)
         time.sleep(SILENT_S)
-        assert not release or others_lead_all()
+        assert not timing.TIMED or others_lead_all()
         eventually(lambda: not others_lead_all(), "the return of its leaderships")
 
     c.tell(USERS, a_dead_process_is_replaced_at_once, resets_of_a_leaders_links_begin_no_election,

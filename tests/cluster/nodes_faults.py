@@ -10,7 +10,10 @@ import subprocess
 import sys
 import time
 
+import pillarbox
+import timing
 from nodes_rig import Rig
+from polling import eventually
 
 STOP_S = 15  # a SIGTERM: leadership is handed over, open requests are answered; Kubernetes would wait for 60
 
@@ -62,9 +65,8 @@ def rolling(rig, c):
         pid = next(x["pid"] for x in c.status()["nodes"] if x["id"] == n)
         os.kill(pid, 15)
         begun = time.monotonic()
-        while os.path.exists(f"/proc/{pid}") and time.monotonic() < begun + STOP_S:
-            time.sleep(0.02)
-        assert not os.path.exists(f"/proc/{pid}"), f"node {n} does not stop\n{c.logs()[-15000:]}"
+        with timing.within(STOP_S, f"the stop of node {n}"):
+            eventually(lambda: not os.path.exists(f"/proc/{pid}"), f"node {n} to stop", deadline_s=pillarbox.STOP_S, pause_s=0.02)
         rig.slowest_stop = max(rig.slowest_stop, time.monotonic() - begun)
         c.run("start-node", str(n))
 

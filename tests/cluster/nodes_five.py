@@ -10,11 +10,11 @@ import time
 
 from crash_load import REFUSED
 from nodes_rig import Rig
+from polling import eventually
 
 # Shorter than the default, so that clients hear of the missing majority soon; much longer than an election.
 CALL_S = 6
-REFUSED_S = 60
-ON_THEIR_WAY_S = 2  # answers of what was committed before
+ON_THEIR_WAY_S = 5  # answers of what was committed before
 ROUNDS = 1
 
 
@@ -55,13 +55,9 @@ class Five:
 
     def all_refused(self):
         """All clients except the POP3 client, which is seldom in a QUIT that deletes something."""
-        deadline = time.monotonic() + REFUSED_S
-        while True:
-            left = [name for name, n in self.rig.load.count(REFUSED).items() if n == 0 and not name.startswith("pop")]
-            if not left:
-                return
-            assert time.monotonic() < deadline, f"no majority, and not refused: {left}"
-            time.sleep(0.2)
+        def left():
+            return [name for name, n in self.rig.load.count(REFUSED).items() if n == 0 and not name.startswith("pop")]
+        eventually(lambda: not left(), lambda: f"refusals of {left()}")
 
 
 def main(rounds):

@@ -3,8 +3,9 @@
 import re
 import time
 
+from polling import eventually
+
 DIRECTORY = 0
-SETTLE_S = 120
 
 
 def lines(c):
@@ -13,11 +14,8 @@ def lines(c):
 
 def wait_settled(c):
     """Waits until the groups are as the node table says. dev_cluster.sh cannot tell, since it does not know of draining."""
-    deadline = time.monotonic() + SETTLE_S
     time.sleep(1)  # the leaders look twice a second
-    while any(fields[4] != "settled" for fields in lines(c)):
-        assert time.monotonic() < deadline, f"the groups do not settle: {c.ctl('shard', 'status')}\n{c.logs()[-15000:]}"
-        time.sleep(0.3)
+    eventually(lambda: all(fields[4] == "settled" for fields in lines(c)), lambda: f"the groups to settle\n{c.ctl('shard', 'status')}", pause_s=0.3)
 
 
 def groups(c):

@@ -15,8 +15,7 @@ from crash_load import USERS, Load, address, look, password
 from crash_rig import whole_look
 from nodes_groups import groups, must_have_voters, must_hold_nothing, wait_settled
 from nodes_rig import SHARDS, Rig, Watcher
-
-LEFT_S = 90  # time for a node that left a group to delete its replica
+from polling import eventually
 
 
 class GrowRig(Rig):
@@ -95,14 +94,10 @@ class Grow:
 
     def wait_left(self, c, node):
         """The node has deleted its replicas. Each of them logs that once, and asks for no votes any more."""
-        deadline = time.monotonic() + LEFT_S
-        while True:
+        def left():
             with open(os.path.join(c.dir, f"node-{node}", "log")) as f:
-                left = {int(m.group(1)) for m in re.finditer(r'"event":"replica.left".*?"shard":(\d+)', f.read())}
-            if left >= self.had[node]:
-                return
-            assert time.monotonic() < deadline, f"node {node} had shards {self.had[node]} and threw away {left}"
-            time.sleep(0.5)
+                return {int(m.group(1)) for m in re.finditer(r'"event":"replica.left".*?"shard":(\d+)', f.read())}
+        eventually(lambda: left() >= self.had[node], lambda: f"node {node} to delete shards {self.had[node]}; it has deleted {left()}")
 
     def out(self, c, nodes):
         self.had = {n: {shard for shard, servers in groups(c).items() if n in servers and shard != 0} for n in nodes}

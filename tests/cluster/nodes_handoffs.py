@@ -13,8 +13,9 @@ import unittest
 from unittest import mock
 
 import pillarbox
-from crash_disk import need, skip, wait_for
+from crash_disk import need, skip
 from nodes_rig import SHARDS, Cluster, metrics
+from polling import eventually
 from wall_clock import WallClock
 from wire import Imap
 
@@ -67,15 +68,15 @@ class Standstill:
         self.c.kill([1])
         with mock.patch.dict(os.environ, PILLARBOX_FAULT="handoff.before:1:stop"):
             self.c.run("start-node", "1")
-        wait_for("node 1 leads again", lambda: self.c.status()["nodes"][0]["leads"] > 1, WAIT_S)
-        wait_for("node 1 stands still", self.stands_after_a_message, WAIT_S)
-        wait_for("the others deliver", lambda: self.counts() == [self.sent] * SHARDS, WAIT_S, self.counts)
-        wait_for("a receipt is kept", lambda: self.receipts_later("postponed", (2, 3)) > 0, WAIT_S)
+        eventually(lambda: self.c.status()["nodes"][0]["leads"] > 1, "node 1 leads again")
+        eventually(self.stands_after_a_message, "node 1 stands still", pause_s=0.05)
+        eventually(lambda: self.counts() == [self.sent] * SHARDS, lambda: f"the others deliver: {self.counts()}")
+        eventually(lambda: self.receipts_later("postponed", (2, 3)) > 0, "a receipt is kept")
         os.kill(self.c.pid("node-1"), signal.SIGCONT)
         self.c.wait_settled()
         self.send()
-        wait_for("the receipts are released", lambda: self.receipts_later("released", (1, 2, 3)) >= self.sent * (SHARDS - 1), WAIT_S)
-        wait_for("each has each message once", lambda: self.counts() == [self.sent] * SHARDS, WAIT_S, self.counts)
+        eventually(lambda: self.receipts_later("released", (1, 2, 3)) >= self.sent * (SHARDS - 1), "the receipts are released")
+        eventually(lambda: self.counts() == [self.sent] * SHARDS, lambda: f"each has each message once: {self.counts()}")
 
     def run(self):
         os.environ.update(self.clock.environment)

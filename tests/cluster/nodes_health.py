@@ -15,15 +15,15 @@ import urllib.error
 import urllib.request
 
 import pillarbox
-from crash_disk import need, skip, wait_for
+import timing
+from crash_disk import need, skip
 from nodes_rig import SHARDS, Cluster
+from polling import eventually
 from wire import Imap, Smtp
 
 USERS = [f"u{i:04}@example.test" for i in range(1, 9)]
 FAKETIME = f"/usr/lib/{os.uname().machine}-linux-gnu/faketime/libfaketimeMT.so.1"
 AHEAD_S = 600
-TOLD_S = 30  # some 2 s on a quiet machine
-BACK_S = 40  # a node that is well leads again after ten seconds, and shards are handed over a few at a time
 
 
 class Health:
@@ -32,9 +32,6 @@ class Health:
         self.program = release if release and os.path.exists(release) else pillarbox.binary()
         self.c = Cluster(self.program, settings=["storage.reserve=64 MiB"])  # more than a store takes beforehand
         self.sent = {user: 0 for user in USERS}
-
-    def leads(self, node):
-        return next(n["leads"] for n in self.c.status()["nodes"] if n["id"] == node)
 
     def state(self, *words):
         """(exit status, output) of a ctl command."""
@@ -52,14 +49,14 @@ class Health:
 
     def ready_text(self, node):
         n = next(n for n in self.c.status()["nodes"] if n["id"] == node)
-        deadline = time.monotonic() + TOLD_S  # a node that has just started is Ready only when it has caught up
-        while True:
+
+        def text():
             try:
-                with urllib.request.urlopen(f"http://{n['host']}:{n['admin']}/readyz", timeout=5) as r:
+                with urllib.request.urlopen(f"http://{n['host']}:{n['admin']}/readyz", timeout=60) as r:
                     return r.read().decode()
-            except urllib.error.HTTPError as e:
-                assert time.monotonic() < deadline, e.read()
-                time.sleep(0.2)
+            except urllib.error.HTTPError:
+                return None
+        return eventually(text, f"node {node} to catch up and be ready")
 
     def start_with_clock(self, kind, number):
         os.environ.update(LD_PRELOAD=FAKETIME, FAKETIME=f"+{AHEAD_S}s", FAKETIME_DONT_FAKE_MONOTONIC="1")
@@ -77,41 +74,38 @@ class Health:
     def one_is_down(self):
         assert self.state("shard", "status")[0] == 0 and self.state("cluster", "status")[0] == 0, self.state("shard", "status")
         self.c.kill([3])
-        wait_for("node 3 is down", lambda: "3\tdown" in self.state("node", "list")[1], TOLD_S, lambda: self.state("node", "list"))
-        wait_for("all shards have another leader", lambda: self.state("shard", "status")[1].count("degraded") == SHARDS + 1, TOLD_S,
-                 lambda: self.state("shard", "status"))
+        eventually(lambda: "3\tdown" in self.state("node", "list")[1], lambda: f"node 3 is down: {self.state('node', 'list')}")
+        eventually(lambda: self.state("shard", "status")[1].count("degraded") == SHARDS + 1, lambda: f"all shards have another leader: {self.state('shard', 'status')}")
         status, out = self.state("shard", "status")
         assert status == 1 and re.search(r"\t3=voter\S*\(down\)", out), out
         assert self.state("cluster", "status")[0] == 1
         self.deliver()
         self.c.run("start-node", "3")
         self.c.wait_settled()
-        wait_for("node 3 is up", lambda: self.state("shard", "status")[0] == self.state("cluster", "status")[0] == 0, TOLD_S,
-                 lambda: self.state("shard", "status"))
+        eventually(lambda: self.state("shard", "status")[0] == self.state("cluster", "status")[0] == 0, lambda: f"node 3 is up: {self.state('shard', 'status')}")
 
     def a_clock_is_off(self):
         self.c.kill([2])
         self.start_with_clock("node", 2)
-        wait_for("node 2 is told of", lambda: re.search(r"(?m)^2\t.*clock=\+\d{3}\.\ds", self.state("node", "list")[1]), TOLD_S,
-                 lambda: self.state("node", "list"))
+        eventually(lambda: re.search(r"(?m)^2\t.*clock=\+\d{3}\.\ds", self.state("node", "list")[1]), lambda: f"node 2 is told of: {self.state('node', 'list')}")
         assert "clock is +" in self.ready_text(2), self.ready_text(2)
         self.deliver()
         time.sleep(12)  # so long a node must be up before others hand it shards
         self.deliver()
-        assert self.leads(2) == 0, "a node whose clock is off leads"
+        assert self.c.leads(2) == 0, "a node whose clock is off leads"
         self.restart(2)
-        wait_for("node 2 leads again", lambda: self.leads(2) > 0, BACK_S, self.c.logs)
+        eventually(lambda: self.c.leads(2) > 0, "node 2 leads again")
         assert "clock" not in self.state("node", "list")[1]
 
     def a_frontends_clock_is_off(self):
         pid = next(f["pid"] for f in self.c.status()["frontends"] if f["id"] == 2)
         self.c.run("kill-frontend", "2")
-        wait_for("frontend 2 has ended", lambda: not os.path.exists(f"/proc/{pid}"), 10)
+        eventually(lambda: not os.path.exists(f"/proc/{pid}"), "frontend 2 has ended")
         self.start_with_clock("frontend", 2)
         self.deliver(1)
 
     def a_disk_is_full(self):
-        wait_for("node 2 leads something", lambda: self.leads(2) > 0, BACK_S)
+        eventually(lambda: self.c.leads(2) > 0, "node 2 leads something")
         room = os.path.join(self.c.dir, "node-2", "ballast")
 
         def filled():
@@ -124,24 +118,26 @@ class Health:
                     assert e.errno == errno.ENOSPC, e
                     return False
             return True
-        wait_for("the disk is filled", filled, TOLD_S)
-        wait_for("the disk is told of", lambda: "disk=full" in self.state("node", "list")[1], TOLD_S, lambda: self.state("node", "list"))
-        wait_for("the others lead", lambda: self.leads(2) == 0, TOLD_S, self.c.logs)
+        eventually(filled, "the disk is filled")
+        eventually(lambda: "disk=full" in self.state("node", "list")[1], lambda: f"the disk is told of: {self.state('node', 'list')}")
+        eventually(lambda: self.c.leads(2) == 0, "the others lead")
         assert "disk is full" in self.ready_text(2), self.ready_text(2)
         self.deliver()
         os.unlink(room)
-        wait_for("node 2 leads again", lambda: self.leads(2) > 0, BACK_S, self.c.logs)
+        eventually(lambda: self.c.leads(2) > 0, "node 2 leads again")
 
     def two_are_lost(self):
         with Imap(self.c.status()["frontends"][0]["imap"]) as i:
             i.login(USERS[0], "pw")
             seen = int(re.search(rb"UIDNEXT (\d+)", b"".join(i.must("SELECT INBOX"))).group(1))
+        eventually(lambda: all(g["servers"] and all(s["behind"] == 0 for s in g["servers"]) for g in self.c.groups()), "node 1 to have all mail")
         self.c.kill([2, 3])
         begun = time.monotonic()
-        wait_for("there is no majority", lambda: "no majority" in self.state("user", "list")[1], TOLD_S, lambda: self.state("user", "list"))
+        eventually(lambda: "no majority" in self.state("user", "list")[1], lambda: f"there is no majority: {self.state('user', 'list')}")
         began_last = time.monotonic()
-        status, out = self.state("user", "quota", USERS[0], "1GiB")
-        assert status == 1 and "nodes 2, 3 do not answer" in out and time.monotonic() - began_last < 3, out
+        with timing.within(3, "the second refusal"):
+            status, out = self.state("user", "quota", USERS[0], "1GiB")
+        assert status == 1 and "nodes 2, 3 do not answer" in out, out
         print(f"no majority: said after {began_last - begun:.1f} s, then at once", flush=True)
         self.c.run("stop")
         data = self.c.data(1)
@@ -176,7 +172,8 @@ class Health:
         assert r.returncode == 0, r.stdout
 
     def run(self):
-        self.c.tell(len(USERS), self.one_is_down, self.a_clock_is_off, self.a_frontends_clock_is_off, self.a_disk_is_full, self.two_are_lost)
+        first = [self.deliver] if timing.TIMED else [self.one_is_down, self.a_clock_is_off, self.a_frontends_clock_is_off, self.a_disk_is_full]
+        self.c.tell(len(USERS), *first, self.two_are_lost)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import urllib.request
 
 import pillarbox
 from nodes_rig import SHARDS, Cluster
-from queue_case import eventually
+from polling import eventually
 from search_mail import ENOUGH, MOST, append, search, verify
 from wire import Imap
 
@@ -39,7 +39,7 @@ class Story:
         total = 0
         for node in self.c.status()["nodes"]:
             if node["pid"]:
-                with urllib.request.urlopen(f"http://{node['host']}:{node['admin']}/metrics", timeout=10) as r:
+                with urllib.request.urlopen(f"http://{node['host']}:{node['admin']}/metrics", timeout=60) as r:
                     total += int(re.search(r"(?m)^pillarbox_index_excluded_total (\d+)", r.read().decode())[1])
         return total
 

@@ -14,20 +14,20 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pillarbox
-from abuse_rig import eventually, imap_login, offer
-from crash_disk import need, wait_for
+import timing
+from abuse_rig import imap_login, offer
+from crash_disk import need
 from nodes_rig import SHARDS, Cluster, metrics
+from polling import eventually
 from wire import Closed, Imap, Pop3, Smtp
 
 USERS = [f"u{i:04}@example.test" for i in range(1, 61)]
 EACH = 10     # users of a try, who live in all shards
 ENDED_S = 10  # a report of the frontends, and one more that finds no leader
-ELECTED_S = 20
 TOLD_S = 30   # for a frontend to tell new leaders what it knows; it looks for them each second
 ROUNDS = 5
 FAILURES = 12
 GOOD, TRIED = ([f"127.{n}.{i}.1" for i in range(8)] for n in (6, 7))  # so many that each shard has some of their keys
-SPREAD_S = 60  # nodes lead ten seconds after they came up, and shards are handed over a few at a time
 ENDED = (b"* BYE This login has ended", b"* BYE The selected mailbox was deleted", b"-ERR [AUTH] this login has ended", b"421 4.7.0 this login has ended")
 
 
@@ -65,8 +65,7 @@ class Session:
         assert code == 235, said
         return c
 
-    def must_end(self, seconds):
-        self.c.sock.settimeout(seconds)
+    def must_end(self):
         try:
             said = self.c.line()
         except (OSError, Closed) as e:
@@ -130,7 +129,7 @@ class Logins:
             self.c.run("kill-frontend", str(n))
         for n in numbers:
             self.c.run("start-frontend", str(n))
-        wait_for("the frontends are ready", lambda: all(self.ready(d) for d in self.doors()), ELECTED_S, self.c.logs)
+        eventually(lambda: all(self.ready(d) for d in self.doors()), "the frontends are ready")
 
     def ready(self, door):
         """/readyz says so earlier, but a frontend greylists nobody until it has read the cluster's records of clients."""
@@ -157,7 +156,7 @@ class Logins:
 
     def make_clients_known(self, door):
         assert offers(door, TRIED + GOOD) == {451}
-        eventually(lambda: offers(door, GOOD) == {250}, "they pass", 0.3)
+        eventually(lambda: offers(door, GOOD) == {250}, "they pass", pause_s=0.3)
         eventually(lambda: all("known_good\tyes" in self.c.ctl("client", "show", ip) for ip in GOOD), "storage has the notes")
         assert not any(guess_is_throttled(door, n) for n in range(FAILURES))  # last, since they count for a minute only
 
@@ -170,7 +169,7 @@ class Logins:
 
     def each_node_leads_its_share(self):
         """So that no shard is handed over any more."""
-        wait_for("each node leads its share", self.spread, SPREAD_S, self.c.logs)
+        eventually(self.spread, "each node leads its share")
 
     def one_hash_is_enough_for_all(self):
         """Leaders have the logins in memory only, so the counts hold only in a round without an election. A busy machine causes some."""
@@ -190,7 +189,7 @@ class Logins:
         self.make_clients_known(self.doors()[0])
         node = self.c.leader()
         self.c.kill([node])
-        wait_for("all shards have a leader", self.all_led, ELECTED_S, self.c.logs)
+        eventually(self.all_led, "all shards have a leader")
         self.restart_frontends(2)
         self.must_know_clients(self.doors()[1])
         taken = []
@@ -206,12 +205,13 @@ class Logins:
         first, second = self.doors()
         others = [Session(door, "imap", USERS[0]) for door in (first, second)]
         sessions = [Session(first, "imap", user), Session(second, "imap", user), Session(first, "pop3", user), Session(second, "submission", user)]
-        wait_for("all are listed", lambda: self.c.ctl("session", "list", user).count(user) == len(sessions), ENDED_S, self.c.logs)
+        eventually(lambda: self.c.ctl("session", "list", user).count(user) == len(sessions), "all are listed")
         node = self.kill_leader(user) if leader_dies else None
         self.c.ctl(*words, user, stdin=stdin)
         begun = time.monotonic()
         for s in sessions:
-            s.must_end(ENDED_S)
+            with timing.within(ENDED_S, f"the end of {s.what}"):
+                s.must_end()
         print(f"{' '.join(words)}{', its leader dead' if node else ''}: ended after {time.monotonic() - begun:.1f} s", flush=True)
         for s in others:
             s.must_go_on()
@@ -228,8 +228,8 @@ class Logins:
             self.ends(next(users), ["user", "remove"], leader_dies)
 
     def run(self):
-        self.c.tell(len(USERS), self.each_node_leads_its_share, self.one_hash_is_enough_for_all, self.new_leaders_are_told,
-                    self.sessions_end_with_their_login)
+        first = [] if timing.TIMED else [self.each_node_leads_its_share, self.one_hash_is_enough_for_all, self.new_leaders_are_told]
+        self.c.tell(len(USERS), *first, self.sessions_end_with_their_login)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pillarbox
 from nodes_rig import STEP_S, Cluster
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 
 USERS = [f"u{n:04}@example.test" for n in range(1, 7)]

@@ -12,7 +12,7 @@ import pillarbox
 from crash_disk import need
 from nodes_groups import DIRECTORY, lines
 from nodes_rig import Cluster
-from queue_case import eventually
+from polling import eventually
 from sending import make_message, transact
 
 PASSWORD = "a long password"

@@ -18,7 +18,7 @@ import pillarbox
 from crash_disk import need
 from nodes_groups import groups, wait_settled
 from nodes_rig import SHARDS, Cluster, metrics
-from queue_case import eventually
+from polling import eventually
 
 NEAR, FAR = "near@example.test", "far@example.test"
 

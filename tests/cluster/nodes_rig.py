@@ -20,11 +20,12 @@ import urllib.request
 
 import kept_logs
 import pillarbox
+import timing
 from crash_disk import need
 from crash_ledger import Ledger
 from crash_load import TREE_USERS, USERS, Load, address, look, password
 from crash_rig import whole_look
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 SCRIPT = os.path.join(pillarbox.ROOT, "deploy", "scripts", "dev_cluster.sh")
@@ -112,6 +113,7 @@ class Cluster:
             self.abandon()
 
     def status(self):
+        """Each call starts dozens of processes, so poll it slowly."""
         return json.loads(self.run("status", "--json").stdout)
 
     def frontends(self):
@@ -135,20 +137,21 @@ class Cluster:
         return self.groups()[json.loads(self.ctl("user", "show", user, "--json"))["shard"]]["leader"]
 
     def wait_settled(self, seconds=SETTLE_S):
-        deadline = time.monotonic() + seconds
-        while not self.status()["settled"]:
-            assert time.monotonic() < deadline, f"the groups are not whole again: {self.run('status').stdout}\n{self.logs()[-15000:]}"
-            time.sleep(0.3)
+        eventually(lambda: self.status()["settled"], lambda: f"complete groups\n{self.run('status').stdout}", deadline_s=seconds, pause_s=1)
 
     def kill(self, nodes):
         """SIGKILL to all of them before any is waited for."""
-        pids = [n["pid"] for n in self.status()["nodes"] if n["id"] in nodes]
+        pids = [self.pid(f"node-{n}") for n in nodes]
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
-        deadline = time.monotonic() + 10
-        while any(os.path.exists(f"/proc/{pid}") for pid in pids):
-            assert time.monotonic() < deadline, f"processes {pids} do not end"
-            time.sleep(0.02)
+        eventually(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), f"processes {pids} to end")
+
+    def leads(self, node):
+        """How many shards the node leads; 0 if it does not answer."""
+        try:
+            return sum(map(int, re.findall(r"(?m)^pillarbox_shards_led (\d+)", metrics(self.host(node), self.base + 81))))
+        except OSError:
+            return 0
 
     def leader(self):
         """The node that leads most shards."""
@@ -225,11 +228,10 @@ class Watcher(threading.Thread):
             self.ended = repr(e)
 
     def must_have(self, count):
-        deadline = time.monotonic() + NOTICE_S
-        while self.count != count and self.ended is None and time.monotonic() < deadline:
-            time.sleep(0.05)
+        with timing.within(NOTICE_S, "the notification in IDLE"):
+            eventually(lambda: self.count == count or self.ended is not None, lambda: f"IDLE to report {count} messages, not {self.count}",
+                       deadline_s=4 * NOTICE_S)
         assert self.ended is None, f"the session in IDLE ended: {self.ended}"
-        assert self.count == count, f"IDLE told of {self.count} messages, {count} are there"
 
 
 class Rig:
@@ -272,10 +274,7 @@ class Rig:
 
     def must_go_on(self, what):
         acked = self.load.acknowledged()
-        deadline = time.monotonic() + 30
-        while self.load.acknowledged() < acked + 20:
-            assert time.monotonic() < deadline, f"{what}: nothing is acknowledged any more\n{self.cluster.logs()[-15000:]}"
-            time.sleep(0.2)
+        eventually(lambda: self.load.acknowledged() >= acked + 20, f"further acknowledgements ({what})", pause_s=0.2)
 
     def round(self, what, fault, majority=True):
         """fault(cluster) breaks something and heals it; the load goes on through it and for a moment after. Without a majority

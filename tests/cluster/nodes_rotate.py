@@ -9,7 +9,7 @@ import subprocess
 
 import pillarbox
 from nodes_rig import Cluster, Rig
-from queue_case import eventually
+from polling import eventually
 
 PROCESSES = 5
 CAS = [f"{kind}-ca.pem" for kind in ("node", "frontend", "operator")]

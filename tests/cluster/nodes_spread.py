@@ -12,7 +12,7 @@ import time
 
 import pillarbox
 from nodes_rig import STEP_S, Cluster, metrics
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 USERS = 60
@@ -76,7 +76,7 @@ def main() -> None:
 
     def next_round_is_one_call_a_node() -> bool:
         began, before = time.monotonic(), reports()
-        eventually(lambda: reports() >= before + len(NODES), "a round of reports")
+        eventually(lambda: reports() >= before + len(NODES), "a round of reports", pause_s=0.05)
         time.sleep(0.5)  # for the rest of the round
         return reports() - before <= len(NODES) * (1 + (time.monotonic() - began) // 2)
 

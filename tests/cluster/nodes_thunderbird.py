@@ -13,8 +13,8 @@ import case
 import machine
 import pillarbox
 from certificates import Authority
-from machine import eventually
 from nodes_rig import Cluster
+from polling import eventually
 from thunderbird import HEIGHT, WIDTH, Thunderbird
 from wire import Imap
 

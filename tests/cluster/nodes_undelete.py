@@ -12,11 +12,11 @@ import time
 
 from crash_load import USERS, address, password
 from nodes_rig import Rig
+from polling import eventually
 from wire import Imap
 
 BOX = "Back"
 KEPT_MIN = 20
-PURGE_S = 60
 
 
 def listed(c, user):
@@ -75,10 +75,7 @@ def deleted(c, door, user, count):
     with Imap(door.ports["imap"]) as i:
         i.login(address(user), password(user))
         i.must(f"DELETE {BOX}")
-    deadline = time.monotonic() + PURGE_S
-    while len(listed(c, user)) != count:
-        assert time.monotonic() < deadline, f"{user}: of {count} deleted messages {len(listed(c, user))} are kept"
-        time.sleep(0.5)
+    eventually(lambda: len(listed(c, user)) == count, lambda: f"{count} kept messages of {user}, not {len(listed(c, user))}")
 
 
 def main():

@@ -15,7 +15,9 @@ import urllib.error
 import urllib.request
 
 import pillarbox
-from crash_disk import need, run, skip, wait_for
+import timing
+from crash_disk import need, run, skip
+from polling import eventually
 from wire import Imap, Smtp
 
 NET = "10.27.0"
@@ -42,7 +44,7 @@ def enter_namespaces():
 def get(host, port, path):
     """(status, text); status 0 if nobody answers."""
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{host}:{port}{path}", timeout=10) as r:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{host}:{port}{path}", timeout=60) as r:
             return r.status, r.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.read().decode()
@@ -77,10 +79,10 @@ class Pod:
         return get(self.ip, ADMIN, "/readyz")
 
     def wait_ready(self):
-        wait_for(f"{self.name} is ready", lambda: self.readyz()[0] == 200, WAIT_S, self.readyz)
+        eventually(lambda: self.readyz()[0] == 200, lambda: f"{self.name} is ready: {self.readyz()}", pause_s=0.02)
 
     def wait_unready(self, words):
-        wait_for(f"{self.name} says {words!r}", lambda: (said := self.readyz())[0] == 503 and words in said[1], WAIT_S, self.readyz)
+        eventually(lambda: (said := self.readyz())[0] == 503 and words in said[1], lambda: f"{self.name} says {words!r}: {self.readyz()}", pause_s=0.02)
 
     def metric(self, name):
         return next((float(line.split()[1]) for line in get(self.ip, ADMIN, "/metrics")[1].splitlines() if line.startswith(name + " ")), None)
@@ -105,7 +107,7 @@ class Frontend:
         self.process = pods.launch(f"frontend-{first}", "frontend", settings, program)
 
     def wait_ready(self):
-        wait_for("the frontend is ready", lambda: get("127.0.0.1", self.admin, "/readyz")[0] == 200, WAIT_S)
+        eventually(lambda: get("127.0.0.1", self.admin, "/readyz")[0] == 200, "the frontend is ready")
         return self
 
     def deliver(self, user, text="x"):
@@ -152,7 +154,7 @@ class Client(threading.Thread):
         if failed is None:
             print(f"the longest delivery took {self.longest_s:.1f} s", flush=True)
             assert self.failure is None and not self.is_alive(), self.failure
-            assert self.longest_s < COMMAND_S_MAX
+            timing.assert_below(self.longest_s, COMMAND_S_MAX, "the slowest delivery", busy_limit_s=4 * COMMAND_S_MAX)
             assert self.counts == {user: self.count(user) for user in USERS}
 
 
@@ -209,7 +211,7 @@ class Pods:
         """All pods are ready, and none counts another as down. A ready node stays so for seconds after it has stood still, and may do that meanwhile."""
         def answers():
             return [pod.readyz() for pod in self.all]
-        wait_for("all are up", lambda: all(status == 200 and "is down" not in text for status, text in answers()), WAIT_S, answers)
+        eventually(lambda: all(status == 200 and "is down" not in text for status, text in answers()), lambda: f"all are up: {answers()}")
 
     def __enter__(self):
         return self

@@ -4,7 +4,9 @@
 
 import time
 
-from queue_rig import QueueRig, wait_until
+import timing
+from polling import eventually
+from queue_rig import QueueRig
 from remote import STALL, Rule
 
 MESSAGES = 36
@@ -15,13 +17,14 @@ class Dead(QueueRig):
     def leases_end_under_a_new_leader(self) -> None:
         self.sink.rules = [Rule("RCPT", STALL)]
         with self.submitting(MESSAGES):
-            wait_until("connections that stall", lambda: self.sink.stalled >= 5, 0.05)
+            eventually(lambda: self.sink.stalled >= 5, "connections that stall", pause_s=0.05)
         status = self.cluster.status()
         self.kill([max(status["nodes"], key=lambda node: node["leads"])], status["frontends"])
         self.sink.rules = []
         began = time.monotonic()
         self.restart()
-        self.sink.wait_messages(MESSAGES, seconds=SOON_S)
+        with timing.within(SOON_S, "the deliveries after the restart"):
+            self.sink.wait_messages(MESSAGES)
         print(f"all have left {time.monotonic() - began:.1f} s after the start began")
         self.drain_exactly_once()
 

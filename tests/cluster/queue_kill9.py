@@ -10,14 +10,16 @@ import os
 import sys
 from collections import Counter
 
+import timing
 from nodes_rig import SHARDS
-from queue_rig import QueueRig, wait_until
+from polling import eventually
+from queue_rig import QueueRig
 
 MESSAGES = 6000
 ROUNDS = 5
 CONNECTIONS = 20
 UNREPORTED_MAX = 64  # of a shard
-WINDOW_S = 2  # from a final dot to the commit of its report, on a busy machine
+WINDOW_S = 2  # from a final dot to the commit of its report
 
 
 def is_connected(pid: int, port: int) -> bool:
@@ -37,7 +39,7 @@ class Kills(QueueRig):
         self.round_messages = mails // ROUNDS
 
     def senders(self, frontends: list[dict]) -> list[dict]:
-        return wait_until("a frontend that sends", lambda: [f for f in frontends if is_connected(f["pid"], self.sink.port)], 0.01)
+        return eventually(lambda: [f for f in frontends if is_connected(f["pid"], self.sink.port)], "a frontend that sends", pause_s=0.01)
 
     def round(self, *, leader: bool = False, frontend: bool = False) -> float:
         """Kills in the middle of the flow, and returns when it did. The dead return once the others have taken the rest of the messages."""
@@ -65,8 +67,9 @@ class Kills(QueueRig):
         widest_s = 0.0
         for recipient, copies in self.drain().items():
             for first, second in zip(copies, copies[1:]):
-                kill = min(kills, key=lambda at: abs(at - first.ended))
-                assert abs(kill - first.ended) < WINDOW_S and second.begun > kill, f"{recipient} is doubled outside the window: {copies}, kills {kills}"
+                kill = next((at for at in kills if first.begun < at < second.begun), None)
+                assert kill, f"{recipient} is doubled without a kill between its copies: {copies}, kills {kills}"
+                timing.assert_below(abs(kill - first.ended), WINDOW_S, f"the report for {recipient}")
                 doubled[kill] += 1
                 widest_s = max(widest_s, kill - first.ended)
         print(f"{len(self.acknowledged)} letters acknowledged, none lost. Doubled by each kill of a frontend: {[doubled[kill] for kill in kills]}; "

@@ -12,6 +12,7 @@ import sys
 import time
 
 import pillarbox
+import timing
 from queue_case import send
 from remote import Remote, Rule, Stall
 
@@ -75,7 +76,8 @@ def run(server, remote, recipients):
     print("at the smarthost: " + ", ".join(f"{what} after {s:.2f} s" for what, s in waits.items()))
     print(f"{memory_mib(server)} MiB of memory after {sent} recipients in {time.monotonic() - begun:.1f} s")
     assert sent < recipients / 2, "the letters have not passed the newsletters"
-    assert max(waits.values()) < FRESH_S_MAX
+    for what, took_s in waits.items():
+        timing.assert_below(took_s, FRESH_S_MAX, what)
     assert not RELEASE or memory_mib(server) < MEMORY_MIB_MAX
 
 

@@ -9,7 +9,8 @@ import signal
 import time
 import unittest.mock
 
-from queue_rig import USERS, QueueRig, wait_until
+from polling import eventually
+from queue_rig import USERS, QueueRig
 
 NODE = 3  # ctl talks to node 1
 LATE_S = 3
@@ -25,10 +26,10 @@ class Orphans(QueueRig):
         self.cluster.kill([NODE])
         with unittest.mock.patch.dict(os.environ, PILLARBOX_FAULT="lease.after:1:stop"):
             self.cluster.run("start-node", str(NODE))
-        wait_until("the node to lead", lambda: self.cluster.run("ctl", "--", "shard", "transfer", str(shard), str(NODE), check=False).returncode == 0, 0.5)
+        eventually(lambda: self.cluster.run("ctl", "--", "shard", "transfer", str(shard), str(NODE), check=False).returncode == 0, "the node to lead", pause_s=0.5)
         pid = self.cluster.pid(f"node-{NODE}")
         with self.submitting(1, USERS[:1]):
-            wait_until("the leader to stand still", lambda: self.is_stopped(pid), 0.02)
+            eventually(lambda: self.is_stopped(pid), "the leader to stand still", pause_s=0.02)
             self.wait_arrived(1)
         os.kill(pid, signal.SIGCONT)
         time.sleep(LATE_S)

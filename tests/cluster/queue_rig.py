@@ -9,10 +9,11 @@ import signal
 import smtplib
 import time
 from collections import defaultdict
-from typing import Callable, Iterable, Iterator, Sequence, TypeVar
+from typing import Callable, Iterable, Iterator, Sequence
 
 import pillarbox
 from nodes_rig import Cluster
+from polling import eventually
 from remote import Message, Remote
 
 USERS = [f"u{n:04}@example.test" for n in range(1, 13)]
@@ -20,19 +21,10 @@ LEASE_S = 6
 WAIT_S = 180
 SETTINGS = {"relay.lease": f"{LEASE_S} s", "relay.retry_first": "1 s", "relay.retry_max": "2 s", "frontend.threads": "1",
             "limits.user_recipients_hour": "0", "limits.user_recipients_day": "0"}
-T = TypeVar("T")
 
 
 def body_for(recipient: str) -> bytes:
     return f".{recipient}\r\n".encode() * 30
-
-
-def wait_until(what: str, done: Callable[[], T], pause_s: float) -> T:
-    deadline = time.monotonic() + WAIT_S
-    while not (value := done()):
-        assert time.monotonic() < deadline, f"waited {WAIT_S} s for {what}"
-        time.sleep(pause_s)
-    return value
 
 
 class QueueRig:
@@ -98,7 +90,7 @@ class QueueRig:
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
         killed_at = time.monotonic()
-        wait_until("the killed processes to end", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), 0.02)
+        eventually(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), "the killed processes to end", pause_s=0.02)
         return killed_at
 
     def restart(self) -> None:
@@ -108,14 +100,14 @@ class QueueRig:
     # --- what has arrived ---
 
     def wait_arrived(self, count: int) -> None:
-        wait_until(f"{count} messages at the sink", lambda: len(self.sink.messages) >= count, 0.01)
+        eventually(lambda: len(self.sink.messages) >= count, f"{count} messages at the sink", pause_s=0.01)
 
     def queued(self) -> list[dict]:
         return json.loads(self.cluster.ctl("queue", "list", "--json"))
 
     def drain(self) -> dict[str, list[Message]]:
         """Waits until the queue is empty, and checks that nothing is lost or changed. Returns the copies of the messages that came twice."""
-        wait_until("an empty queue", lambda: not self.queued(), 0.5)
+        eventually(lambda: not self.queued(), "an empty queue", pause_s=0.5)
         copies = defaultdict(list)
         for message in sorted(self.sink.messages, key=lambda m: m.ended):
             recipient, = message.recipients

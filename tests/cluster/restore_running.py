@@ -23,7 +23,7 @@ import time
 import pillarbox
 from crash_look import fetch
 from nodes_rig import Cluster, metrics
-from queue_case import eventually
+from polling import eventually
 from wire import Imap, Smtp
 
 MIB = 1 << 20
@@ -120,10 +120,13 @@ class Test:
 
     def await_bytes(self, more):
         """Until the stores have grown by so much."""
-        wanted, deadline = sum(self.used()) + more, time.monotonic() + RESTORE_S
-        while sum(self.used()) < wanted:
-            assert self.ctl.poll() is None and time.monotonic() < deadline, f"not in the middle: {self.ended(0)}"
-            time.sleep(0.02)
+        wanted = sum(self.used()) + more
+
+        def have_grown():
+            grown = sum(self.used()) >= wanted
+            assert grown or self.ctl.poll() is None, f"not in the middle: {self.ended(0)}"
+            return grown
+        eventually(have_grown, "the stores to grow", deadline_s=RESTORE_S, pause_s=0.02)
 
     def must_serve_nobody(self):
         with Smtp.greeted(self.ports["smtp"]) as c:
@@ -143,7 +146,7 @@ class Test:
         if self.store:
             self.await_bytes(self.mail // 2)
         else:
-            eventually(lambda: self.gauge(1, "cluster_restoring") == 1 or self.ctl.poll(), "the restore begins")
+            eventually(lambda: self.gauge(1, "cluster_restoring") == 1 or self.ctl.poll(), "the restore begins", pause_s=0.05)
         self.ctl.kill()
         self.ended(-signal.SIGKILL)
         self.must_serve_nobody()

@@ -14,7 +14,8 @@ import threading
 import time
 from collections import Counter
 
-from queue_rig import USERS, WAIT_S, QueueRig, wait_until
+from polling import eventually
+from queue_rig import USERS, WAIT_S, QueueRig
 from wire import Closed, Imap
 
 MESSAGES = 60
@@ -61,7 +62,7 @@ class Kills(QueueRig):
 
     def more_moves(self) -> None:
         goal = self.moves + 20
-        wait_until("further moves", lambda: self.moves >= goal, 0.005)
+        eventually(lambda: self.moves >= goal, "further moves", pause_s=0.005)
 
     def leaders_and_frontends_die(self) -> None:
         self.ports = [f["imap"] for f in self.cluster.status()["frontends"]]
@@ -85,7 +86,7 @@ class Kills(QueueRig):
             for session in sessions:
                 session.result()
         wanted = Counter(hashlib.sha256(message(number)).digest() for number in range(MESSAGES))
-        wait_until("each message in one place", lambda: self.found() == wanted, 1)
+        eventually(lambda: self.found() == wanted, "each message in one place", pause_s=1)
         print(f"{self.moves} moves of {MESSAGES} messages: each is in one place")
 
     def many_messages(self) -> None:

@@ -12,7 +12,8 @@ import smtplib
 import sys
 from collections import Counter
 
-from queue_rig import USERS, WAIT_S, QueueRig, wait_until
+from polling import eventually
+from queue_rig import USERS, WAIT_S, QueueRig
 
 MESSAGES = 600
 ROUNDS = 3
@@ -56,7 +57,7 @@ class Kills(QueueRig):
         ports = [f["smtp"] for f in status["frontends"]]
         with concurrent.futures.ThreadPoolExecutor(SESSIONS) as pool:
             sessions = [pool.submit(self.send, ports[i % 2], range(first + i, first + self.round_messages, SESSIONS)) for i in range(SESSIONS)]
-            wait_until("a third of the round", lambda: len(self.sent) > first + self.round_messages // 3 or any(s.done() for s in sessions), 0.005)
+            eventually(lambda: len(self.sent) > first + self.round_messages // 3 or any(s.done() for s in sessions), "a third of the round", pause_s=0.005)
             self.kill([max(status["nodes"], key=lambda node: node["leads"])], [])
             for session in sessions:
                 session.result()
@@ -76,10 +77,10 @@ class Kills(QueueRig):
             self.round()
         pairs = [(user, number) for number in self.sent for user in recipients_of(number)]
         answered = {(user, number // 2) for user, number in pairs}
-        wait_until("all redirects and replies", lambda: len(self.sink.messages) >= len(pairs) + len(answered) and not self.queued(), 0.5)
+        eventually(lambda: len(self.sink.messages) >= len(pairs) + len(answered) and not self.queued(), "all redirects and replies", pause_s=0.5)
         for user in RULED:
             mine = sorted(number for owner, number in pairs if owner == user)
-            wait_until(f"the copies of {user}", lambda: len(self.stored(user, "INBOX")) >= len(mine), 0.5)
+            eventually(lambda: len(self.stored(user, "INBOX")) >= len(mine), f"the copies of {user}", pause_s=0.5)
             for folder, edited in ("Archive", False), ("INBOX", True):
                 headers = self.stored(user, folder)
                 assert sorted(map(subject_of, headers)) == mine and all((b"X-Edited" in h) == edited for h in headers), (user, folder)
@@ -87,7 +88,7 @@ class Kills(QueueRig):
             assert sorted(subject_of(m.data) for m in self.sink.messages_to(user.replace("example.test", "remote.test"))) == mine, user
         replies = [(re.findall(r"u\d+@example.test", m.data.decode())[0], subject_of(m.data) // 2) for m in self.sink.messages if m.sender == ""]
         assert sorted(replies) == sorted(answered), Counter(replies).most_common(3)
-        wait_until("the colleague's copies", lambda: len(self.stored(COLLEAGUE, "INBOX")) >= len(pairs), 0.5)
+        eventually(lambda: len(self.stored(COLLEAGUE, "INBOX")) >= len(pairs), "the colleague's copies", pause_s=0.5)
         assert sorted(map(subject_of, self.stored(COLLEAGUE, "INBOX"))) == sorted(number for _, number in pairs)
         print(f"{len(self.sent)} messages: {3 * len(pairs)} copies, {len(pairs)} redirects elsewhere and {len(answered)} replies, each once")
 

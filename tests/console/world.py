@@ -15,7 +15,7 @@ import api
 import pillarbox
 import ports
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 from remote import Remote, Rule
 from webhook_receiver import Receiver
 

@@ -11,9 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import case
 import pillarbox
-from abuse_rig import ALICE, Client, Frontend, Rig, eventually, imap_login, offer
+import timing
+from abuse_rig import ALICE, Client, Frontend, Rig, imap_login, offer
 from abuse_storm import Storm, send_good
 from dns_lab import DnsLab
+from polling import eventually
 
 NOBODY = "nobody@example.test"
 OPEN, CONNECTS, MESSAGES, BAD, SESSIONS, LOGINS = 20, 60, 30, 8, 2, 6
@@ -177,7 +179,7 @@ class Abuse(unittest.TestCase):
     def test_a_retry_passes_from_the_pool_at_another_frontend_and_forgeries_undo_that(self):
         self.assertEqual([offer(self.a.smtp, "127.3.1.1", sender="s@pool.test"), offer(self.a.smtp, "127.3.4.1", sender="one@net.test")], [451, 451])
         self.rig.make_good(self.a.smtp, "127.3.9.1")  # when the other frontend knows that, it knows what came before
-        eventually(lambda: self.may_pipeline(self.b, "127.3.9.1"), "the notes have spread", 0.2)
+        eventually(lambda: self.may_pipeline(self.b, "127.3.9.1"), "the notes have spread", pause_s=0.2)
         self.assertFalse(self.may_pipeline(self.b, "127.3.9.2"))
         self.assertEqual(offer(self.b.smtp, "127.3.2.1", sender="s@pool.test"), 250)
         self.assertEqual(offer(self.b.smtp, "127.3.4.2", sender="two@net.test"), 250)
@@ -193,9 +195,9 @@ class Abuse(unittest.TestCase):
         eventually(lambda: self.rig.client("127.3.3.1")["known_good"], "it is known good")
         self.assertFalse(self.rig.client("127.3.0.1")["known_good"])
         self.dns.publish(records("127.3.3.1", one="127.0.0.2", two="127.0.0.2"))
-        eventually(lambda: not self.waits_for_greeting("127.3.3.1"), "another frontend greets it at once", 0.2)
+        eventually(lambda: not self.waits_for_greeting("127.3.3.1"), "another frontend greets it at once", pause_s=0.2)
         self.slow.wait_logged("guard.good_lost", ip="127.3.3.1", why="DNS lists")
-        eventually(lambda: offer(self.a.smtp, "127.3.3.1") == 554, "it is refused", 0.3)
+        eventually(lambda: offer(self.a.smtp, "127.3.3.1") == 554, "it is refused", pause_s=0.3)
 
     # --- faults, and the storm ---
 
@@ -208,7 +210,7 @@ class Abuse(unittest.TestCase):
         self.slow.restart()
         self.assertEqual([self.waits_for_greeting(source) for source in ("127.4.0.1", "127.4.1.1", "127.9.0.2")], [False, True, False])
         self.rig.server.ctl("client", "forget", "127.4.0.1")
-        eventually(lambda: self.waits_for_greeting("127.4.0.1"), "it is forgotten", 0.2)
+        eventually(lambda: self.waits_for_greeting("127.4.0.1"), "it is forgotten", pause_s=0.2)
         self.a.wait_current()
         self.b.wait_current()
 
@@ -224,7 +226,7 @@ class Abuse(unittest.TestCase):
             self.assertEqual([guesser.offer(NOBODY)] + [guesser.ask(f"RCPT TO:<{NOBODY}>")[0] for _ in range(BAD // 2 - 1)], [550] * (BAD // 2))
             guesser.send(f"RCPT TO:<{NOBODY}>\r\n")
             eventually(lambda: door.metric("pillarbox_guard_tarpit_total") > 100, "all harvesters are in the tarpit")
-            self.assertLess(send_good(door.smtp, 0.3, ["127.5.0.1"])[0], 0.9)
+            timing.assert_below(send_good(door.smtp, 0.3, ["127.5.0.1"])[0], 0.9, "the fastest message of a known client")
             seen = storm.seen()
         self.assertEqual(select.select([guesser.sock], [], [], 0)[0], [])
         self.assertLessEqual(seen["harvester 550"], 100 * BAD // 2)

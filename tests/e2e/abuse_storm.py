@@ -12,7 +12,8 @@ import sys
 import time
 
 import hostile
-from abuse_rig import ALICE, Client, Frontend, Rig, eventually
+from abuse_rig import ALICE, Client, Frontend, Rig
+from polling import eventually
 
 GOOD = [f"127.99.{i}.1" for i in range(4)]
 SETTINGS = {"abuse.greylist": "true", "abuse.greylist_delay": "1 s", "abuse.bad_recipients_per_minute": 10, "abuse.tarpit": "5 s",

@@ -15,7 +15,7 @@ from unittest import mock
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, make_message, transact
 
 MESSAGE = make_message("stranger@outside.test")

@@ -10,7 +10,7 @@ import subprocess
 import case
 import pillarbox
 import rpc_proxy
-from queue_case import eventually
+from polling import eventually
 from rpc_wire import HEAD, method_of
 from wire import Imap
 
@@ -421,7 +421,7 @@ class OtherPrefixBehindProxy(ShareCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.server = pillarbox.Server({"imap.shared_prefix": "Für alle", "frontend.rpc_timeout": "2 s"}, split=True)
+        cls.server = pillarbox.Server({"imap.shared_prefix": "Für alle", "frontend.rpc_timeout": "8 s"}, split=True)
         cls.proxy = ListProxy(int(cls.server.rpc.rsplit(":", 1)[1]))
         cls.addClassCleanup(cls.proxy.stop)
         cls.server.settings["frontend.storage"] = f"tcp://127.0.0.1:{cls.proxy.port}"

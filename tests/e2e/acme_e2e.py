@@ -21,8 +21,9 @@ import case
 import dns_lab
 import pillarbox
 import ports
+import timing
 from acme_lab import Pebble, Reply, Scripted, events, metrics, problem, served
-from queue_case import eventually
+from polling import eventually
 from service_e2e import ServiceCase, run
 
 HOST = "mail.example.test"
@@ -243,7 +244,7 @@ class Guards(AcmeCase):
     def test_the_listener_serves_open_challenges_only_and_spares_the_directory(self):
         self.authority.faults["challenge", HOST] = Reply(None)
         server = self.new_server({"acme.lease": "20 s"}).start()
-        eventually(lambda: self.authority.times("challenge", HOST), "the challenge is open")
+        eventually(lambda: self.authority.times("challenge", HOST), "the challenge is open", pause_s=0.05)
         token = HOST.encode().hex()
         self.assertRegex(self.ask(f"GET {PATH}{token} HTTP/1.0\r\n\r\n"), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
         for line in ("GET /", "GET /metrics", f"GET {PATH}", f"GET {PATH}other", f"GET {PATH}../x", f"POST {PATH}{token}", f"GET {PATH}{token}/"):
@@ -412,9 +413,8 @@ class Misbehaviour(AcmeCase):
         server.add_domain("good.here.test")
         self.await_shown(server, "mail.good.here.test")
         self.assertEqual(events(server, "acme.failed"), [], "beside the order that stalls")
-        began = time.monotonic()
-        self.restart(server)
-        self.assertLess(time.monotonic() - began, 20, "a stop does not wait for it")
+        with timing.within(20, "a restart beside the stalled order"):
+            self.restart(server)
 
         for label, (step, reply, reason) in faults.items():
             self.authority.faults[step, f"mail.{label}.here.test"] = reply

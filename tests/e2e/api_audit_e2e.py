@@ -13,7 +13,8 @@ import pillarbox
 import ports
 from cluster_tls_e2e import TlsServer, make_certs
 from members_e2e import Node
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 from sending import make_message, transact
 

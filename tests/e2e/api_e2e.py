@@ -17,7 +17,7 @@ import urllib.request
 import api
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 GIB = 1 << 30
 PASSWORD = "a-long-Password-1"
@@ -340,7 +340,7 @@ class Jobs(Customers):
         pillarbox.suspend(frontend.pid)
         try:
             begun = begin_all(tenants[:2])
-            eventually(two_threads_are_idle, "jobs that wait although two of the eight threads are idle")
+            eventually(two_threads_are_idle, "jobs that wait although two of the eight threads are idle", pause_s=0.02)
             self.provider.delete("/users/nobody@busy0.test/sessions", 404)
             begun += begin_all(tenants[2:])
             # It gets a place. Whether it also gets a thread in time depends on when the other jobs give up.
@@ -356,7 +356,7 @@ class Jobs(Customers):
         n = max(100, int(12 / fastest_s))  # some seconds of hashing, on any machine
         body = {"file": "".join(f"u{i}@c.test:{{PLAIN}}{PASSWORD}{i}\n" for i in range(n)), "format": "passwd"}
         job = own.post("/user-imports", body, 202)
-        progress = eventually(lambda: (p := own.get("/jobs/" + job["id"]).get("progress")) and p["done"] and p, "progress")
+        progress = eventually(lambda: (p := own.get("/jobs/" + job["id"]).get("progress")) and p["done"] and p, "progress", pause_s=0.02)
         self.assertEqual(progress["total"], n)
         self.api.restart()
         self.assertEqual(own.job_end(job)["problem"]["code"], "job_lost")

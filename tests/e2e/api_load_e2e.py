@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What others feel of one tenant's flood. It measures PB_RELEASE_BIN, if there is one."""
+"""One tenant's flood of API requests delays neither mail nor another tenant."""
 # Covers: deploy/admin/api
 
 import concurrent.futures
@@ -44,12 +44,6 @@ class Load(api_e2e.Customers):
     users = ("alice",)
     api_settings = {"api.tenant_rate": 200, "api.stranger_rate": 5}  # the defaults
 
-    @classmethod
-    def setUpClass(cls):
-        if hostile.program():
-            os.environ["PB_BIN"] = hostile.program()
-        super().setUpClass()
-
     def feel(self, user, neighbour, goes_on):
         """The sorted latencies of mail, and of another tenant's reads and writes."""
         user.measure()
@@ -83,7 +77,7 @@ class Load(api_e2e.Customers):
             for who, before, now in zip(("mail", "another tenant"), calm, felt):
                 print(f"  {who}: " + ", ".join(f"p{q} {quantile(before, q / 100) * 1000:.1f} -> {quantile(now, q / 100) * 1000:.1f} ms"
                                                for q in (50, 99)), flush=True)
-                self.assertLess(quantile(now, 0.99), max(hostile.P99_FLOOR_S, hostile.P99_FACTOR * quantile(before, 0.99)), who)
+                hostile.assert_latency(before, now, who)
 
 
 if __name__ == "__main__":

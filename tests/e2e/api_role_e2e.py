@@ -20,8 +20,9 @@ import case
 import members_e2e
 import pillarbox
 import ports
+import timing
 from acme_lab import served
-from queue_case import eventually
+from polling import eventually
 from service_e2e import Systemd
 
 
@@ -93,7 +94,7 @@ class Nodes(members_e2e.Members):
         def settled():
             r = first.ctl("shard", "status", "--json", check=False)
             return r.returncode == 0 and all(sum(replica["voter"] for replica in row["servers"]) == 3 for row in json.loads(r.stdout))
-        self.eventually(settled, "the cluster has settled")
+        eventually(settled, "the cluster has settled")
         cluster = types.SimpleNamespace(program=pillarbox.binary(), folder=self.folder, processes=[], environment={}, ctl=first.ctl,
                                         settings={"frontend.storage": ", ".join(n.rpc for n in nodes)})
         a = api.Api(cluster).start()
@@ -103,16 +104,15 @@ class Nodes(members_e2e.Members):
             node.process.kill()
             provider.put(f"/tenants/t{i}", {}, 201)
             node.start()
-            self.eventually(settled, "the node is back")
+            eventually(settled, "the node is back")
 
         for node in nodes:
             node.process.kill()
         eventually(lambda: not a.is_ready(), "it is not ready")
         time.sleep(6)
-        began = time.monotonic()
-        answer = provider.call("GET", "/tenants")
+        with timing.within(2, "the refusal"):
+            answer = provider.call("GET", "/tenants")
         self.assertEqual((answer.status, answer.json["code"], answer.headers["Retry-After"]), (503, "unavailable", "1"))
-        self.assertLess(time.monotonic() - began, 2)
         for node in nodes:
             node.start()
         a.wait_ready()
@@ -128,8 +128,9 @@ class WithoutMajority(members_e2e.NodesCase):
         first.ctl("cluster", "replicas", "3")
         for name in "bcde"[:size - 1]:
             self.joined(first, name)
-        self.eventually(lambda: len(shards := self.shards()) == 4 and len(shards[0]["servers"]) == size and all(
-            s["settled"] and sum(replica["voter"] for replica in s["servers"]) == 3 for s in shards), "the cluster has settled")
+        eventually(lambda: len(shards := self.shards()) == 4 and len(shards[0]["servers"]) == size and all(
+            s["settled"] and sum(replica["voter"] for replica in s["servers"]) == 3 for s in shards),
+                   "the cluster has settled")
         first.ctl("domain", "add", "example.test")
 
     def shards(self):
@@ -160,7 +161,7 @@ class WithoutMajority(members_e2e.NodesCase):
         operator.post("/login-links", {"role": "operator"})
         for user in users:
             operator.patch(f"/users/{user}@example.test", {"quota_bytes": 1 << 30})
-        self.eventually(lambda: len(shards := self.shards()) == 4 and all(r["behind"] == 0 or r["down"] for s in shards for r in s["servers"]))
+        eventually(lambda: len(shards := self.shards()) == 4 and all(r["behind"] == 0 or r["down"] for s in shards for r in s["servers"]), "the replicas to catch up")
 
     def test_only_an_operator_sees_the_state_and_nothing_else(self):
         self.cluster(3)
@@ -241,7 +242,7 @@ class WithoutMajority(members_e2e.NodesCase):
         lost = [by_id[node] for node in standbys]
         for node in lost:
             node.process.kill()
-        self.eventually(lambda: a.client(None, ann).call("GET", "/me").json.get("totp", "refused") is None, "a replica has verified ann")
+        eventually(lambda: a.client(None, ann).call("GET", "/me").json.get("totp", "refused") is None, "a replica has verified ann")
 
         operator.delete("/tokens/" + next(t["id"] for t in operator.items("/tokens") if t["name"] == "removed"))
         added = a.client(operator.post("/tokens", {"name": "added", "role": "operator"})["token"])
@@ -249,10 +250,10 @@ class WithoutMajority(members_e2e.NodesCase):
         for node in self.nodes:
             if node is not leader and node.process.alive():
                 node.process.kill()
-        self.eventually(lambda: leader.status()["leaders"][0]["leader"] == 0, "the leader has given up")
+        eventually(lambda: leader.status()["leaders"][0]["leader"] == 0, "the leader has given up")
         behind = lost[0].start()
         b = self.api_of([behind])
-        self.eventually(lambda: b.client(added.token).call("GET", "/cluster").status == 200, "the later token counts")
+        eventually(lambda: b.client(added.token).call("GET", "/cluster").status == 200, "the later token counts")
         self.assertEqual((b.is_ready(), b.client(removed.token).call("GET", "/cluster").status), (False, 503))
 
 

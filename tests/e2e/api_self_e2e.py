@@ -8,7 +8,7 @@ import api
 import case
 from ctl_verbs import audit_lines
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 
 
 class SelfCase(api.ApiCase):

@@ -19,7 +19,8 @@ from unittest import mock
 import api
 import case
 import pillarbox
-from queue_case import eventually
+import timing
+from polling import eventually
 
 GIB = 1 << 30
 NUMBERS = itertools.count()
@@ -586,8 +587,7 @@ class Interrupted(TenantCase):
 
 
 class Many(TenantCase):
-    """Prints its times. The bounds are for the release build, which PB_BIN must be then."""
-    release = os.environ.get("PB_RELEASE_BIN") == pillarbox.binary()
+    """With PB_TIMED=1 this is the API benchmark of bench/RESULTS.md, which has more users and checks the times."""
     settings = {"storage.shards": 16}
 
     def timed(self, what, bound_s, action):
@@ -595,12 +595,11 @@ class Many(TenantCase):
         result = action()
         took = time.monotonic() - begun
         print(f"\n    {what}: {took:.3f} s", end="", file=sys.stderr)
-        if self.release:
-            self.assertLess(took, bound_s, what)
+        timing.assert_below(took, bound_s, what)
         return result
 
     def test_users_are_made_with_given_hashes(self):
-        count = 10000 if self.release else 500
+        count = 10000 if timing.TIMED else 500
         c = self.tenant("orders", "orders.test", users=2 * count, quota_bytes=2 * count * GIB)
         body = {"password_hash": ssha("pw"), "quota_bytes": GIB}
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
@@ -623,7 +622,7 @@ class Many(TenantCase):
                 self.assertEqual([row["user"] for row in rows], users)
 
     def test_pages_and_searches_are_quick(self):
-        count = 100000 if self.release else 21000  # more than one call searches
+        count = 100000 if timing.TIMED else 21000  # more than one call searches
         c = self.tenant("large", "large.test", "z-large.test")
         self.server.ctl("user", "add-many", "large.test", str(count), stdin="pw\n")
         c.put("/users/needle@z-large.test", {})

@@ -6,7 +6,7 @@ import email
 import re
 
 import case
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 MESSAGE_MAX = 400 * 1024

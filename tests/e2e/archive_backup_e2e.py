@@ -23,6 +23,7 @@ import wall_clock
 from archive_rig import letter, packs
 from backup_case import inbox
 from mail_import_e2e import Folder
+from polling import eventually
 from standby_site_e2e import Site, address
 
 MIB = 1 << 20
@@ -30,13 +31,6 @@ LAGS = "lags by more than archive.keep"
 WAITS = "until more mail is archived"
 # Small enough for one request; larger than one download; with a stub that is staged; without an attachment.
 MAIL = [letter(1, 40_000), letter(2, 900_000, 50_000), letter(3, 40_000, *[20_000] * 9), letter(4)]
-
-
-def until(condition, what, seconds=180):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < deadline, f"never: {what}"
-        time.sleep(0.3)
 
 
 def moment():
@@ -172,7 +166,7 @@ class Short(ArchiveCase):
             self.assertIn("archived attachment", first.says(*export, status=1))
         first.says(*restore)
         self.assert_mail(first, "alice", MAIL[3:] + MAIL[:3], "Restored/INBOX")
-        until(lambda: first.ctl(*export, check=False).returncode == 0, "the export ends")
+        eventually(lambda: first.ctl(*export, check=False).returncode == 0, "the export ends")
         exported = [file.read_bytes().replace(b"\r\n", b"\n") for file in self.scratch.glob("export/cur/*")]
         self.assertTrue(sorted(exported) == [m.replace(b"\r\n", b"\n") for m in MAIL])
         self.assertIn("INBOX\t0 restored\t4 already there", first.says(*restore, "--prefix", ""))
@@ -259,7 +253,7 @@ class Long(ArchiveCase):
         self.append(first, "bob", [mail.dense(1, 2 * MIB)])
         self.archive(first, 1)
         ctl, _ = self.background(first, "backup", "rotate", self.chains, "--rate", "64KiB")
-        until(lambda: list(self.scratch.glob("chains/*.unfinished")), "the backup begins")
+        eventually(lambda: list(self.scratch.glob("chains/*.unfinished")), "the backup begins")
         ctl.kill()
         self.expunge(first, "alice")
         self.archive(first, 0)
@@ -336,7 +330,7 @@ class Long(ArchiveCase):
         who = self.from_files(site, "alice", [letter(n, MIB) for n in range(56)])
         self.bucket.mode = "down"
         ctl, said = self.background(site, "mail", "import", *who)
-        until(lambda: WAITS in said(), "the import waits")
+        eventually(lambda: WAITS in said(), "the import waits")
         for hours in range(7, 70, 7):  # a trimmed log may give it a little room, after which it waits anew
             self.move_clock_under(ctl, hours * 3600)
             time.sleep(5)
@@ -345,7 +339,7 @@ class Long(ArchiveCase):
         self.assertEqual(ctl.wait(60), 1)
         self.assertIn("has made no room for hours", said())
         ctl, said = self.background(site, "mail", "import", *who)
-        until(lambda: WAITS in said(), "the import waits")
+        eventually(lambda: WAITS in said(), "the import waits")
         self.move_clock_under(ctl, (hours + 2) * 3600)
         self.bucket.mode = "ok"
         self.assertEqual(ctl.wait(300), 0, said())

@@ -20,7 +20,7 @@ import pillarbox
 import s3_mock
 from archive_rig import letter, packs
 from ctl_verbs import audit_lines
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 PAGE = pathlib.Path(pillarbox.ROOT, "deploy/docs/operating/archive.md").read_text()
@@ -245,7 +245,7 @@ class Long(ArchiveCase):
         self.archive_all()
         self.first.locked = True
         self.archive("recall", "--all")
-        health.finds(self.server, "PillarboxArchiveFailing", wait_s=120)
+        health.finds(self.server, "PillarboxArchiveFailing")
         self.archive("run", code=1)
 
 

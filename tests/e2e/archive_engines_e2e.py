@@ -10,7 +10,7 @@ import case
 import s3_engines
 import s3_mock
 from backup_case import MIB, BackupCase, inbox
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 

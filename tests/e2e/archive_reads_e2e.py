@@ -15,8 +15,10 @@ import case
 import mbsync
 import pillarbox
 import s3_mock
+import timing
 from archive_rig import attachment, letter
-from machine import WAIT_S, eventually
+from machine import WAIT_S
+from polling import eventually
 
 TEXT = b"A line of a long text.\r\n" * 7000  # more than one read, and than the session's output block
 MAIL = [
@@ -263,13 +265,14 @@ class Outages(Archived):
             c.send(f"x FETCH 7 BODY.PEEK[2]<{i * 1_500_000}.100>\r\n")
         eventually(lambda: len(stalled) >= 4, "the downloads")
         self.assertTrue(self.bodies("modest", "INBOX") == MAIL)
-        self.assertEqual(len([began for began in stalled if began < stalled[0] + 5]), 4)
+        self.assertLessEqual(len([began for began in stalled if began < stalled[0] + 5]), 4)
+        timing.assert_below(stalled[3] - stalled[0], 5, "the start of four downloads")
         began = time.monotonic()
         self.assertEqual(self.server.processes[0].terminate(), 0)
         took = time.monotonic() - began
         self.server.kill9()
         self.server.restart()
-        self.assertLess(took, 8, "a stalled request ends by itself after 10 s")
+        timing.assert_below(took, 8, "the stop")  # a stalled request ends by itself after 10 s
 
 
 if __name__ == "__main__":

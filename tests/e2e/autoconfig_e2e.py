@@ -18,7 +18,7 @@ import dns_lab
 import ports
 from certificates import Authority
 from pillarbox import DOMAIN, Server
-from queue_case import eventually
+from polling import eventually
 from routing_case import RoutingCase, main
 
 HOST = "mail." + DOMAIN

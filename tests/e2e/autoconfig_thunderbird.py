@@ -10,8 +10,9 @@ import tempfile
 import case
 import machine
 from certificates import Authority
-from machine import HOST, eventually
+from machine import HOST
 from pillarbox import DOMAIN
+from polling import eventually
 from thunderbird import HEIGHT, WIDTH, Thunderbird
 
 HUB = 'const hub = window.document.querySelector("account-hub-container")?.shadowRoot;'

@@ -17,7 +17,7 @@ import case
 import health
 import pillarbox
 import ports
-from queue_case import eventually
+from polling import eventually
 
 SERVE_S_MAX = 60
 
@@ -48,7 +48,7 @@ class Node:
 
     def get(self, path):
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}{path}", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}{path}", timeout=60) as r:
                 return f"{r.status} {r.read().decode()}"
         except urllib.error.HTTPError as e:
             return f"{e.code} {e.read().decode()}"

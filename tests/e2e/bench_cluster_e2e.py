@@ -28,7 +28,7 @@ def compare(*options, **environment):
         return [json.loads(line) for line in results]
 
 
-class Zones(unittest.TestCase):
+class RoundTrips(unittest.TestCase):
     def test_a_client_waits_for_few_round_trips(self):
         expected = {"login_select": 4, "fetch_1m": 2, "part_1m": 2, "retr_1m": 2, "store": 2, "append_128k": 3, "data_128k": 3, "append_1m": 7}
         said = subprocess.run([BENCH / "zones.py", "--delay-ms", "40", *expected], env=dict(os.environ, PB_BIN=program()),
@@ -38,6 +38,8 @@ class Zones(unittest.TestCase):
         for name, count in counts.items():
             self.assertAlmostEqual(count, expected[name], delta=0.75, msg=name)
 
+
+class Zones(unittest.TestCase):
     def test_the_cluster_is_measured_beside_one_process(self):
         lines = compare("--only", "fetch_list", "--without", "dovecot")
         self.assertEqual([(line["server"], line["server_cpu_us_per_op"] > 0) for line in lines], [("pillarbox", True), ("cluster", True)])

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 BENCH = Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH / "support"))

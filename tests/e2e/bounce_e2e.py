@@ -5,7 +5,8 @@ import tempfile
 from email.utils import parsedate_to_datetime
 
 import case
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 from remote import EXTENSIONS, Rule
 from reports import outcomes, wait_inbox
 from wall_clock import WallClock

@@ -12,7 +12,9 @@ from xml.etree import ElementTree
 import api
 import case
 import ports
-from queue_case import QueueCase, eventually, send
+import timing
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 from reports import wait_inbox
 
@@ -133,9 +135,8 @@ class Outage(api.ApiCase):
         self.server.kill9()
         try:
             time.sleep(1.5)  # its answer is no longer fresh
-            begun = time.monotonic()
-            self.assertEqual(self.provider.get("/brands/default"), before)
-            self.assertLess(time.monotonic() - begun, 10)  # other routes wait for 20 s
+            with timing.within(10, "the request"):  # other routes wait for 20 s
+                self.assertEqual(self.provider.get("/brands/default"), before)
         finally:
             self.server.start()
             self.server.processes.append(self.api.process)

@@ -16,7 +16,7 @@ import pillarbox
 import s3_engines
 import s3_mock
 from backup_case import MIB, BackupCase, inbox
-from queue_case import eventually
+from polling import eventually
 
 
 class BucketCase(BackupCase):
@@ -104,7 +104,7 @@ class Bucket(MockCase):
         self.s3.before = lambda method, key: method == "PUT" and "/00000/" in key and killed.wait(120)
         run = subprocess.Popen(self.argv("backup", "rotate", self.url), preexec_fn=pillarbox.die_with_parent)
         self.addCleanup(run.kill)
-        eventually(lambda: self.uploads(r"/0000000002-.*\.b"), "a manifest with that shard")
+        eventually(lambda: self.uploads(r"/0000000002-.*\.b"), "a manifest with that shard", pause_s=0.05)
         run.kill()
         run.wait()
         killed.set()

@@ -17,7 +17,7 @@ import case
 import pillarbox
 import ports
 from acme_lab import events, metrics, new_request, served, sign
-from queue_case import eventually
+from polling import eventually
 
 DAY_S = 86400
 EXPIRY = "pillarbox_tls_certificate_expiry_timestamp_seconds"

@@ -60,7 +60,7 @@ class Session:
             pass
         return self
 
-    def wait_for(self, flags):
+    def read_to_flags(self, flags):
         while self.flags != flags:
             self.take([self.c.response()])
 
@@ -125,7 +125,7 @@ class EachChangeOnce:
             for s in sessions:
                 s.take(s.c.must("NOOP"))
                 self.assertEqual(truth.flags, s.flags, f"seed {seed}")
-        watcher.wait_for(truth.flags)
+        watcher.read_to_flags(truth.flags)
 
 
 class WithAllHints(EachChangeOnce, Case):
@@ -195,15 +195,15 @@ class WithBadHints(EachChangeOnce, Case):
         user = self.account("behind", 1)
         reader, writer, watcher = Session(self, user), Session(self, user), Session(self, user).idle()
         writer.c.must("STORE 1 FLAGS (\\Draft)")
-        watcher.wait_for({1: {"\\Draft"}})
+        watcher.read_to_flags({1: {"\\Draft"}})
         reader.take(reader.c.must("NOOP"))
         writer.c.must("STORE 1 FLAGS (\\Seen)")
-        watcher.wait_for({1: {"\\Seen"}})
+        watcher.read_to_flags({1: {"\\Seen"}})
         self.hints.disposition = BadHints.LOSE
         writer.c.must("STORE 1 FLAGS (\\Flagged)")
         reader.take(reader.c.must("UID FETCH 1 (FLAGS MODSEQ)"), [1])
         self.assertEqual({1: {"\\Flagged"}}, reader.flags)
-        watcher.wait_for(reader.flags)
+        watcher.read_to_flags(reader.flags)
 
 
 class NothingIsReadBack(Case):
@@ -222,7 +222,7 @@ class NothingIsReadBack(Case):
         for i in range(20 * MESSAGES + 5):
             s, uid = sessions[i % 3], i % MESSAGES + 1
             s.take(s.c.must(f"UID STORE {uid} {'+-'[i // MESSAGES % 2]}FLAGS (\\Seen)"), [uid])
-        watcher.wait_for({uid: {"\\Seen"} if uid <= 5 else set() for uid in watcher.flags})
+        watcher.read_to_flags({uid: {"\\Seen"} if uid <= 5 else set() for uid in watcher.flags})
         self.expect_cheap(before)
 
     def test_silent_stores(self):

@@ -15,10 +15,11 @@ import mail
 import pillarbox
 import ports
 import rpc_wire
+import timing
 import wire
+from polling import eventually
 
 MAKE_CERTS = os.path.join(pillarbox.ROOT, "deploy", "scripts", "make_certs.sh")
-TIMEOUT_S = 40
 
 
 def make_certs(folder, *argv):
@@ -103,12 +104,6 @@ class ClusterTls(case.ServerCase):
         finally:
             self.server.ports = kept
 
-    def until(self, what):
-        deadline = time.monotonic() + TIMEOUT_S
-        while not what() and time.monotonic() < deadline:
-            time.sleep(0.1)
-        self.assertTrue(what())
-
     def foreign(self):
         """A folder of certificates with the same names, of other CAs."""
         folder = os.path.join(self.server.folder, "foreign")
@@ -117,7 +112,7 @@ class ClusterTls(case.ServerCase):
 
     def test_a_frontend_with_its_certificate_serves_and_hears_of_changes(self):
         second = self.frontend("second", self.server.identity("frontend-1"))
-        self.until(lambda: self.ready(second))
+        eventually(lambda: self.ready(second), "the frontend to be ready")
         a = self.wire_imap("alice", "INBOX")
         b = wire.Imap(second.ports["imap"])
         self.closing(b, b.close)
@@ -135,7 +130,7 @@ class ClusterTls(case.ServerCase):
 
     def test_a_frontend_of_another_ca_gets_nothing(self):
         p = self.frontend("foreign_frontend", self.server.identity("frontend-1", self.foreign()))
-        self.until(lambda: "rpc.tls_failed" in p.log())
+        eventually(lambda: "rpc.tls_failed" in p.log(), "the line in the log")
         time.sleep(2)
         self.assertFalse(self.ready(p))
         self.server.await_log("rpc.refused")
@@ -149,7 +144,7 @@ class ClusterTls(case.ServerCase):
 
     def test_neither_port_greets_a_stranger(self):
         for url, greeting in ((self.server.rpc, rpc_wire.REQ), (self.server.events, rpc_wire.SUB), (self.server.rpc, rpc_wire.OLD_GREETING)):
-            with socket.create_connection(("127.0.0.1", int(url.rsplit(":", 1)[1])), timeout=20) as s:
+            with socket.create_connection(("127.0.0.1", int(url.rsplit(":", 1)[1])), timeout=60) as s:
                 s.sendall(greeting + b"\0" * 200)
                 got = b""
                 try:
@@ -167,11 +162,10 @@ class ClusterTls(case.ServerCase):
         self.assertEqual(r.returncode, 0, r.stdout)
         r = self.ctl_over_tcp("operator-1", "user", "passwd", self.address("alice"), stdin=self.password("alice") + "\n")
         self.assertEqual(r.returncode, 0, r.stdout)
-        start = time.monotonic()
-        r = self.ctl_over_tcp(None, "status")
+        with timing.within(15, "the refusal"):
+            r = self.ctl_over_tcp(None, "status")
         self.assertEqual(r.returncode, 1)
         self.assertIn("wants TLS", r.stdout)
-        self.assertLess(time.monotonic() - start, 15)
 
     def test_a_frontends_certificate_commands_nothing(self):
         alice = self.address("alice")

@@ -14,7 +14,8 @@ import bodystructure
 import case
 import mail
 import pillarbox
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 from wire import Closed
 from remote import Rule
 from reports import outcomes, wait_inbox

@@ -21,7 +21,7 @@ import unittest
 import case
 import pillarbox
 from acme_lab import events, served
-from queue_case import eventually
+from polling import eventually
 from service_e2e import NOBODY, TIMEOUT_S, ServiceCase, run
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="pb-probe-")

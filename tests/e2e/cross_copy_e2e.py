@@ -14,7 +14,7 @@ import case
 import pillarbox
 import rpc_proxy
 import wire
-from queue_case import eventually
+from polling import eventually
 
 CROSS_COPY_START = 75  # proto/rpc/method.h
 NUMBERS = itertools.count()

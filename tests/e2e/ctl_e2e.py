@@ -17,7 +17,8 @@ import ports
 import rpc_proxy
 import rpc_wire
 from ctl_verbs import audit_lines
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 
 A, WIDE = "alice@example.test", "名前q\u0301e\u0301@example.test"  # stored with é as one character
 DIRECTORY_LIST = 129  # proto/rpc/method.h

@@ -8,7 +8,8 @@ import smtplib
 import case
 import dkim_sign
 from dns_lab import DnsLab
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 
 REQUIRE = 'require ["body", "copy", "editheader", "envelope", "fileinto", "mailbox", "vacation"];\n'
 SHOP, BANK, STRICT, CAREFUL = "example.test", "bank.test", "strict.test", "careful.test"

@@ -6,7 +6,7 @@ import case
 import cyrus
 import unpacked
 from moving_case import MovingCase, letter
-from queue_case import eventually
+from polling import eventually
 
 
 class FromCyrus(MovingCase):

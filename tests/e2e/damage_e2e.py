@@ -12,7 +12,7 @@ import case
 import health
 import mail
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 
 class Case(case.ServerCase):
@@ -79,8 +79,8 @@ class Passes(Case):
         self.wire_imap("alice").append("INBOX", mail.dense(0, 2_000_000))
         self.assertEqual((self.node()["state"], self.node()["last"]), ("idle", None))
         self.server.ctl("scrub", "start")
-        first = eventually(lambda: self.node()["read_bytes"], "progress")
-        eventually(lambda: first < self.node()["read_bytes"] < 1_000_000, "more progress")
+        first = eventually(lambda: self.node()["read_bytes"], "progress", pause_s=0.05)
+        eventually(lambda: first < self.node()["read_bytes"] < 1_000_000, "more progress", pause_s=0.05)
         self.restart()
         self.assertEqual(self.node()["state"], "running")
         self.server.ctl("scrub", "stop")

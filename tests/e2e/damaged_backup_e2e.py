@@ -13,7 +13,7 @@ import subprocess
 import case
 import lmdb_pages
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 IN_FULL, SOUND, LARGE, IN_LOG, NEVER_SAVED, LAST = range(1, 7)
 DAMAGED = [IN_FULL, LARGE, IN_LOG, NEVER_SAVED]

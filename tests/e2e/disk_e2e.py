@@ -20,12 +20,11 @@ import case
 import mail
 import pillarbox
 import wire
-from queue_case import eventually
+from polling import DEADLINE_S, eventually
 from small_disk import SmallDisk
 
 DISK_BYTES = 48 << 20
 MESSAGE_BYTES = 100000
-RECOVERY_S = 20
 
 
 class Disk(case.ServerCase):
@@ -68,14 +67,6 @@ class FullDisk(SmallDisk, Disk):
     def status(self):
         return self.server.ctl("status").stdout
 
-    def wait_for(self, wanted):
-        deadline = time.monotonic() + RECOVERY_S
-        while time.monotonic() < deadline:
-            if self.deliver_code(mail.dense(0, MESSAGE_BYTES)) == wanted:
-                return
-            time.sleep(0.2)
-        self.fail(f"no {wanted} within {RECOVERY_S} s\n{self.status()}{self.server.logs()[-3000:]}")
-
     def metric(self, name):
         return [float(line.split()[1]) for line in self.server.get("/metrics")[1].splitlines() if line.split()[0] == name][0]
 
@@ -103,7 +94,7 @@ class FullDisk(SmallDisk, Disk):
         # What is deleted is room for new mail, in a file that does not shrink.
         self.ok(c.store(f"1:{stored // 2}", "+FLAGS", r"\Deleted"))
         self.ok(c.expunge())
-        self.wait_for(250)
+        eventually(lambda: self.deliver_code(mail.dense(0, MESSAGE_BYTES)) == 250, lambda: f"a delivery to succeed\n{self.status()}")
         self.assertNotIn("FULL", self.status())
         self.assertEqual(self.metric("pillarbox_store_full"), 0)
         self.assertTrue(0 < self.metric("pillarbox_store_disk_free_bytes") < DISK_BYTES)
@@ -129,11 +120,9 @@ class FailedFlush(Disk):
                                    "inject=fdatasync:error=EIO", "-o", os.devnull], stderr=subprocess.PIPE)
         self.addCleanup(tracer.wait)
         self.addCleanup(tracer.kill)
-        deadline = time.monotonic() + 20
-        while "TracerPid:\t0" in open(f"/proc/{node.pid}/status").read():
-            if tracer.poll() is not None or time.monotonic() > deadline:
-                self.skipTest("strace may not attach here")
-            time.sleep(0.05)
+        eventually(lambda: tracer.poll() is not None or "TracerPid:\t0" not in open(f"/proc/{node.pid}/status").read(), "strace to attach")
+        if tracer.poll() is not None:
+            self.skipTest("strace may not attach here")
         try:
             code = self.deliver_code(mail.made(acknowledged, 5000))
         except (wire.Closed, OSError):
@@ -167,7 +156,7 @@ class FullAtStart(Disk):
         self.server.start()
         acknowledged = 0
         node = self.server.processes[0]
-        deadline = time.monotonic() + RECOVERY_S
+        deadline = time.monotonic() + DEADLINE_S
         while node.alive():
             self.assertLess(time.monotonic(), deadline, "no checkpoint came")
             try:
@@ -184,11 +173,8 @@ class FullAtStart(Disk):
         self.server.launch()
         self.server.wrapper = []
         node = self.server.processes[0]
-        deadline = time.monotonic() + RECOVERY_S
-        while '"event":"storage.full"' not in node.log()[node.log_start:]:
-            self.assertTrue(node.alive(), node.log()[-3000:])
-            self.assertLess(time.monotonic(), deadline, node.log()[-3000:])
-            time.sleep(0.05)
+        eventually(lambda: '"event":"storage.full"' in node.log()[node.log_start:] or not node.alive(), "storage.full in the log")
+        self.assertTrue(node.alive(), node.log()[-3000:])
         return node
 
     def test_it_waits_for_room_and_then_carries_out_the_log(self):

@@ -15,7 +15,8 @@ import mail
 from dkim_verify import keys_of, verify
 from dns_lab import DnsLab
 from pillarbox import DOMAIN
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 
 NUMBERS = itertools.count()
 DAY_S = 86400

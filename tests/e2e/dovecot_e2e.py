@@ -12,7 +12,7 @@ from collections import Counter
 import case
 import dovecot
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 from wire import Closed, Imap
 
 USERS = ("alice", "bob", "carol")
@@ -309,7 +309,7 @@ class Sessions:
         name, command = line.split(" ", 1)
         if name not in self.clients:
             user = name.rstrip("2")
-            self.clients[name] = Imap(self.port, timeout=20)
+            self.clients[name] = Imap(self.port, timeout=60)
             self.clients[name].login(f"{user}@{pillarbox.DOMAIN}", f"pw-{user}")
         client, responses = self.clients[name], []
 

@@ -10,7 +10,7 @@ from typing import Any
 import case
 from dkim_verify import keys_of, verify
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 from remote import EXTENSIONS, Message, Rule
 from reports import outcomes
 from sending import SendingCase

@@ -16,7 +16,7 @@ import pillarbox
 import ports
 from dkim_verify import keys_of, verify
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 from remote import EXTENSIONS, Message, Rule
 from reports import outcomes
 from sending import SendingCase, chunked, make_message

@@ -7,7 +7,8 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import machine
-from machine import PASSWORD, eventually, journal, sh
+from machine import PASSWORD, journal, sh
+from polling import eventually
 from wire import ManageSieve
 
 TRIES = 10  # maxretry of the jail

@@ -11,7 +11,8 @@ from email.header import Header
 import case
 import pillarbox
 from api_audit_e2e import Tenants
-from queue_case import eventually, send
+from polling import eventually
+from queue_case import send
 from remote import Rule
 
 

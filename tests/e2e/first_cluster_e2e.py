@@ -11,7 +11,8 @@ import machine
 import pillarbox
 from acme_lab import Pebble
 from dns_lab import DnsLab
-from machine import CONFIG, eventually, sh
+from machine import CONFIG, sh
+from polling import eventually
 
 NODES = ("node-1", "node-2", "node-3")
 FRONTEND, MX = "frontend-1", "mx-1"

@@ -6,7 +6,7 @@ import re
 
 import case
 from old_data_e2e import wait_level
-from queue_case import eventually
+from polling import eventually
 
 NFC, NFD = "B&APw-ro", "Bu&Awg-ro"  # in IMAP's modified UTF-7
 NFC_TEXT, NFD_TEXT = "B\u00fcro", "Bu\u0308ro"
@@ -27,7 +27,7 @@ class Names(case.ServerCase):
     settings = {"storage.undelete_retention": "1 h"}
 
     def setUp(self):
-        wait_level(self.server, 10)
+        wait_level(self.server)
 
     def client(self, user):
         c = self.wire_imap(user)

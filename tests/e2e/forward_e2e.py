@@ -5,7 +5,7 @@
 import re
 
 import case
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, make_message, transact
 
 STRANGER = "stranger@outside.test"

@@ -14,7 +14,7 @@ import time
 import case
 import members_e2e
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 
 def make_message(subject, size=200):
@@ -138,11 +138,11 @@ class Founders(members_e2e.Members):
         eventually(lambda: a.ctl("cluster", "replicas", "1", check=False).returncode == 0, "the level")
         a.ctl("balance", "stop")
         b = self.joined(a)
-        self.eventually(lambda: b.probe("readyz") == 200)
+        eventually(lambda: b.probe("readyz") == 200, "the node to be ready")
         pillarbox.suspend(b.process.pid)  # it still counts as up
         adding = subprocess.Popen([pillarbox.binary(), "ctl", "--data", a.data, "shard", "add", "4"], stdout=subprocess.PIPE, text=True)
         self.addCleanup(adding.kill)
-        self.eventually(lambda: any(s["voters"] == [2] for s in status(a.ctl)["adding"]), "a shard for node 2")
+        eventually(lambda: any(s["voters"] == [2] for s in status(a.ctl)["adding"]), "a shard for node 2", pause_s=0.05)
         self.assertEqual(a.probe("readyz"), 200)
         a.ctl("node", "remove", "2", "--force")
         self.assertEqual(adding.communicate(timeout=60)[0], "7 shards, 4 of them new\n")
@@ -156,7 +156,7 @@ class Founders(members_e2e.Members):
         eventually(lambda: a.ctl("cluster", "directory", "1", check=False).returncode == 0, "the level")
         a.ctl("cluster", "replicas", "1")
         b, c = self.joined(a, "b"), self.joined(a, "c")
-        self.eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3))
+        eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3), "complete groups")
         a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
         import_users(a.ctl, self.folder, [f"u{i}" for i in range(120)])
         c.ctl("shard", "add", "--total", "40")
@@ -167,21 +167,21 @@ class Founders(members_e2e.Members):
     def test_the_last_node_of_a_grown_cluster_recovers_and_grows_again(self):
         a = self.founder()
         b, c = self.joined(a, "b"), self.joined(a, "c")
-        self.eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3))
+        eventually(lambda: all(n.probe("readyz") == 200 for n in (a, b, c)) and self.whole(a, 3), "complete groups")
         self.stop(c)
-        self.eventually(lambda: '"node.down"' in a.process.log())
+        eventually(lambda: '"node.down"' in a.process.log(), "the line in the log")
         a.ctl("shard", "add", "2")
-        self.eventually(lambda: self.voters(a, 5) == [1, 2, 3], "the node that is down is a voter too")
+        eventually(lambda: self.voters(a, 5) == [1, 2, 3], "the node that is down is a voter too")
         c.start()
         a.ctl("domain", "add", pillarbox.DOMAIN, "--no-dkim")
         import_users(a.ctl, self.folder, [f"u{i}" for i in range(5)])
-        self.eventually(lambda: self.whole(b, 5))
+        eventually(lambda: self.whole(b, 5), "complete groups")
         for node in b, a, c:
             self.stop(node)
         b.ctl("cluster", "recover", "--lost", "1,3")
         self.assertEqual(b.identity()["shards"], "5")
         b.start()
-        self.eventually(lambda: b.probe("readyz") == 200)
+        eventually(lambda: b.probe("readyz") == 200, "the node to be ready")
         self.assertEqual(b.ctl("shard", "add").stdout, "6 shards, 1 of them new\n")
         b.ctl("account", "move", f"u4@{pillarbox.DOMAIN}", "--to-shard", "6")
         self.assertEqual(sorted(homes(b.ctl).values()), [1, 2, 3, 4, 6])

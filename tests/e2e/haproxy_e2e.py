@@ -15,7 +15,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import machine
 import pillarbox
-from machine import HOST, PASSWORD, eventually, journal, sh
+from machine import HOST, PASSWORD, journal, sh
+from polling import eventually
 from wire import ManageSieve
 
 BALANCER, FIRST, SECOND = "10.0.0.2", "10.0.0.11", "10.0.0.12"

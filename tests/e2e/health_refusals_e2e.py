@@ -21,7 +21,7 @@ import mail
 import pillarbox
 from health_e2e import SENDER, USER, ClusterCase
 from milter import Milter
-from queue_case import eventually
+from polling import eventually
 from remote import Remote, Rule
 from remote_e2e import ProxyCase
 from wire import Imap, ManageSieve

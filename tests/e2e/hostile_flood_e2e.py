@@ -13,6 +13,8 @@ import case
 import hostile
 import mail
 import pillarbox
+import timing
+from polling import DEADLINE_S, eventually
 
 MIB = hostile.MIB
 CONNECTIONS = 10000
@@ -35,10 +37,8 @@ class Connections(hostile.HostileCase):
                 if i == PER_IP + 400:
                     answered = self.refusals()
                     self.assertLess(hostile.files(self.pid()), PER_IP + 400)
-            time.sleep(1)
-            open_now = self.metric("pillarbox_connections")
-            self.assertLessEqual(open_now, PER_IP + 20)
-            self.assertGreaterEqual(self.metric("pillarbox_connections_refused_total"), total - PER_IP - 10)
+            eventually(lambda: self.metric("pillarbox_connections_refused_total") >= total - PER_IP - 10, "the refusals")
+            eventually(lambda: self.metric("pillarbox_connections") <= PER_IP + 20, "the refused connections to be closed")
             self.let_go(socks)
             return answered
         self.assertEqual(self.attack(run, 24 * MIB), len(REFUSALS))
@@ -49,20 +49,17 @@ class Connections(hostile.HostileCase):
         n = 0
         for name, text in REFUSALS.items():
             s = hostile.dial(self.server.ports[name])
-            self.assertIn(text, hostile.answers([s], 10)[s][0], name)
+            self.assertIn(text, hostile.answers([s], DEADLINE_S)[s][0], name)
             s.close()
             n += 1
         return n
 
     def comes_back(self):
         """The places of closed connections are free again."""
-        deadline = time.monotonic() + 20
-        while time.monotonic() < deadline:
+        def is_greeted():
             with hostile.dial(self.server.ports["smtp"]) as s:
-                if s.recv(100).startswith(b"220"):
-                    return
-            time.sleep(0.1)
-        self.fail("the address is still refused")
+                return s.recv(100).startswith(b"220")
+        eventually(is_greeted, "the address to be admitted again")
 
     def test_connections_that_come_and_go_leave_nothing(self):
         def run():
@@ -72,10 +69,7 @@ class Connections(hostile.HostileCase):
                 for s in socks[::2]:  # a reset instead of an end
                     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                 self.let_go(socks)
-            deadline = time.monotonic() + 20
-            while hostile.files(self.pid()) > before + 3 and time.monotonic() < deadline:
-                time.sleep(0.2)
-            self.assertLessEqual(hostile.files(self.pid()), before + 3)
+            eventually(lambda: hostile.files(self.pid()) <= before + 3, "the server to close their files", deadline_s=50)  # before a login times out
         self.attack(run, 16 * MIB)
 
 
@@ -106,7 +100,6 @@ class FewFiles(case.ServerCase):
         greeted = 0
         for _ in range(room + 100):
             s = hostile.dial(self.server.ports["smtp"])
-            s.settimeout(20)
             greeted += s.recv(200).startswith(b"220")
             socks.append(s)
         self.assertEqual(greeted, room)
@@ -128,7 +121,7 @@ class Commands(hostile.HostileCase):
             s.recv(4096)
         s.setblocking(False)
         octets, at, got, seen = command * n, 0, b"", 0
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + DEADLINE_S
         while seen < n and time.monotonic() < deadline:
             moved = False
             try:
@@ -180,11 +173,8 @@ class Commands(hostile.HostileCase):
                     except (BlockingIOError, ConnectionError):
                         pass
                     socks.append(s)
-            time.sleep(7)
-            deadline = time.monotonic() + 15  # the stall begins only when the server has filled the connection's buffers
-            while self.metric("pillarbox_connections_evicted_total") < 50 and time.monotonic() < deadline:
-                time.sleep(0.2)
-            self.assertGreaterEqual(self.metric("pillarbox_connections_evicted_total"), 50)
+            with timing.within(22, "the evictions"):  # the stall begins only when the server has filled the connection's buffers
+                eventually(lambda: self.metric("pillarbox_connections_evicted_total") >= 50, "the evictions")
             self.let_go(socks)
         self.attack(run, 60 * MIB)
 
@@ -196,7 +186,7 @@ class Commands(hostile.HostileCase):
                 s.sendall(b"EHLO x\r\n")
                 s.recv(4096)
                 s.sendall(b"MAIL FROM:<a@example.org>\r\n" + b"".join(b"RCPT TO:<u%d@example.test>\r\n" % i for i in range(100)))
-            for octets, closed in hostile.answers(socks, 30).values():
+            for octets, closed in hostile.answers(socks, DEADLINE_S).values():
                 self.assertIn(b"421 4.7.0 too many errors", octets)
                 self.assertIsNotNone(closed)
             self.let_go(socks)
@@ -204,7 +194,7 @@ class Commands(hostile.HostileCase):
 
 
 class Logins(hostile.HostileCase):
-    settings = {"auth.failures_per_minute_ip": 10, "auth.failures_per_minute_user": 5}
+    settings = {"auth.failures_per_minute_ip": 10, "auth.failures_per_minute_user": 5, "imap.login_timeout": "1 h", "pop3.login_timeout": "1 h"}
 
     def test_garbage_logins_of_a_crowd_are_ended_and_throttled(self):
         secret = base64.b64encode(b"\0nobody@example.test\0wrong")
@@ -221,7 +211,7 @@ class Logins(hostile.HostileCase):
                         s.sendall(hello)
                         s.recv(4096)
                     socks[s] = line
-            got = hostile.answers(list(socks), 40, lambda s: s.send(socks[s]), 0.5)
+            got = hostile.answers(list(socks), DEADLINE_S, lambda s: s.send(socks[s]), 0.5)
             self.let_go(socks)
             # Five failures, then the session is over; few hashes are made before the throttle shuts.
             self.assertTrue(all(closed is not None for _, closed in got.values()))
@@ -252,13 +242,18 @@ class Logins(hostile.HostileCase):
         user = self.new_user(f"drop{int(time.monotonic() * 1e6)}")
         self.deliver(user, mail.made(1))
 
+        def takes_the_lock():
+            with self.wire_pop3() as c:
+                c.ask(f"USER {user}")
+                return c.ask(f"PASS {self.password(user)}").startswith(b"+OK") and c.ask("STAT").startswith(b"+OK 1 ")
+
         def run():
             holder = self.wire_pop3(user)
             socks = hostile.dial_many(self.server.ports["pop3"], 60, source="127.0.0.3")  # whose logins nothing throttles
             for s in socks:
                 s.recv(4096)
                 s.sendall(b"USER %s\r\nPASS %s\r\n" % (user.encode(), self.password(user).encode()) + b"DELE 1\r\nQUIT\r\n")
-            for octets, closed in hostile.answers(socks, 30).values():
+            for octets, closed in hostile.answers(socks, DEADLINE_S).values():
                 self.assertIn(b"[IN-USE]", octets)
                 self.assertIsNotNone(closed)
             self.let_go(socks)
@@ -266,10 +261,8 @@ class Logins(hostile.HostileCase):
             self.assertTrue(holder.ask("QUIT").startswith(b"+OK"))
             # The lock is free at once, also after a cut.
             for _ in range(5):
-                c = self.wire_pop3(user)
-                self.assertTrue(c.ask("STAT").startswith(b"+OK 1 "))
-                c.close()
-                time.sleep(0.3)
+                with timing.within(1, "the release of the lock"):
+                    eventually(takes_the_lock, "the release of the lock", deadline_s=case.POP3_UNLOCK_S)
         self.attack(run)
 
 

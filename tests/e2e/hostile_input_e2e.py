@@ -7,6 +7,8 @@ import time
 
 import case
 import hostile
+import timing
+from polling import DEADLINE_S
 
 MIB = hostile.MIB
 LINE_OCTETS = 32 * MIB
@@ -20,7 +22,7 @@ class Lines(hostile.HostileCase):
     settings = {"imap.errors_max": "1000"}
 
     def wire(self, kind, name):
-        c = kind(self.server.ports[name], timeout=ANSWER_S)
+        c = kind(self.server.ports[name], timeout=DEADLINE_S)
         self.closing(c, c.close)
         return c
 
@@ -89,24 +91,17 @@ class Lines(hostile.HostileCase):
                     self.assertEqual(c.ask("NOOP")[0], "OK")
                 # A non-synchronising one comes whatever we say: its client is let go.
                 c.send(b"y1 APPEND INBOX {%s+}\r\n" % size.encode())
-                said = self.until_closed(c)
-                self.assertTrue(b"* BYE" in said or b"y1 BAD" in said, said)
+                self.assertRegex(next(r for r in iter(c.response, None) if r.startswith((b"* BYE", b"y1 "))), rb"^(\* BYE|y1 BAD)")
         self.wire_imap("bob")  # a first login takes 19 MiB for a moment, a known one does not
         self.attack(run, 16 * MIB)
-
-    def until_closed(self, c):
-        c.sock.settimeout(3)
-        c.closed()
-        return c.pending
 
     def test_parentheses_without_end_are_bad_and_the_session_goes_on(self):
         def run():
             c = self.wire_imap("bob", "INBOX")
             for head in ("SEARCH ", "FETCH 1 ", "STORE 1 FLAGS ", "LIST ", "STATUS INBOX ", "SEARCH NOT ", "UID SEARCH OR "):
                 for n in (200, 20000, PARENTHESES):
-                    begin = time.monotonic()
-                    self.assertEqual(c.ask(head + "(" * n)[0], "BAD", (head, n))
-                    self.assertLess(time.monotonic() - begin, ANSWER_S)
+                    with timing.within(ANSWER_S, head):
+                        self.assertEqual(c.ask(head + "(" * n)[0], "BAD", (head, n))
             self.assertEqual(c.ask("SEARCH " + "NOT " * 10000 + "ALL")[0], "BAD")
             self.assertEqual(c.ask("NOOP")[0], "OK")
         self.attack(run, 16 * MIB)
@@ -161,7 +156,7 @@ class MimeBombs(hostile.HostileCase):
         for key in ("SUBJECT xyz", "BODY middle", "TEXT nothing", "TO example"):
             c.must(f"SEARCH {key}")
         spent = time.monotonic() - begin
-        self.assertLess(max(delivered, spent), ANSWER_S, name)
+        timing.assert_below(max(delivered, spent), ANSWER_S, name)
         # Without the trace fields: as it was.
         stored = c.must("FETCH 1 (BODY.PEEK[])")[0]
         self.assertTrue(stored.endswith(octets + b")"), name)

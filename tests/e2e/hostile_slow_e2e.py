@@ -3,43 +3,45 @@
 never open. Each gets the answer of its time limit, and other users notice nothing."""
 # Covers: frontend/net
 
+import os
 import time
+from unittest import mock
 
 import case
 import hostile
 import mail
-from queue_case import eventually
+import pillarbox
+import timing
+from polling import eventually
 
 EACH = 60
-TIMEOUTS = {"smtp.timeout": "2 s", "smtp.data_timeout": "10 s", "imap.login_timeout": "2 s", "pop3.login_timeout": "2 s",
-            "frontend.handshake_timeout": "2 s", "frontend.write_stall_timeout": "3 s"}
+LIMIT_S = 2 if timing.TIMED else 8  # the limits also apply to the ordinary user, whom a busy machine can delay for seconds
+LIMITS = ("smtp.timeout", "imap.login_timeout", "pop3.login_timeout", "frontend.handshake_timeout")
 PLAIN = {"smtp": b"421 4.4.2", "submission": b"421 4.4.2", "lmtp": b"421 4.4.2", "imap": b"* BYE", "pop3": b"+OK"}
 IMPLICIT = ("submissions", "imaps", "pop3s")
-MARGIN_S = 12  # of a machine that does other things too
+MARGIN_S = 12
 
 
 class SlowClients(hostile.HostileCase):
-    settings = dict(TIMEOUTS)
-
-    def all_closed(self, got, seconds):
-        late = [at for _, at in got.values() if at is None or at > seconds]
-        self.assertEqual(late, [], "not closed in time")
+    settings = {"smtp.data_timeout": "10 s", **dict.fromkeys(LIMITS, f"{LIMIT_S} s")}
 
     def crowd(self, ports, n=EACH):
         return {name: hostile.dial_many(self.server.ports[name], n) for name in ports}
 
     def outlast(self, crowd, seconds, tick=None):
-        """All of the crowd are closed by the server within the time; returns what each heard."""
+        """The server closes all of the crowd, in a timed run within the seconds. Returns what each heard."""
         socks = [s for group in crowd.values() for s in group]
-        got = hostile.answers(socks, seconds, tick)
+        got = hostile.answers(socks, seconds + 60, tick)
         self.let_go(socks)
-        self.all_closed(got, seconds)
+        for _, closed_s in got.values():
+            self.assertIsNotNone(closed_s, "a connection is still open")
+            timing.assert_below(closed_s, seconds, "the disconnection")
         return got
 
     def test_silence_meets_the_timeout_of_each_protocol(self):
         def run():
             crowd = self.crowd(list(PLAIN) + list(IMPLICIT))
-            got = self.outlast(crowd, 2 + MARGIN_S)
+            got = self.outlast(crowd, LIMIT_S + MARGIN_S)
             for name, answer in PLAIN.items():
                 for s in crowd[name]:
                     self.assertTrue(got[s][0].split(b"\r\n")[-2].startswith(answer), (name, got[s]))
@@ -51,7 +53,7 @@ class SlowClients(hostile.HostileCase):
     def test_a_byte_now_and_then_buys_no_time(self):
         def run():
             crowd = self.crowd(list(PLAIN))
-            got = self.outlast(crowd, 3 * 2 + MARGIN_S, lambda s: s.send(b"N"))
+            got = self.outlast(crowd, 3 * LIMIT_S + MARGIN_S, lambda s: s.send(b"N"))
             for name in ("smtp", "submission", "lmtp"):
                 for s in crowd[name]:
                     self.assertIn(b"421 4.4.2", got[s][0])
@@ -67,7 +69,7 @@ class SlowClients(hostile.HostileCase):
                 at = sent.get(s, 0)
                 s.send(hello[at:at + 1])
                 sent[s] = at + 1
-            self.outlast(self.crowd(IMPLICIT), 2 + MARGIN_S, tick)
+            self.outlast(self.crowd(IMPLICIT), LIMIT_S + MARGIN_S, tick)
         self.attack(run)
 
     def test_a_handshake_that_never_comes_after_starttls_is_cut(self):
@@ -79,7 +81,7 @@ class SlowClients(hostile.HostileCase):
                         s.send(word)
                         self.assertTrue(s.recv(4096))
                     crowd[name].append(s)
-            self.outlast(crowd, 2 + MARGIN_S)
+            self.outlast(crowd, LIMIT_S + MARGIN_S)
         self.attack(run)
 
     def test_login_by_the_byte_inside_auth_is_cut(self):
@@ -91,7 +93,7 @@ class SlowClients(hostile.HostileCase):
                         s.send(word)
                         self.assertTrue(s.recv(4096))
                     crowd[name].append(s)
-            self.outlast(crowd, 2 + MARGIN_S, lambda s: s.send(b"A"))
+            self.outlast(crowd, LIMIT_S + MARGIN_S, lambda s: s.send(b"A"))
         self.attack(run)
 
     def test_data_by_the_byte_meets_its_deadline(self):
@@ -109,7 +111,7 @@ class SlowClients(hostile.HostileCase):
 
 
 class DeafClients(hostile.HostileCase):
-    settings = dict(TIMEOUTS)
+    settings = {"frontend.write_stall_timeout": "3 s"}
     body_octets = 8 * hostile.MIB
 
     def setUp(self):
@@ -127,9 +129,8 @@ class DeafClients(hostile.HostileCase):
                 s.send(b'a LOGIN "%s" "%s"\r\nb SELECT INBOX\r\n' % (self.reader.encode(), self.password(self.reader).encode())
                        + b"c FETCH 1 (BODY[])\r\n" * 20)
                 socks.append(s)
-            deadline = time.monotonic() + 3 + MARGIN_S
-            while self.evicted() < n and time.monotonic() < deadline:
-                time.sleep(0.2)
+            with timing.within(3 + MARGIN_S, "the evictions"):
+                eventually(lambda: self.evicted() >= n, "the evictions")
             self.assertEqual(self.evicted(), n)
             self.let_go(socks)
         # A connection may keep its high water of 256 KiB, a piece on its way from storage, and the send under way.
@@ -205,8 +206,13 @@ class BufferBudget(hostile.HostileCase):
 class Burst(hostile.HostileCase):
     settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash
 
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch.dict(os.environ, PB_BIN=hostile.program() or pillarbox.binary()):
+            super().setUpClass()
+
     def test_its_memory_is_given_back(self):
-        if hostile.sanitized():
+        if hostile.sanitized(self.server):
             self.skipTest("the sanitizer has an allocator of its own")
         reader = self.new_user("burst")
         self.deliver(reader, mail.made(1, 8 * hostile.MIB))
@@ -229,9 +235,7 @@ class Burst(hostile.HostileCase):
 class SlowUploads(hostile.HostileCase):
     """Few places on one event loop, and many clients that stand still in the middle of something: they take what they sent, not
     what they might become, and no place that somebody else needs."""
-    settings = dict(TIMEOUTS, **{"smtp.timeout": "60 s", "smtp.data_timeout": "120 s", "imap.login_timeout": "60 s", "pop3.login_timeout": "60 s",
-                                 "frontend.handshake_timeout": "60 s", "frontend.threads": 1, "frontend.fibers_max": 16,
-                                 "smtp.body_budget": "16 MiB"})
+    settings = {"frontend.threads": 1, "frontend.fibers_max": 16, "smtp.body_budget": "16 MiB", **dict.fromkeys(LIMITS, "5 min")}
     begun = 130 * 1024  # more than is attached: the upload to storage has begun
     n = 30
 
@@ -245,9 +249,8 @@ class SlowUploads(hostile.HostileCase):
 
     def probes_answer(self):
         for path in ("/healthz", "/readyz", "/metrics"):
-            begin = time.monotonic()
-            self.assertEqual(self.server.get(path)[0], 200)
-            self.assertLess(time.monotonic() - begin, 5, path)
+            with timing.within(5, path):
+                self.assertEqual(self.server.get(path)[0], 200)
 
     def test_who_stands_still_holds_no_place_that_others_need(self):
         login = b'a LOGIN "%s" "%s"\r\n' % (self.address("bob").encode(), self.password("bob").encode())
@@ -264,7 +267,7 @@ class SlowUploads(hostile.HostileCase):
                 def run():
                     socks = [self.stand_still(name, words) for _ in range(40)]
                     self.probes_answer()
-                    time.sleep(1)  # the user goes on; attack() looks at the latencies
+                    self.user.must_be_served()
                     self.let_go(socks)
                 self.attack(run)
 

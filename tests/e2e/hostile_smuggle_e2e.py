@@ -114,7 +114,7 @@ class Smuggling(hostile.HostileCase):
                     if not together:
                         s.recv(4096)
                         s.sendall(injected)
-                    tail = hostile.answers([s], 30)[s]
+                    tail = hostile.answers([s], 120)[s]
                     self.assertIsNotNone(tail[1], (name, together, "not closed"))
                     for word in (b"2.1.0", b"password?", b"b OK", b"235", b"535"):
                         self.assertNotIn(word, tail[0], (name, together))

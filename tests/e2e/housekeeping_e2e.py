@@ -13,7 +13,7 @@ import case
 import pillarbox
 from compression_e2e import metric
 from old_data_e2e import wait_level
-from queue_case import eventually
+from polling import eventually
 from wall_clock import WallClock
 
 ACCOUNTS = 400
@@ -53,7 +53,7 @@ class Expiry(unittest.TestCase):
         server = self.server_with_idle_accounts(level=8, flush_ms=30)
         before = metric(server, "store_entries")
         self.clock.move(30 * 60)
-        eventually(lambda: metric(server, "store_entries") > before + 5, "the purges to begin")
+        eventually(lambda: metric(server, "store_entries") > before + 5, "the purges to begin", pause_s=0.02)
         with smtplib.SMTP("127.0.0.1", server.ports["smtp"], "client.example.test") as smtp:
             smtp.sendmail("sender@far.test", [user(n) for n in range(20)], MESSAGE)
         self.assertLess(metric(server, "store_entries") - before, ACCOUNTS / 2, "the answer has waited for the purges")

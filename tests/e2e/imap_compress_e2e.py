@@ -17,7 +17,8 @@ import case
 import hostile
 import mail
 import pillarbox
-from queue_case import eventually
+import timing
+from polling import eventually
 
 KIB = 1024
 EMPTY_BLOCK = b"\0\0\0\xff\xff"
@@ -242,7 +243,7 @@ class Cost(Compressing):
             time.sleep(1.5)
             each = (hostile.memory(pid) - before) / self.SESSIONS / KIB
             print(f"\n{name}: {each:.1f} KiB a session", flush=True)
-            if not hostile.sanitized():
+            if not hostile.sanitized(self.server):
                 self.assertLess(each, 48)
 
     def test_hostile_input_delays_another_session_by_milliseconds(self):
@@ -261,7 +262,7 @@ class Cost(Compressing):
             sender.join()
             c.close()
             print(f"\n{name}: NOOP takes {hostile.quantile(sorted(times), 0.5) * 1000:.1f} ms, at most {max(times) * 1000:.1f}", flush=True)
-            self.assertLess(max(times), 0.25)
+            timing.assert_below(max(times), 0.25, f"the slowest NOOP beside {name}")
 
     def test_the_bye_of_a_timeout_is_compressed(self):
         c = self.compressed()

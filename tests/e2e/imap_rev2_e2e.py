@@ -9,7 +9,7 @@ import time
 import bodystructure
 import case
 from old_data_e2e import wait_level
-from queue_case import eventually
+from polling import eventually
 
 NFC, NFD = "B\u00fcro", "Bu\u0308ro"
 NOTE = b"Subject: note\r\n\r\nHello.\r\n"
@@ -51,8 +51,8 @@ class Sessions(case.ServerCase):
         c.must("EXPUNGE")
         return c
 
-    def wait_for(self, client, word):
-        wait_level(self.server, 10)
+    def await_capability(self, client, word):
+        wait_level(self.server)
         eventually(lambda: word.encode() in client.must("CAPABILITY")[0].split(), "the capability")
 
     # --- UTF8=ACCEPT ---
@@ -61,7 +61,7 @@ class Sessions(case.ServerCase):
         for n, word in enumerate(("UTF8=ACCEPT", "IMAP4rev2")):
             user = self.new_user(f"names{n}")
             new, old = self.session(user, word), self.session(user)
-            self.wait_for(new, "METADATA")
+            self.await_capability(new, "METADATA")
             for name, utf7 in (("R&D", "R&-D"), ("B&APw-ro", "B&-APw-ro"), (NFC + ' \\"x\\"', 'B&APw-ro \\"x\\"'), ("📧", "&2D3c5w-")):
                 new.must(f'CREATE "{name}"')
                 new.append(name, NOTE)
@@ -148,7 +148,7 @@ class Sessions(case.ServerCase):
 
     def test_rev2_composes_new_names_and_says_so(self):
         c = self.session(self.new_user("oldname"), "IMAP4rev2")
-        self.wait_for(c, "METADATA")
+        self.await_capability(c, "METADATA")
         line = f'* LIST (\\HasNoChildren) "/" "{NFC}" ("OLDNAME" ("{NFD}"))'
         self.assertEqual(texts(c, f'CREATE "{NFD}"'), [line])
         self.assertIn(line, texts(c, f'SELECT "{NFD}"'))
@@ -275,7 +275,7 @@ class Sessions(case.ServerCase):
 
     def test_a_guest_searches_what_it_may_read(self):
         owner, guest = self.session(self.new_user("owner"), "UTF8=ACCEPT"), self.session(self.new_user("guest"), "IMAP4rev2")
-        self.wait_for(guest, "ACL")
+        self.await_capability(guest, "ACL")
         top = "Other Users/" + self.address("owner")
         for name, rights in ((NFC, "lrk"), (NFC + "/unlisted", "r"), (NFC + "/unread", "l"), ("private", "")):
             owner.must(f'CREATE "{name}"')
@@ -299,7 +299,7 @@ class Sessions(case.ServerCase):
 
     def test_sort_saves_and_pages_in_its_order(self):
         c = self.with_messages("sorted")
-        self.wait_for(c, "ESORT")
+        self.await_capability(c, "ESORT")
         c.must("ENABLE IMAP4rev2 UTF8=ACCEPT")
         self.assertEqual(texts(c, "UID SORT RETURN (SAVE PARTIAL 1:2) (REVERSE SUBJECT) UTF-8 YOUNGER 900"), ["* ESEARCH (T) UID PARTIAL (1:2 7,6)"])
         self.assertEqual(texts(c, "SORT (REVERSE SUBJECT) US-ASCII $") + texts(c, "UID THREAD REFS UTF-8 $"), ["* SORT 6 5", "* THREAD (6)(7)"])
@@ -311,7 +311,7 @@ class Sessions(case.ServerCase):
 
     def test_all_extensions_in_one_session(self):
         c, old = self.with_messages("all"), self.session("all")
-        self.wait_for(c, "NOTIFY")
+        self.await_capability(c, "NOTIFY")
         c.must("ENABLE IMAP4rev2 UTF8=ACCEPT QRESYNC")
         c.compress()
         c.must("NOTIFY SET (selected (MessageNew (UID FLAGS) MessageExpunge)) (personal (MessageNew MessageExpunge MailboxName))")

@@ -10,7 +10,7 @@ import wire
 
 
 class Wire(case.ServerCase):
-    settings = {"imap.errors_max": "10", "imap.login_timeout": "3 s"}
+    settings = {"imap.errors_max": "10", "imap.login_timeout": "10 s"}
 
     def test_a_session_that_comes_one_octet_at_a_time_works(self):
         c = self.wire_imap()

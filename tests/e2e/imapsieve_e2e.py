@@ -12,8 +12,9 @@ import case
 import pillarbox
 import rpc_proxy
 import rpc_wire
+import timing
 from compression_e2e import metric
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase
 
 REQUIRE = ('require ["fileinto", "copy", "mailbox", "imap4flags", "environment", "variables", "body", "editheader", "enotify", "include",'
@@ -147,7 +148,7 @@ class Events(Scripted):
             begun = time.monotonic()
             self.other.must("NOOP")
             waits.append(time.monotonic() - begun)
-        self.assertLess(max(waits), sum(waits) / 2)
+        timing.assert_below(max(waits), sum(waits) / 2, "the slowest NOOP during the COPY")
         self.assertEqual(self.flags("Archive"), [set()] * 1024 + [{"last"}])
 
 
@@ -204,7 +205,7 @@ class Turns(Scripted):
         try:
             for n, c in enumerate(sessions):
                 c.send(f'f FILTER SIEVE SCRIPT "require \\"imap4flags\\"; addflag \\"k{n}\\";" ALL\r\n')
-            eventually(lambda: metric(self.server, "sieve_waits_total") >= waits + 3, "three commands to wait")
+            eventually(lambda: metric(self.server, "sieve_waits_total") >= waits + 3, "three commands to wait", pause_s=0.02)
         finally:
             os.kill(storage, signal.SIGCONT)
         self.assertEqual({c.finish(b"f")[0] for c in sessions}, {"OK"})
@@ -215,8 +216,11 @@ class Turns(Scripted):
         self.watch("INBOX", "".join(f'if mailboxexists "F{n}" {{ discard; }}' for n in range(100)) + 'addflag "ran";')
         sessions = [self.wire_imap(self.user) for _ in range(16)]
         waits = metric(self.server, "sieve_waits_total")
+        storage = self.server.processes[0].pid
+        pillarbox.suspend(storage)  # so no script ends before the last command is sent
         for c in sessions:
             c.send(b"a APPEND INBOX {%d+}\r\n%b\r\n" % (len(message("one")), message("one")))
+        os.kill(storage, signal.SIGCONT)
         self.assertEqual({c.finish(b"a")[0] for c in sessions}, {"OK"})
         self.assertEqual(self.flags("INBOX"), [{"ran"}] * 16)
         self.assertGreater(metric(self.server, "sieve_waits_total"), waits)

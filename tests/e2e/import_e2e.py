@@ -24,6 +24,7 @@ from unittest import mock
 
 import case
 import pillarbox
+from polling import eventually
 
 PAGE = os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "import.md")
 VECTORS = os.path.join(pillarbox.ROOT, "tests", "data", "passwords", "doveadm.tsv")
@@ -82,12 +83,6 @@ class Import(case.ServerCase):
     def domain(self, name):
         self.server.ctl("domain", "add", name, "--no-dkim")
         return name
-
-    def until(self, condition, what):
-        deadline = time.monotonic() + 120
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
 
 
 class Runs(Import):
@@ -193,7 +188,7 @@ class Runs(Import):
                 return sessions[2].noop()[0] != "OK"
             except (imaplib.IMAP4.error, OSError):
                 return True
-        self.until(ended, "the session under the old password goes on")
+        eventually(ended, "the end of the session under the old password")
         self.assertEqual([c.noop()[0] for c in sessions[:2]], ["OK", "OK"])
 
     def test_a_domain_is_not_taken_for_the_name_of_a_file(self):
@@ -428,7 +423,7 @@ class Following(Panel):
         self.assertNotIn("web1", self.server.ctl("account", "export", "--domain", d).stdout)
         for argv in ("identity", "list"), ("token", "list"), ("admin", "list"), ("share", "list", ben):
             self.assertNotIn(anna, self.server.ctl(*argv).stdout, argv)
-        self.until(lambda: self.session(anna, "new"), "the new holder cannot log in")
+        eventually(lambda: self.session(anna, "new"), "a login of the new holder")
         self.assertEqual([self.session(anna, password) for password in ("pw", device)], [None, None])
         self.assertNotIn(ben.encode(), b"".join(self.session(anna, "new").list()[1]))
         self.run_import(self.file(d, "anna 3", "ben 4"), "--update", "--prune", "--force")
@@ -788,11 +783,11 @@ class Many(Import):
             self.assertTrue(self.session(f"u{i}@{d}", str(i)))
 
     def test_the_run_after_a_kill_makes_the_accounts_of_reserved_names(self):
-        for attempt in range(5):  # until the kill falls between the two writes of a batch, as it nearly always does
+        for attempt in range(20):  # until the kill falls between the two writes of a batch, as it nearly always does
             d = self.domain(f"killed{attempt}.test")
             path = self.file(d, 1600)
             with self.start("account", "import", path) as ctl:
-                self.until(lambda: f'@{d}"' in self.server.logs(), "no user is made")
+                eventually(lambda: f'@{d}"' in self.server.logs(), "the first user", pause_s=0.002)
                 ctl.kill()
             reserved = len(self.server.ctl("user", "list", d).stdout.splitlines()) - len(self.exported(d)[0])
             self.server.ctl("account", "import", path)

@@ -13,7 +13,7 @@ import case
 import dkim_sign
 import pillarbox
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 
 OURS = b"Authentication-Results: mx.example.test;"
 ALLOWED, STRANGER, FILTER = "127.0.0.2", "127.0.0.3", "127.0.0.4"

@@ -10,11 +10,10 @@ import shutil
 import stat
 import struct
 import subprocess
-import time
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 from search_mail import ENOUGH, MOST, append, make_message, search, verify
 from small_disk import SmallDisk
 
@@ -219,11 +218,8 @@ class Damage(Index):
                 self.assert_comes_back()
 
     def kill_at_size(self, size):
-        """Looks much more often than `eventually`: the whole build takes milliseconds."""
-        deadline = time.monotonic() + pillarbox.START_S
-        while not os.path.exists(self.file()) or os.path.getsize(self.file()) < size:
-            self.assertLess(time.monotonic(), deadline, "the index does not grow")
-            time.sleep(0.0002)
+        """Polls very often, because the whole build takes milliseconds."""
+        eventually(lambda: os.path.exists(self.file()) and os.path.getsize(self.file()) >= size, "the index to grow", pause_s=0.0002)
         self.server.kill9()
 
     def test_kill_9_while_it_builds_and_afterwards(self):

@@ -9,7 +9,7 @@ import tarfile
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 ALICE = "alice@example.test"
 MAIL = b"Subject: one\r\n\r\nHello.\r\n"

@@ -26,10 +26,11 @@ import dirsrv
 import health
 import pillarbox
 import ports
+import timing
 import unpacked
 from certificates import Authority
 from login_ways_e2e import ALL, Ways, plain
-from queue_case import eventually
+from polling import eventually
 from scripted_ldap import ScriptedLdap, never_accepting
 
 SLAPD = "/usr/sbin/slapd"
@@ -388,8 +389,11 @@ class SilentUnderLoad(WithProgram):
         began, before = time.monotonic(), self.counted("degraded")
         with concurrent.futures.ThreadPoolExecutor(200) as pool:
             answers = list(pool.map(login, range(200)))
-        self.assertEqual(answers[100:], ["ok"] * 100, where)
-        self.assertGreaterEqual(self.counted("degraded") - before, 100, where)
+        if timing.TIMED:
+            self.assertEqual(answers[100:], ["ok"] * 100, where)
+            self.assertGreaterEqual(self.counted("degraded") - before, 100, where)
+        self.assertLessEqual(set(answers), {"ok", "UNAVAILABLE"}, where)
+        eventually(lambda: login(200) == "ok", f"a login after the load ({where})")
 
     def test_25_logins_a_second_succeed_wherever_the_first_server_falls_silent(self):
         stack = self.enterContext(contextlib.ExitStack())

@@ -8,7 +8,8 @@ import smtplib
 
 import case
 import health
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 
 NUMBERS = itertools.count()

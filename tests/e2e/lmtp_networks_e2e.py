@@ -9,7 +9,7 @@ import case
 import pillarbox
 import ports
 import wire
-from queue_case import eventually
+from polling import eventually
 
 LISTED, STRANGER, BALANCER = "127.0.0.5", "127.0.0.6", "127.0.0.7"
 V4, V6, MAPPED, PROXIED = ports.block()[:4]

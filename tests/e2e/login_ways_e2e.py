@@ -16,7 +16,7 @@ from unittest import mock
 
 import case
 import wire
-from queue_case import eventually
+from polling import eventually
 
 PROTOCOLS = ("imap", "pop3", "managesieve", "submission")
 READING = set(PROTOCOLS[:3])

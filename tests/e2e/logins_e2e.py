@@ -12,7 +12,7 @@ import threading
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 # crypt(3) of "pass word".
 HASHES = [

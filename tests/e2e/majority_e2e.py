@@ -13,7 +13,7 @@ import case
 import mail
 import pillarbox
 from members_e2e import NodesCase
-from queue_case import eventually
+from polling import eventually
 from wire import Imap, Smtp
 
 USER, PASSWORD = "alice@" + pillarbox.DOMAIN, "password"
@@ -30,8 +30,8 @@ class Majority(NodesCase):
         self.joined(a, "c")
         a.ctl("domain", "add", pillarbox.DOMAIN)
         a.ctl("user", "add", USER, stdin=PASSWORD + "\n")
-        self.eventually(lambda: {sum(s["voter"] for s in group["servers"]) for group in self.groups(a)} == {3}, "three voters in each group")
-        self.eventually(lambda: all(n.probe("readyz") == 200 for n in self.nodes), "all are ready")
+        eventually(lambda: {sum(s["voter"] for s in group["servers"]) for group in self.groups(a)} == {3}, "three voters in each group")
+        eventually(lambda: all(n.probe("readyz") == 200 for n in self.nodes), "all are ready")
         settings = {"frontend.storage": ",".join(n.rpc for n in self.nodes), "frontend.rpc_timeout": "15 s"}
         self.frontend = pillarbox.Server(settings, split=False)
         self.frontend.processes.append(pillarbox.Process("frontend", [self.frontend.program, "frontend", *self.frontend.options()], self.frontend.folder))
@@ -62,7 +62,7 @@ class Majority(NodesCase):
 
             def await_more():
                 wanted = len(self.acknowledged) + BATCH
-                self.eventually(lambda: len(self.acknowledged) >= wanted or any(s.done() for s in senders), "mail is accepted")
+                eventually(lambda: len(self.acknowledged) >= wanted or any(s.done() for s in senders), "mail is accepted")
             try:
                 await_more()
                 node.process.kill()
@@ -95,7 +95,7 @@ class Majority(NodesCase):
 
         second, last = (n for n in self.nodes if n is not leader)
         second.process.kill()
-        self.eventually(lambda: last.probe("readyz") == 503, "the last node knows that it is alone")
+        eventually(lambda: last.probe("readyz") == 503, "the last node knows that it is alone")
         with Smtp.greeted(self.frontend.ports["lmtp"], "LHLO") as writer:
             writer.send(f"MAIL FROM:<{SENDER}>\r\nRCPT TO:<nobody-asked-for@{pillarbox.DOMAIN}>\r\n")
             result, text, _ = reader.ask("STATUS Sent (MESSAGES)")

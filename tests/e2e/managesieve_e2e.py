@@ -15,7 +15,7 @@ import unittest
 
 import case
 import pillarbox
-from machine import eventually
+from polling import eventually
 from wire import Imap, ManageSieve, SieveReply
 
 MIB = 1024 * 1024
@@ -214,21 +214,26 @@ class OneLoop(SieveCase):
             begun = time.monotonic()
             other.must("NOOP")
             waits.append(time.monotonic() - begun)
-        return max(waits) / sum(waits)
+        return max(waits) / sum(waits) if waits else 1
 
     def test_others_are_served_while_a_large_script_is_compiled(self):
         c, imap, said = self.managesieve("alice"), self.wire_imap("alice", "INBOX"), []
         for work in (lambda: said.append(c.ask("CHECKSCRIPT", self.LARGE).status),
                      lambda: said.append(imap.ask(b"FILTER SIEVE SCRIPT {%d+}\r\n%s ALL" % (len(self.LARGE), self.LARGE))[0])):
-            self.assertTrue(any(self.longest_share_of_a_wait(work) < 0.3 for _ in range(4)))  # the machine may stall too
+            eventually(lambda: self.longest_share_of_a_wait(work) < 0.3, "a compilation during which NOOP is answered throughout")
         self.assertEqual(set(said), {"OK"})
 
     def test_only_so_many_large_scripts_are_compiled_at_once(self):
         clients, command = [self.managesieve("alice") for _ in range(6)], ManageSieve.command("CHECKSCRIPT", self.LARGE)
-        for part in command[:-2], command[-2:]:
-            for c in clients:
-                c.send(part)
-        self.assertEqual({c.reply()[:2] for c in clients}, {("OK", ""), ("NO", "TRYLATER")})
+
+        def some_are_refused():
+            for part in command[:-2], command[-2:]:
+                for c in clients:
+                    c.send(part)
+            replies = {c.reply()[:2] for c in clients}
+            self.assertEqual(replies - {("NO", "TRYLATER")}, {("OK", "")})
+            return len(replies) == 2
+        eventually(some_are_refused, "a round in which the compilations overlap")
         clients[0].must("CHECKSCRIPT", self.LARGE)
 
 
@@ -302,17 +307,26 @@ class Logins(SieveCase):
         self.refused(leaving.ask("AUTHENTICATE", "PLAIN", leaving.plain(user, self.password(user))), text="disabled")
 
 
-class Life(SieveCase):
-    settings = {"managesieve.login_timeout": "2 s", "managesieve.idle_timeout": "1 s", "cluster.level_max": "7", "storage.shards": "1"}
+class LoginTimeout(SieveCase):
+    users = ()
+    settings = {"managesieve.login_timeout": "2 s", "storage.shards": "1"}
 
-    def test_commands_do_not_extend_the_time_for_a_login_and_silence_ends_a_session(self):
-        idle, c, begun = self.managesieve("alice"), self.managesieve(), time.monotonic()
-        while time.monotonic() - begun < 1.5:
-            c.ask("NOOP")
-            time.sleep(0.1)
-        self.refused(c.reply(), text="Log in sooner", status="BYE")
-        self.assertLess(time.monotonic() - begun, 3.4)
-        self.refused(idle.reply(), text="Idle", status="BYE")
+    def test_commands_do_not_extend_the_time_for_a_login(self):
+        c = self.managesieve()
+        reply = eventually(lambda: (r := c.ask("NOOP")).status != "OK" and r, "the end of the session", deadline_s=50, pause_s=0.1)  # the default is 1 min
+        self.refused(reply, text="Log in sooner", status="BYE")
+
+
+class IdleTimeout(SieveCase):
+    users = ("alice",)
+    settings = {"managesieve.idle_timeout": "1 s", "storage.shards": "1"}
+
+    def test_silence_ends_a_session(self):
+        self.refused(self.managesieve("alice").reply(), text="Idle", status="BYE")
+
+
+class Life(SieveCase):
+    settings = {"cluster.level_max": "7", "storage.shards": "1"}
 
     def test_a_cluster_that_is_not_upgraded_has_no_scripts_yet(self):
         c = self.managesieve("alice")

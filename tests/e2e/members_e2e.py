@@ -15,8 +15,8 @@ import urllib.request
 import case
 import pillarbox
 import ports
-
-TIMEOUT_S = 40
+import timing
+from polling import eventually
 
 
 class Node:
@@ -58,7 +58,7 @@ class Node:
 
     def probe(self, path):
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/{path}", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/{path}", timeout=60) as r:
                 return r.status
         except urllib.error.HTTPError as e:
             return e.code
@@ -87,25 +87,17 @@ class NodesCase(unittest.TestCase):
         self.nodes.append(n)
         return n
 
-    def eventually(self, what, why=""):
-        deadline = time.monotonic() + TIMEOUT_S
-        while time.monotonic() < deadline:
-            if what():
-                return
-            time.sleep(0.1)
-        self.fail(f"{why}\n" + "\n".join(n.process.log()[-4000:] for n in self.nodes if n.process))
-
     def founder(self):
         a = self.node("a").start()
-        self.eventually(lambda: a.probe("readyz") == 200)
-        self.eventually(lambda: [n["node"] for n in a.status()["nodes"]] == [1], "the founder's own row")
+        eventually(lambda: a.probe("readyz") == 200, "the node to be ready")
+        eventually(lambda: [n["node"] for n in a.status().get("nodes", [])] == [1], "the founder's own row")
         return a
 
     def joined(self, a, name="b"):
         b = self.node(name).start_waiting(a)
-        self.eventually(lambda: "does not know this peer address" in b.process.log())
+        eventually(lambda: "does not know this peer address" in b.process.log(), "the line in the log")
         a.ctl("node", "add", b.peer)
-        self.eventually(lambda: b.identity() is not None, "claimed")
+        eventually(lambda: b.identity() is not None, "claimed")
         return b
 
 
@@ -113,25 +105,24 @@ class Members(NodesCase):
     def refused(self, n, words):
         """Starts it: it must end at once, with these words in its log."""
         n.start()
-        self.eventually(lambda: not n.process.alive())
+        eventually(lambda: not n.process.alive(), "the node to exit")
         self.assertEqual(n.process.process.returncode, 1)
         self.assertIn(words, n.process.log())
 
     def test_a_waiting_node_is_alive_not_ready_and_stops_at_once(self):
         a = self.node("a").start_waiting()
-        self.eventually(lambda: a.probe("healthz") == 200)
+        eventually(lambda: a.probe("healthz") == 200, "the node to be alive")
         self.assertEqual(a.probe("readyz"), 503)
-        self.assertIn("cluster init", a.process.log())
-        begun = time.monotonic()
-        self.assertEqual(a.process.terminate(), 0)
-        self.assertLess(time.monotonic() - begun, 5)
+        eventually(lambda: "cluster init" in a.process.log(), "the advice in the log")
+        with timing.within(5, "the stop"):
+            self.assertEqual(a.process.terminate(), 0)
         self.assertIsNone(a.identity())
 
     def test_an_operator_makes_the_first_node(self):
         a = self.node("a").start_waiting()
-        self.eventually(lambda: "cluster init" in a.process.log())
+        eventually(lambda: "cluster init" in a.process.log(), "the line in the log")
         made = a.ctl("cluster", "init", "--shards", "5").stdout
-        self.eventually(lambda: a.probe("readyz") == 200)
+        eventually(lambda: a.probe("readyz") == 200, "the node to be ready")
         status = a.status()
         self.assertIn(status["cluster"], made)
         self.assertEqual((status["node"], status["shards"], status["led"]), (1, 6, 6))
@@ -139,7 +130,7 @@ class Members(NodesCase):
         self.assertEqual(again.returncode, 1)
         self.assertIn("node.id", again.stderr)
         self.assertEqual(a.identity()["cluster"], status["cluster"])
-        self.eventually(lambda: a.identity().get("made") == "yes")
+        eventually(lambda: a.identity().get("made") == "yes", "the store to be created")
 
     def test_no_cluster_is_made_with_more_shards_than_can_have_users(self):
         a = self.node("a")
@@ -164,17 +155,17 @@ class Members(NodesCase):
     def test_a_node_that_was_added_claims_its_row(self):
         a = self.founder()
         b = self.node("b").start_waiting(a)
-        self.eventually(lambda: "does not know this peer address" in b.process.log())
+        eventually(lambda: "does not know this peer address" in b.process.log(), "the line in the log")
         self.assertIsNone(b.identity())
         self.assertEqual(a.ctl("node", "add", b.peer, "--rpc", "tcp://127.0.0.1:1").stdout, "2\n")
-        self.eventually(lambda: b.identity() is not None)
+        eventually(lambda: b.identity() is not None, "the node to get its identity")
         self.assertEqual(b.identity()["node"], "2")
         for what in ("cluster", "shards"):
             self.assertEqual(b.identity()[what], a.identity()[what])
         row = a.status()["nodes"][1]
         self.assertEqual(row, {"node": 2, "state": "member", "leads": 0, "peer": b.peer, "rpc": b.rpc, "events": b.events})
-        self.eventually(lambda: b.status().get("node") == 2, "it answers for itself")
-        self.eventually(lambda: b.ctl("cluster", "status", check=False).returncode == 0, "it hears who leads all shards")
+        eventually(lambda: b.status().get("node") == 2, "it answers for itself")
+        eventually(lambda: b.ctl("cluster", "status", check=False).returncode == 0, "it hears who leads all shards")
         self.assertEqual(b.status()["cluster"], a.status()["cluster"])
         self.assertEqual(b.probe("healthz"), 200)
         self.assertEqual(a.ctl("node", "add", "--once", b.peer).stdout, "")
@@ -185,16 +176,16 @@ class Members(NodesCase):
     def test_an_emptied_directory_may_only_come_back_as_another_node(self):
         a = self.founder()
         b = self.joined(a)
-        self.eventually(lambda: b.status().get("node") == 2)
+        eventually(lambda: b.status().get("node") == 2, "the node to join")
         b.process.kill()
         shutil.rmtree(b.data)
         os.remove(b.process.log_path)
         b.start_waiting(a)
-        self.eventually(lambda: "another data directory has this peer address" in b.process.log())
+        eventually(lambda: "another data directory has this peer address" in b.process.log(), "the line in the log")
         time.sleep(1.5)
         self.assertIsNone(b.identity())
         self.assertEqual(a.ctl("node", "add", "--replace", b.peer).stdout, "3\n")
-        self.eventually(lambda: b.identity() is not None)
+        eventually(lambda: b.identity() is not None, "the node to get its identity")
         self.assertEqual(b.identity()["node"], "3")
         states = {n["node"]: n["state"] for n in a.status()["nodes"]}
         self.assertEqual(states, {1: "member", 2: "removed", 3: "member"})
@@ -202,16 +193,16 @@ class Members(NodesCase):
     def test_a_node_restarts_as_who_it_is(self):
         a = self.founder()
         b = self.joined(a)
-        self.eventually(lambda: b.identity().get("made") == "yes")
+        eventually(lambda: b.identity().get("made") == "yes", "the store to be created")
         for _ in range(2):
             self.assertEqual(b.process.terminate(), 0)
             b.start_waiting(a)
-            self.eventually(lambda: b.status().get("node") == 2)
+            eventually(lambda: b.status().get("node") == 2, "the node to join")
 
     def test_a_store_that_is_missing_or_anothers_is_refused(self):
         a = self.founder()
         b = self.joined(a)
-        self.eventually(lambda: b.identity().get("made") == "yes" and a.identity().get("made") == "yes")
+        eventually(lambda: b.identity().get("made") == "yes" and a.identity().get("made") == "yes", "the store to be created")
         for n in (a, b):
             self.assertEqual(n.process.terminate(), 0)
         stores = [os.path.join(n.data, "volume.mdb") for n in (a, b)]
@@ -228,11 +219,11 @@ class Members(NodesCase):
         os.rename(ids[1] + ".away", ids[1])
         self.assertEqual(b.ctl("check").stdout.splitlines()[-1], "0 findings")
         b.start()
-        self.eventually(lambda: b.status().get("node") == 2)
+        eventually(lambda: b.status().get("node") == 2, "the node to join")
 
     def test_seeds_need_a_peer_address(self):
         b = self.node("b").start(**{"cluster.start": "wait", "cluster.seeds": "tcp://127.0.0.1:1", "cluster.peer_listen": ""})
-        self.eventually(lambda: not b.process.alive())
+        eventually(lambda: not b.process.alive(), "the node to exit")
         self.assertEqual(b.process.process.returncode, 1)
         self.assertIn("cluster.peer_listen", b.process.log())
 
@@ -241,12 +232,11 @@ class Members(NodesCase):
         b = self.node("b")
         b.start(**{"cluster.start": "wait", "cluster.seeds": f"tcp://127.0.0.1:1,{a.rpc}"})
         a.ctl("node", "add", b.peer)
-        self.eventually(lambda: b.identity() is not None)
-        begun = time.monotonic()
-        c = self.node("c").start(**{"cluster.start": "wait", "cluster.seeds": "tcp://127.0.0.1:1"})
-        self.eventually(lambda: c.probe("healthz") == 200)
-        self.assertEqual(c.process.terminate(), 0)
-        self.assertLess(time.monotonic() - begun, 20)
+        eventually(lambda: b.identity() is not None, "the node to get its identity")
+        with timing.within(20, "the start and stop of a node whose only seed is dead"):
+            c = self.node("c").start(**{"cluster.start": "wait", "cluster.seeds": "tcp://127.0.0.1:1"})
+            eventually(lambda: c.probe("healthz") == 200, "the node to be alive")
+            self.assertEqual(c.process.terminate(), 0)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@
 import os
 
 import case
-from queue_case import eventually
+from polling import eventually
 
 KIB = 1024
 

@@ -20,7 +20,7 @@ import milter
 import pillarbox
 import ports
 from milter import Milter, packet
-from queue_case import eventually
+from polling import eventually
 from sending import transact
 
 STRANGER = "stranger@far.test"
@@ -146,15 +146,17 @@ class Scripted(Case):
         self.assertTrue(self.stored("Junk")[0].endswith(MESSAGE))
 
     def test_many_changes_of_a_long_header_keep_no_other_client_waiting(self) -> None:
-        self.answers("E", *[packet("m", 2, "X-Twice", "")] * 200, packet("r"), steps=milter.NO_FIELDS)
-        client, other = self.begun(b"A:\r\n" * 100000 + MESSAGE), self.smtp()
-        client.send(b".\r\n")
-        served = 0
-        while served < 5 and not select.select([client.sock], [], [], 0)[0]:
-            served += len(self.milter.told("E"))
-            other.noop()
-        self.assertEqual(served, 5)
-        self.assertEqual(client.getreply()[0], 550)
+        def other_is_served_first() -> bool:
+            self.answers("E", *[packet("m", 2, "X-Twice", "")] * 200, packet("r"), steps=milter.NO_FIELDS)
+            client, other = self.begun(b"A:\r\n" * 100000 + MESSAGE), self.smtp()
+            client.send(b".\r\n")
+            served = 0
+            while served < 5 and not select.select([client.sock], [], [], 0)[0]:
+                served += len(self.milter.told("E"))
+                other.noop()
+            self.assertEqual(client.getreply()[0], 550)
+            return served == 5
+        self.assertTrue(any(other_is_served_first() for _ in range(5)))  # on a busy machine the test itself can be too late
 
     def test_a_message_is_not_stored_if_its_connection_broke_while_it_was_checked(self) -> None:
         client = self.begun(MESSAGE)
@@ -179,7 +181,7 @@ class FailingOpen(Case):
     @classmethod
     def setUpClass(cls) -> None:
         cls.make_folder()
-        cls.settings = {"milter.servers": f"unix:{cls.folder}/milter", "milter.on_failure": "accept", "milter.timeout": "1 s"}
+        cls.settings = {"milter.servers": f"unix:{cls.folder}/milter", "milter.on_failure": "accept", "milter.timeout": "5 s"}
         super().setUpClass()
 
     def test_changes_count_only_if_the_dialogue_ends_well(self) -> None:

@@ -16,8 +16,9 @@ import account_view
 import dovecot
 import machine
 import unpacked
-from machine import HOST, PASSWORD, eventually, sh
+from machine import HOST, PASSWORD, sh
 from moving_case import letter
+from polling import eventually
 from wire import Imap, ManageSieve
 
 OLD, FRONTEND, NEW, CUSTOMER = "10.0.0.5", "10.0.0.2", "127.0.0.1", "198.51.100.7"

@@ -6,7 +6,7 @@ import imaplib
 import re
 
 import case
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, make_message, transact
 
 SENDER = "sender@far.test"

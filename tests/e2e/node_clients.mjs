@@ -13,9 +13,9 @@ const ca = fs.readFileSync(setup.ca);
 const { alice, bob } = setup.users;
 
 setTimeout(() => {
-    console.error('not done within two minutes');
+    console.error('not done within four minutes');
     process.exit(1);
-}, 120000).unref();
+}, 240000).unref();
 
 /* What the server has sent to any client. */
 const responses = [];

@@ -29,7 +29,7 @@ class Node(case.ServerCase):
         users = {role: {"address": self.address(u), "password": self.password(u)} for role, u in (("alice", "alice"), ("bob", reader))}
         setup = {"ca": self.server.ca, "ports": self.server.ports, "modules": MODULES, "users": users, "rev2": rev2}
         r = subprocess.run(["node", os.path.join(HERE, "node_clients.mjs")], input=json.dumps(setup), stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, text=True, timeout=150)
+                           stderr=subprocess.STDOUT, text=True, timeout=270)
         self.assertEqual(r.returncode, 0, r.stdout)
         self.assertIn("all done", r.stdout)
 

@@ -14,7 +14,7 @@ import dkim_sign
 import health
 from compression_e2e import metric, noise
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 from remote import Rule
 from reports import outcomes, wait_inbox
 from sending import SendingCase, make_message, transact

@@ -18,7 +18,7 @@ import issuer
 from certificates import Authority
 from cluster_tls_e2e import TlsServer
 from login_ways_e2e import PROTOCOLS, Ways
-from queue_case import eventually
+from polling import eventually
 
 MECHANISMS = ("OAUTHBEARER", "XOAUTH2")
 # The last reply of each protocol, for a good token, a bad one, and an issuer that does not answer.

@@ -20,6 +20,8 @@ import time
 import case
 import mail
 import pillarbox
+import timing
+from polling import eventually
 
 
 class Operating(case.ServerCase):
@@ -46,10 +48,7 @@ class Operating(case.ServerCase):
         self.assertGreater(int(dropped.group(1)), 0)
         for pid in self.log_readers():
             os.kill(pid, signal.SIGCONT)
-        deadline = time.monotonic() + 30
-        while '"event":"log.dropped"' not in self.server.logs():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+        self.server.await_log('"event":"log.dropped"')
 
     def test_metrics_and_probes_answer(self):
         self.wire_imap("alice").must("NOOP")
@@ -132,10 +131,9 @@ class Operating(case.ServerCase):
         self.assertNotIn("domain add", group.stderr)
 
     def test_a_node_that_is_not_there_is_said_at_once(self):
-        start = time.monotonic()
-        r = subprocess.run([self.server.program, "ctl", "--data", self.server.folder, "status"], stdout=subprocess.PIPE,
-                           stderr=subprocess.PIPE, text=True, timeout=60)
-        self.assertLess(time.monotonic() - start, 15)
+        with timing.within(15, "ctl without a node"):
+            r = subprocess.run([self.server.program, "ctl", "--data", self.server.folder, "status"], stdout=subprocess.PIPE,
+                               stderr=subprocess.PIPE, text=True, timeout=60)
         self.assertEqual(r.returncode, 1)
         self.assertIn(self.server.folder, r.stderr)
         self.assertIn("no node runs", r.stderr)
@@ -213,26 +211,19 @@ class Operating(case.ServerCase):
         imap, pop3, submission = self.wire_imap(user, "INBOX"), self.pop3_once_unlocked(user), self.submission(user)
         imap.send(b"i1 IDLE\r\n")
         self.assertTrue(imap.line().startswith(b"+"))
-        self.until(lambda: len(self.sessions(user)) == 3)
+        eventually(lambda: len(self.sessions(user)) == 3, "the sessions to be listed")
         return imap, pop3, submission
 
     def pop3_once_unlocked(self, user):
         """A session that was ended gives its lock back a moment after its last reply."""
-        deadline = time.monotonic() + 20
-        while True:
+        def log_in():
             c = self.wire_pop3()
             c.ask(f"USER {user}")
             reply = c.ask(f"PASS {self.password(user)}")
-            if b"[IN-USE]" not in reply or time.monotonic() > deadline:
-                self.assertTrue(reply.startswith(b"+OK"), reply)
-                return c
-            time.sleep(0.05)
-
-    def until(self, what):
-        deadline = time.monotonic() + 20
-        while not what():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+            return b"[IN-USE]" not in reply and (c, reply)
+        c, reply = eventually(log_in, "the release of the lock", deadline_s=case.POP3_UNLOCK_S)
+        self.assertTrue(reply.startswith(b"+OK"), reply)
+        return c
 
     def ended(self, imap, pop3, submission):
         self.assertEqual(imap.line(), b"* BYE This login has ended, log in again")
@@ -261,10 +252,10 @@ class Operating(case.ServerCase):
     def test_a_login_ends_with_starttls(self):
         before, after = self.new_user("fay"), self.new_user("gus")
         c = self.submission(before)
-        self.until(lambda: len(self.sessions(before)) == 1)
+        eventually(lambda: len(self.sessions(before)) == 1, "the sessions to be listed")
         c.starttls(context=self.tls())
         c.login(after, self.password(after))
-        self.until(lambda: [len(self.sessions(user)) for user in (before, after)] == [0, 1])
+        eventually(lambda: [len(self.sessions(user)) for user in (before, after)] == [0, 1], "the sessions to be listed")
 
     def test_a_disabled_user_gets_mail_and_no_session(self):
         user, ctl = self.new_user("emil"), self.server.ctl
@@ -382,9 +373,7 @@ class Reload(case.ServerCase):
         front = self.server.processes[-1]
         before = front.log().count('"event":"tls.reload"')
         front.process.send_signal(signal.SIGHUP)
-        deadline = time.monotonic() + 30
-        while front.log().count('"event":"tls.reload"') == before and time.monotonic() < deadline:
-            time.sleep(0.05)
+        eventually(lambda: front.log().count('"event":"tls.reload"') > before, "the reload")
         line = [json.loads(x) for x in front.log().splitlines() if '"event":"tls.reload"' in x][-1]
         self.assertEqual(line["level"], outcome, line)
         return line
@@ -564,10 +553,7 @@ class Drain(case.ServerCase):
         threads = [threading.Thread(target=load, args=(n,), daemon=True) for n in range(3)]
         for t in threads:
             t.start()
-        deadline = time.monotonic() + 60
-        while len(acknowledged) < 20:
-            self.assertLess(time.monotonic(), deadline, "nothing is acknowledged")
-            time.sleep(0.05)
+        eventually(lambda: len(acknowledged) >= 20, "20 acknowledged messages", pause_s=0.05)
         # Frontends drain before the storage that they need.
         front = self.server.processes[-1]
         front.process.send_signal(signal.SIGTERM)

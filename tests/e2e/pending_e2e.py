@@ -18,7 +18,7 @@ import dns_lab
 import pillarbox
 import ports
 import routing_case
-from queue_case import eventually
+from polling import eventually
 from remote import Remote, Rule
 from sending import make_message, transact
 from tenants_e2e import HASH, PASSWORD

@@ -15,7 +15,7 @@ import login_ways_e2e
 import pillarbox
 import tokens_e2e
 from login_ways_e2e import ALL, MASTER, PROTOCOLS, plain
-from queue_case import eventually
+from polling import eventually
 from tokens_e2e import PASSWORD, code_of
 
 OTHER = "seven green parcels"

@@ -9,6 +9,7 @@ import time
 
 import case
 import mail
+from polling import eventually
 from wire import Closed
 
 
@@ -82,14 +83,13 @@ class Maildrop(case.ServerCase):
         c = self.filled(2)
         c.dele(1)
         c.close()
-        deadline = time.monotonic() + 20
-        while True:
+
+        def log_in():
             try:
-                c = self.pop3(self.user)
-                break
+                return self.pop3(self.user)
             except poplib.error_proto:
-                self.assertLess(time.monotonic(), deadline, "the lock of a dropped session stays")
-                time.sleep(0.2)
+                return None
+        c = eventually(log_in, "the release of the dropped session's lock", deadline_s=case.POP3_UNLOCK_S)
         self.assertEqual(c.stat()[0], 2)
         c.dele(1)
         c.rset()

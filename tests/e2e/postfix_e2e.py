@@ -7,7 +7,8 @@ import smtplib
 import subprocess
 
 import machine
-from machine import HOST, PASSWORD, add_lines, eventually, sh
+from machine import HOST, PASSWORD, add_lines, sh
+from polling import eventually
 from remote import Remote, Rule
 from reports import outcomes, wait_inbox
 

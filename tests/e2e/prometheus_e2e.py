@@ -11,7 +11,8 @@ import urllib.request
 
 import machine
 import pillarbox
-from machine import HOST, PASSWORD, add_lines, eventually, sh
+from machine import HOST, PASSWORD, add_lines, sh
+from polling import eventually
 from remote import Remote, Rule
 
 CASES = os.path.join(pillarbox.ROOT, "tests", "e2e", "prometheus_alerts.yml")

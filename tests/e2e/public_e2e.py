@@ -7,7 +7,7 @@ import subprocess
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 
 KEYS = {"public.ports": "standard", "public.spf": "ip4:192.0.2.0/28"}
 

@@ -3,7 +3,8 @@
 # Covers: deploy/admin/verbs/sending storage/queue storage/scheduler
 
 import case
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule, Stall
 
 LATER = "451 4.7.1 come back later"

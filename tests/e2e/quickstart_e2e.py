@@ -23,7 +23,7 @@ import case
 import pillarbox
 from certificates import Authority
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 
 QUICKSTART = os.path.join(pillarbox.ROOT, "deploy", "quickstart.sh")

@@ -15,7 +15,8 @@ from typing import cast
 
 import case
 import pillarbox
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from sending import transact
 
 STRANGER = "stranger@far.test"
@@ -223,7 +224,7 @@ class Stalled(case.ServerCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.server = pillarbox.Server({"storage.shards": "1", "frontend.rpc_timeout": "2 s"}, split=True).start()
+        cls.server = pillarbox.Server({"storage.shards": "1", "frontend.rpc_timeout": "6 s"}, split=True).start()
         cls.server.add_domain()
         cls.server.add_user("alice")
 
@@ -234,7 +235,7 @@ class Stalled(case.ServerCase):
         pillarbox.suspend(storage.pid)
         try:
             client.send(make_message(100) + b".\r\n")
-            time.sleep(2.5)
+            time.sleep(7)
         finally:
             storage.send_signal(signal.SIGCONT)
         self.assertEqual(client.getreply()[0], 250)

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 from remote import Remote, Rule
 from sending import SendingCase, make_message, transact
 

@@ -18,7 +18,7 @@ import dkim_verify
 import dns_lab
 import ports
 import routing_case
-from queue_case import eventually
+from polling import eventually
 from remote import Remote, Rule
 from tenants_e2e import HASH, PASSWORD
 from tokens_e2e import code_of

@@ -18,8 +18,9 @@ from typing import Any, Iterable, Optional, Sequence
 import case
 import pillarbox
 import ports
+import timing
 from certificates import Authority
-from queue_case import eventually
+from polling import eventually
 from remote import DROP, EXTENSIONS, RESET, STALL, Action, Remote, Rule, Stall
 
 MESSAGE = b"Subject: hello\r\n\r\nhello\r\n"
@@ -155,7 +156,7 @@ class Replies(RelayCase):
 
     def run_table(self, name: str, rows: list[Row]) -> list[Remote]:
         remotes = [self.queue_row(row, f"{name}{i}.test") for i, row in enumerate(rows)]
-        self.last_relay = self.relay(timeout="3 s")
+        self.last_relay = self.relay(timeout="8 s")
         outcomes = self.last_relay.outcomes([f"{row.to}@{name}{i}.test" for i, row in enumerate(rows)])
         for row, remote, outcome in zip(rows, remotes, outcomes):
             with self.subTest(str(row)[:300]):
@@ -347,9 +348,9 @@ class Attempts(RelayCase):
         self.assertTrue(remote.wait_messages(1)[0].data.partition(b"\r\n\r\n")[2] == body)
 
     def test_leases_are_renewed_while_a_server_is_slow(self) -> None:
-        remote = self.remote(Rule("RCPT", Stall(4)))
+        remote = self.remote(Rule("RCPT", Stall(8)))
         self.send(many(1))
-        self.assertEqual(self.relay(remote, lease="4 s").outcomes(many(1)), [DELIVERED])
+        self.assertEqual(self.relay(remote, lease="8 s").outcomes(many(1)), [DELIVERED])
         self.assertEqual(len(remote.commands("MAIL")), 1)
 
     def test_no_message_ends_while_storage_takes_no_results(self) -> None:
@@ -552,7 +553,8 @@ class Stalls(RelayCase):
 
     def assert_the_message_leaves(self, good: Remote, to: str = "friend@remote.test") -> None:
         self.send([to], user="bob")
-        good.wait_messages(1, to, seconds=15)
+        with timing.within(15, "the other sender's message"):
+            good.wait_messages(1, to)
 
     def test_a_sender_has_only_a_share_of_the_connections_at_any_step(self) -> None:
         stages = ("banner", "handshake", "RCPT", "dot")
@@ -600,7 +602,7 @@ class Stalls(RelayCase):
                 nonlocal peak
                 peak = max(peak, now := parcels())
                 return peak > 1500 and now < peak
-            eventually(has_given_back, "the full relay to make room")
+            eventually(has_given_back, "the full relay to make room", pause_s=0.05)
             self.assertEqual(relay.attempts(), [])
             self.assert_the_message_leaves(good, "friend@routed.test")
 

@@ -13,7 +13,8 @@ import unittest
 
 import dovecot
 import pillarbox
-from queue_case import eventually
+import timing
+from polling import eventually
 from wire import Imap, ManageSieve, Pop3, Smtp
 
 MESSAGE = b"Subject: at the source\r\n\r\nhello\r\n"
@@ -254,10 +255,9 @@ class Leases(ProxyCase):
         client = self.imap(*user)
         time.sleep(LEASE_S + 1)
         self.stopped(self.server.processes[0])
-        began = time.monotonic()
-        client.must("NOOP")
-        self.assertTrue(client.closed())
-        self.assertLess(time.monotonic() - began, LEASE_S + 2)
+        with timing.within(LEASE_S + 2, "the end of the session"):
+            client.must("NOOP")
+            self.assertTrue(client.closed())
         eventually(lambda: not self.at_source(user[0]), "the end at the source")
         self.assertEqual(1, self.metric("pillarbox_remote_leases_expired_total"))
 

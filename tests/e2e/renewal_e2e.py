@@ -21,7 +21,7 @@ import mail
 import pillarbox
 import ports
 import rpc_wire
-from queue_case import eventually
+from polling import eventually
 
 EXPIRY = "pillarbox_cluster_certificate_expiry_timestamp_seconds"
 P256 = "ecparam -genkey -noout -name prime256v1"

@@ -20,7 +20,7 @@ import rpc_proxy
 from acme_lab import events, metrics
 from dkim_e2e import keys_of
 from dkim_verify import verify
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 from wall_clock import SEEN_S, WallClock
 from routing_case import main

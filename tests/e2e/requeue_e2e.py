@@ -15,8 +15,10 @@ import case
 import kubernetes_api
 import pillarbox
 import ports
+import timing
 from api import Api
-from queue_case import QueueCase, eventually, send
+from polling import DEADLINE_S, eventually
+from queue_case import QueueCase, send
 from remote import DROP, STALL, Rule, Stall
 
 SOON_S = 10
@@ -38,12 +40,10 @@ class RequeueCase(QueueCase):
         return f"{name}@far.test"
 
     def must_leave_soon(self, *recipients: str) -> None:
-        began = time.monotonic()
-        for address in recipients:
-            self.remote.wait_messages(1, address, SOON_S)
-        took_s = time.monotonic() - began
-        print(f"left after {took_s:.1f} s", end=" ", flush=True)
-        self.assertLess(took_s, SOON_S)
+        """The wait ends long before a lease of five minutes would."""
+        with timing.within(SOON_S, "the deliveries"):
+            for address in recipients:
+                self.remote.wait_messages(1, address)
         self.wait_queued([])
         self.assertEqual([len(self.remote.messages_to(address)) for address in recipients], [1] * len(recipients))
 
@@ -155,9 +155,10 @@ class TwoProcesses(RelaysCase):
         self.restart_storage(environment={"PILLARBOX_FAULT": "lease.after:1"})
         send(self.sender("karl"), "karl@far.test")
         os.kill(relay.pid, signal.SIGCONT)
-        self.assertEqual(self.server.processes[0].process.wait(SOON_S), -signal.SIGKILL)
+        self.assertEqual(self.server.processes[0].process.wait(DEADLINE_S), -signal.SIGKILL)
         self.restart_storage()
-        self.remote.wait_messages(1, "karl@far.test", SOON_S)
+        with timing.within(SOON_S, "the delivery"):
+            self.remote.wait_messages(1, "karl@far.test")
         self.wait_queued([held])
         self.assertEqual(self.remote.messages_to(held), [])
         self.remote.release()

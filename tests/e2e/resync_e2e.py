@@ -11,7 +11,7 @@ import changes_e2e
 import mirror
 import pillarbox
 from mirror import MAIL
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 COUNTS = "MessageNew MessageExpunge"
@@ -42,7 +42,7 @@ class Case(case.ServerCase):
 
     def client(self, *commands, user=None):
         c = self.wire_imap(user or self.user)
-        c.sock.settimeout(30)
+        c.sock.settimeout(60)
         for command in commands:
             c.must(command)
         return c
@@ -370,7 +370,7 @@ class FarBehind(Case):
         def overflowed():
             self.other.must("COPY 1 Junk")
             return "pillarbox_imap_notify_overflows_total 1" in self.server.get("/metrics")[1]
-        eventually(overflowed, "the overflow")
+        eventually(overflowed, "the overflow", pause_s=0.05)
         self.assertTrue(any(r.startswith(b"* OK [NOTIFICATIONOVERFLOW]") for r in c.must("NOOP")))
 
 

@@ -19,7 +19,7 @@ import rpc_wire
 from cluster_tls_e2e import TlsServer, make_certs
 from dkim_verify import keys_of, verify
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 from reports import wait_inbox
 from rpc_messages import FIELDS, METHODS, QUEUE_FLAGS, SCHEMA, SETTING_KINDS, Node, connect, pack, pack_field
 from sending import SendingCase, make_message, transact

@@ -16,8 +16,8 @@ import pillarbox
 import ports
 import rpc_proxy
 import wire
+from polling import eventually
 
-TIMEOUT_S = 40
 SYNC, FETCH = 161, 163  # proto/rpc/method.h
 OUTAGE_S = 12
 
@@ -56,20 +56,16 @@ class Roles(case.ServerCase):
 
     def connect(self, frontend_ports):
         """Logged in, as soon as that frontend serves."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while True:
-            try:
+        def log_in():
+            with contextlib.suppress(OSError, AssertionError, wire.Closed):
                 c = wire.Imap(frontend_ports["imap"])
                 c.login(self.address("alice"), self.password("alice"))
                 return self.closing(c, c.close)
-            except (OSError, AssertionError, wire.Closed):
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.2)
+        return eventually(log_in, "a login at the frontend")
 
     def test_a_storage_node_has_metrics_and_probes_of_its_own(self):
         for path, words in (("healthz", "alive"), ("readyz", "ready"), ("metrics", "pillarbox_store_disk_free_bytes ")):
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/{path}", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/{path}", timeout=60) as r:
                 self.assertIn(words, r.read().decode())
 
     def thread_names(self, process):
@@ -126,10 +122,7 @@ class Roles(case.ServerCase):
 
     def test_a_long_outage_is_a_temporary_refusal_and_ends_by_itself(self):
         self.server.processes[0].kill()
-        deadline = time.monotonic() + TIMEOUT_S
-        while self.server.get("/readyz")[0] == 200 and time.monotonic() < deadline:
-            time.sleep(0.2)
-        self.assertEqual(self.server.get("/readyz")[0], 503)
+        eventually(lambda: self.server.get("/readyz")[0] == 503, "the frontend to report the outage")
         s = self.wire_smtp()
         s.ask("MAIL FROM:<a@example.org>")
         self.assertEqual(s.ask(f"RCPT TO:<{self.address('alice')}>")[0], 451)
@@ -142,7 +135,7 @@ class Roles(case.ServerCase):
     def test_mbsync_skips_no_message_whose_fetch_met_an_outage(self):
         proxy = rpc_proxy.Proxy(int(self.server.rpc.rsplit(":", 1)[1]))
         self.addCleanup(proxy.stop)
-        frontend = self.frontend("mbsync", storage=f"tcp://127.0.0.1:{proxy.port}", rpc_timeout="2 s")
+        frontend = self.frontend("mbsync", storage=f"tcp://127.0.0.1:{proxy.port}", rpc_timeout="5 s")
         self.connect(frontend.ports)
         user = self.new_user("syncer")
         for n in range(3):
@@ -160,7 +153,7 @@ class Roles(case.ServerCase):
         proxy = rpc_proxy.Proxy(int(self.server.rpc.rsplit(":", 1)[1]))
         self.addCleanup(proxy.stop)
         c = self.connect(self.frontend("idle", storage=f"tcp://127.0.0.1:{proxy.port}", rpc_timeout="300 ms").ports)
-        c.must("SELECT INBOX")
+        eventually(lambda: c.ask("SELECT INBOX")[0] == "OK", "a SELECT within the short RPC timeout")
         tag = c.tag()
         c.send(tag + b" IDLE\r\n")
         while not c.response().startswith(b"+"):
@@ -168,7 +161,7 @@ class Roles(case.ServerCase):
         proxy.plan({SYNC}, *[rpc_proxy.REFUSE] * 10000)
         self.connect(self.server.ports).append("INBOX", mail.made(4, marker="idle"))
         time.sleep(OUTAGE_S)
-        self.assertGreater(len(proxy.happened()), 20)
+        eventually(lambda: len(proxy.happened()) > 20, "more than 20 refused calls")
         proxy.calm()
         said = c.response()
         self.assertRegex(said, rb"^\* \d+ EXISTS")

@@ -13,7 +13,7 @@ import case
 import mail
 import pillarbox
 import ports
-from queue_case import eventually
+from polling import eventually
 from small_disk import mount_tmpfs
 from wire import Imap
 
@@ -96,7 +96,7 @@ class Rotate(case.ServerCase):
         slow = subprocess.Popen([pillarbox.binary(), "ctl", "--data", self.server.data, "backup", "rotate", self.folder, "--rate", "1KiB"],
                                 stdout=subprocess.DEVNULL, preexec_fn=pillarbox.die_with_parent)
         self.addCleanup(slow.kill)
-        unfinished = eventually(lambda: [name for name in os.listdir(self.folder) if name.endswith(".unfinished")], "the first run")
+        unfinished = eventually(lambda: [name for name in os.listdir(self.folder) if name.endswith(".unfinished")], "the first run", pause_s=0.02)
         self.assertIn("another process", self.rotate(status=1))
         self.assertIn(unfinished[0], os.listdir(self.folder))
         slow.kill()
@@ -203,7 +203,7 @@ class Rotate(case.ServerCase):
         os.mkfifo(last)
         stuck = subprocess.Popen(self.restore_argv(source=chain), preexec_fn=pillarbox.die_with_parent)
         self.addCleanup(stuck.kill)
-        eventually(lambda: "volume.mdb" in os.listdir(data), "the store")
+        eventually(lambda: "volume.mdb" in os.listdir(data), "the store", pause_s=0.02)
         self.assertIn("another process", self.restore(status=1))
         stuck.kill()
         stuck.wait()

@@ -16,7 +16,8 @@ import issuer
 import machine
 from certificates import Authority
 from chromium import Chromium
-from machine import PASSWORD, add_lines, eventually, sh
+from machine import PASSWORD, add_lines, sh
+from polling import eventually
 from reports import wait_inbox
 
 HOME, CAFE, GUESSER = "198.51.100.1", "2001:db8::2", "198.51.100.3"

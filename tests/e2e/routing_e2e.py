@@ -5,7 +5,8 @@ import json
 import pathlib
 
 import pillarbox
-from queue_case import eventually, send
+from polling import eventually
+from queue_case import send
 from remote import Rule, Stall
 from routing_case import RoutingCase, main
 
@@ -37,7 +38,7 @@ class MxRecords(RoutingCase):
             for host in hosts:
                 host.hang_up()
             return all(host.messages for host in hosts)
-        eventually(both_have_mail, "mail at both hosts")
+        eventually(both_have_mail, "mail at both hosts", pause_s=0.05)
 
     def test_an_address_an_alias_or_a_literal_stands_in_for_mx(self):
         remote = self.remote()

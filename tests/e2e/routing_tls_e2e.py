@@ -8,9 +8,9 @@ import pathlib
 import socketserver
 import ssl
 import threading
-import time
 
-from queue_case import eventually
+import timing
+from polling import eventually
 from remote import DROP, EXTENSIONS, STALL, WAIT_S, Rule
 from routing_case import RoutingCase, main
 
@@ -204,9 +204,8 @@ class MtaSts(TlsCase):
         eventually(lambda: web.requests, "the fetch")
         self.arrives("lively.test", self.site("lively.test"))
         self.assertEqual(len(web.requests), 1)
-        began = time.monotonic()
-        self.restart()
-        self.assertLess(time.monotonic() - began, 15)
+        with timing.within(15, "a restart during the fetch"):
+            self.restart()
         web.awake.set()
         self.assertEqual([self.attempt(local)["status"] for local in waiting], ["4.7.5"] * 3)
 

@@ -14,7 +14,7 @@ import case
 from acme_lab import events, metrics
 from dkim_sign import Key
 from dns_lab import DnsLab
-from queue_case import eventually
+from polling import eventually
 from rspamd_lab import RspamdLab
 
 GTUBE = "JS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X\r\n"

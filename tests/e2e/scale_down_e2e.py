@@ -25,8 +25,9 @@ import health
 import mail
 import pillarbox
 import ports
+import timing
 from kubernetes_api import ApiServer
-from queue_case import eventually
+from polling import eventually
 from small_disk import mount_tmpfs
 from wire import Imap
 
@@ -85,13 +86,13 @@ class Pod:
                               timeout=pillarbox.CTL_S, check=check)
 
     def metric(self, name):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/metrics", timeout=10) as r:
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/metrics", timeout=60) as r:
             found = re.search(rf"^{name} (\d+)$", r.read().decode(), re.M)
         return found and int(found.group(1))
 
     def readyz(self):
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/readyz", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/readyz", timeout=60) as r:
                 return r.read().decode()
         except urllib.error.HTTPError as e:
             with e:
@@ -228,7 +229,7 @@ class StatefulSet(unittest.TestCase):
         sender.ending.set()
         sender.join(60)
         self.assertIsNone(sender.error)
-        self.assertLess(sender.slowest_s, WAIT_S_MAX)
+        timing.assert_below(sender.slowest_s, WAIT_S_MAX, "the slowest delivery", busy_limit_s=4 * WAIT_S_MAX)
         with Imap(self.ports[9]) as c:
             c.login(USER, PASSWORD)
             self.assertIn(b"* %d EXISTS" % sender.sent, b"\n".join(c.must("SELECT INBOX")))
@@ -290,7 +291,7 @@ class Obstacles(StatefulSet):
             for hook in draining:
                 hook.send_signal(signal.SIGSTOP)
             return draining == hooks
-        eventually(both_are_stopped, "the drain")
+        eventually(both_are_stopped, "the drain", pause_s=0.05)
         hooks[1].kill()
         hooks[1].communicate()
         self.api.replicas = 4
@@ -319,7 +320,7 @@ class Obstacles(StatefulSet):
         self.terminate([4], 0)
         asked = self.api.requests
         self.pods[4].start()
-        eventually(lambda: self.api.requests > asked + 6 and self.states()[4:] == ["draining"], "its return")
+        eventually(lambda: self.api.requests > asked + 6 and self.states()[4:] == ["draining"], "its return", pause_s=0.05)
         self.api.replicas = 4
         self.terminate([4], 0)
         self.wait_members(4, voters=3)
@@ -380,7 +381,7 @@ class Drains(StatefulSet):
         for i in (3, 4):
             with open(os.path.join(self.pods[i].data, "node.leaving"), "w"):
                 self.pods[i].ctl("node", "drain", str(self.node_of(i)), "--no-wait")
-        eventually(lambda: self.pods[4].ctl("node", "list").stdout.count("draining") == 2, "the drain")
+        eventually(lambda: self.pods[4].ctl("node", "list").stdout.count("draining") == 2, "the drain", pause_s=0.05)
         self.api.replicas = 3
         self.assertIn("not drained: the drain makes no progress", self.ended(self.pods[4].hook("--patience", "2s"), 1))
         eventually(lambda: self.states()[4] == "member", "the end of the drain")

@@ -6,7 +6,8 @@ import os
 import shutil
 
 import case
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 
 FRIEND = "friend@remote.test"
 

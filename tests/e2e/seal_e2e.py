@@ -13,7 +13,7 @@ from dkim_verify import chains, keys_of, verify
 from dns_lab import DnsLab
 from milter import Milter, packet
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, chunked, make_message
 
 STRANGER = "stranger@outside.test"

@@ -13,7 +13,8 @@ import case
 import login_ways_e2e
 import pillarbox
 import tokens_e2e
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 from tokens_e2e import PASSWORD
 
@@ -416,7 +417,7 @@ class StaysEnded(Case):
         master = self.master("support")
         phone = self.imap_session(self.ann, self.app_password(self.ann, "phone"))
         supported, browser = login_ways_e2e.Ways.session(self, master, login_ways_e2e.MASTER, self.ann), self.sign_in(self.ann)
-        eventually(lambda: len(self.admin.items(f"{self.at}/sessions")) == 2, "a report, after which the next is seconds away")
+        eventually(lambda: len(self.admin.items(f"{self.at}/sessions")) == 2, "a report, after which the next is seconds away", pause_s=0.05)
         for change in {"disabled": True}, {"disabled": False}, {"password": NEW}:
             self.admin.patch(self.at, change)
         self.only_end([phone], [supported])

@@ -16,7 +16,7 @@ import time
 from unittest import mock
 
 import case
-from queue_case import eventually
+from polling import eventually
 from wall_clock import WallClock
 from wire import Closed
 
@@ -415,7 +415,7 @@ class Limits(Shares):
         self.ctl("share", "add", owner, guest, "INBOX", "--rights", "write")
         before, target = uploaded(), self.shard_of(owner) % 4 + 1
         self.wire_imap(guest).send(f'a APPEND "Other Users/{owner}/INBOX" {{2000000+}}\r\n' + os.urandom(500_000).hex())
-        eventually(lambda: uploaded() != before, "the first chunk")
+        eventually(lambda: uploaded() != before, "the first chunk", pause_s=0.05)
         self.ctl("account", "move", owner, "--to-shard", str(target))
         self.assertEqual(self.shard_of(owner), target)
 

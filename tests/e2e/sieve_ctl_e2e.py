@@ -7,12 +7,12 @@ import os
 import pty
 import shutil
 import subprocess
-import time
 from typing import Any
 from unittest import mock
 
 import case
 import pillarbox
+import timing
 from queue_case import QueueCase
 
 MIB = 1024 * 1024
@@ -144,9 +144,8 @@ class SieveCtl(QueueCase):
         self.deliver(user, MESSAGE)  # the frontend now has the user without a script in its cache
         self.sieve("put", user, "--activate", stdin=LISTS)
         self.deliver(user, MESSAGE)
-        begun = time.monotonic()
-        self.sieve("put", user, "--activate", "--name", "other", stdin=LISTS.replace(b"Lists", b"Other"))
-        self.assertLess(time.monotonic() - begun, 5)
+        with timing.within(5, "the activation of a second script"):
+            self.sieve("put", user, "--activate", "--name", "other", stdin=LISTS.replace(b"Lists", b"Other"))
         self.deliver(user, MESSAGE)
         self.assertEqual(self.counts(user), {"INBOX": 1, "Lists": 1, "Other": 1})
 

@@ -14,7 +14,7 @@ import mail
 from dkim_verify import chains, keys_of, verify
 from dns_lab import DnsLab
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, chunked, transact
 
 PAGE = pathlib.Path(__file__).parents[2] / "deploy/docs/operating/sieve.md"

@@ -9,7 +9,8 @@ from email.message import EmailMessage
 from typing import Callable, cast
 
 import case
-from queue_case import QueueCase, eventually, send
+from polling import eventually
+from queue_case import QueueCase, send
 from remote import Rule
 
 REQUIRE = ('require ["copy", "editheader", "enotify", "envelope", "fileinto", "mailbox", "redirect-dsn", "reject", '

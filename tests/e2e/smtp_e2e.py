@@ -8,6 +8,7 @@ import time
 
 import case
 import mail
+from polling import eventually
 
 
 class Receiving(case.ServerCase):
@@ -40,10 +41,7 @@ class Receiving(case.ServerCase):
         users = [self.new_user(f"many{i}") for i in range(12)]
         self.assertEqual(self.smtp().sendmail("a@example.org", users, mail.made(7)), {})
         for user in users:
-            deadline = time.monotonic() + 20
-            while self.count(user) == 0 and time.monotonic() < deadline:
-                time.sleep(0.1)
-            self.assertEqual(self.count(user), 1, user)
+            self.assertEqual(eventually(lambda: self.count(user), f"the copy of {user}"), 1, user)
 
     def test_aliases_and_details_reach_their_users(self):
         user = self.new_user("target")
@@ -52,9 +50,7 @@ class Receiving(case.ServerCase):
         self.assertEqual(self.smtp().sendmail("a@example.org", ["office@example.test"], mail.made(1)), {})
         self.assertEqual(self.smtp().sendmail("a@example.org", ["target+list@example.test"], mail.made(2)), {})
         self.assertEqual(self.count("target"), 2)
-        deadline = time.monotonic() + 20
-        while self.count("bob") == before and time.monotonic() < deadline:
-            time.sleep(0.1)
+        eventually(lambda: self.count("bob") != before, "bob's copy")
         self.assertEqual(self.count("bob"), before + 1)
 
     def test_ehlo_announces_what_the_server_does(self):

@@ -5,7 +5,7 @@
 import re
 
 import case
-from queue_case import eventually
+from polling import eventually
 
 KEYS_READ = "pillarbox_imap_sort_keys_total"
 

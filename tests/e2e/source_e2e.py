@@ -9,7 +9,7 @@ import re
 import case
 import dovecot
 from moving_case import MovingCase, letter
-from queue_case import eventually
+from polling import eventually
 
 
 class DovecotCase(MovingCase):

@@ -9,12 +9,13 @@ import imaplib
 import os
 import socket
 import threading
-import time
 
 import case
 import dovecot
+import timing
 from dovecot import Dovecot
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 from remote import WAIT_S
 
 STRANGER = "stranger@far.test"
@@ -337,9 +338,8 @@ class DeadRelay(SourceCase):
         self.server.kill9()
         tap.hang_up()
         self.server.restart()
-        began = time.monotonic()
-        self.wait_queued([after_dot])
-        self.assertLess(time.monotonic() - began, 10)
+        with timing.within(10, "the delivery after the restart"):
+            self.wait_queued([after_dot])
         self.assertEqual([mail["Subject"] for mail in self.at_source(before_dot)], ["first"])
         self.assertEqual(self.queued("--state", "sending"), [after_dot])
         self.assertNotIn("deferred", self.events(after_dot))

@@ -3,12 +3,12 @@
 # Covers: storage/kv replication/offline
 
 import os
-import time
 
 import case
 import mail
 import pillarbox
 import ports
+from polling import eventually
 
 MESSAGES, MESSAGE_BYTES, KEPT = 60, 1000000, 3
 
@@ -22,12 +22,6 @@ class Space(case.ServerCase):
     numbers = ports.block()
     settings = {**addresses(numbers), "storage.sole_log": "1 MiB", "storage.text_index": "false"}
 
-    def until(self, condition):
-        deadline = time.monotonic() + 60
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, self.server.logs()[-3000:])
-            time.sleep(0.2)
-
     def used_bytes(self):
         return int(self.server.ctl("status", "--json").stdout.split('"used_bytes":')[1].split(",")[0])
 
@@ -40,14 +34,14 @@ class Space(case.ServerCase):
         validity = imap.status("INBOX", "(UIDVALIDITY UIDNEXT)")[1]
         self.ok(imap.uid("STORE", f"{KEPT + 1}:*", "+FLAGS.SILENT", "(\\Deleted)"))
         self.ok(imap.expunge())
-        self.until(lambda: self.used_bytes() < 10 * MESSAGE_BYTES)
+        eventually(lambda: self.used_bytes() < 10 * MESSAGE_BYTES, "the space to be freed")
         old_bytes = os.path.getsize(os.path.join(server.data, "volume.mdb"))
 
         new = {**addresses(self.numbers[3:]), "data_dir": os.path.join(server.folder, "new")}
         keys = {**new, "cluster.start": "wait", "cluster.seeds": self.settings["storage.listen"], "storage.map_size": "1 GiB", "storage.reserve": "1 MiB"}
         server.processes.append(pillarbox.Process("new", [server.program, "storage"] + pillarbox.options_for(server.program, keys), server.folder))
         server.ctl("node", "add", new["cluster.peer_listen"])
-        self.until(lambda: server.ctl("node", "drain", "1", check=False).returncode == 0)
+        eventually(lambda: server.ctl("node", "drain", "1", check=False).returncode == 0, "the drain to be accepted")
         self.ok(imap.noop())
         server.ctl("node", "remove", "1")
         self.assertEqual([p.terminate() for p in server.processes], [0, 0])

@@ -2,7 +2,8 @@
 # Covers: frontend/filter deploy/integrations/rspamd/**
 
 import machine
-from machine import add_lines, eventually, sh
+from machine import add_lines, sh
+from polling import eventually
 from postfix_e2e import RSPAMD, wait_rspamd
 
 

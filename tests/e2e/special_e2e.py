@@ -11,7 +11,8 @@ from dns_lab import DnsLab
 from mail_import_e2e import FilesCase, Folder
 from moving_case import MovingCase, letter
 from old_data_e2e import wait_level
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 from wire import Imap
 
 USUAL = {name: name for name in ("Archive", "Drafts", "Junk", "Sent", "Trash")}
@@ -36,7 +37,7 @@ class Local(QueueCase):
         cls.addClassCleanup(dns.close)
         cls.settings = {"dns.servers": dns.settings()["dns.servers"], "storage.text_index": "false", "submission.sent_copy": "true"}
         super().setUpClass()
-        wait_level(cls.server, 10)
+        wait_level(cls.server)
         cls.server.ctl("domain", "dmarc", "example.test", "quarantine")
 
     def user(self, *commands, script=""):
@@ -175,7 +176,7 @@ class MovedInByImap(MovingCase):
     def setUpClass(cls):
         dovecot.skip_unless_available()
         super().setUpClass()
-        wait_level(cls.server, 10)
+        wait_level(cls.server)
 
     def test_spam_and_deleted_messages_serve_with_and_without_special_use(self):
         marked = {"Spam": r"\Junk", "Deleted Messages": r"\Trash"}

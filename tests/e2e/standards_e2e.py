@@ -8,7 +8,7 @@ import subprocess
 
 import case
 import pillarbox
-from queue_case import eventually
+from polling import eventually
 from wire import Imap, Smtp
 
 PAGES = os.path.join(pillarbox.ROOT, "deploy", "docs", "operating")

@@ -22,7 +22,7 @@ import mbsync
 import pillarbox
 import s3_mock
 from backup_case import inbox
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 from wire import Imap, ManageSieve, Smtp
 

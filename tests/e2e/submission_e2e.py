@@ -12,7 +12,7 @@ import time
 import unittest
 
 import case
-from queue_case import eventually
+from polling import eventually
 from sending import SendingCase, make_message, transact
 
 ALICE = "alice@example.test"

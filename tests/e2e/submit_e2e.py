@@ -9,7 +9,7 @@ import re
 import case
 import health
 from dkim_verify import keys_of, verify
-from queue_case import eventually
+from polling import eventually
 from remote import Message
 from sending import SendingCase, make_message, transact
 

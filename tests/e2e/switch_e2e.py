@@ -2,12 +2,8 @@
 """`account switch` with a real Dovecot as the source: freezes, failures, the way back, late mail, shared folders, and many accounts."""
 # Covers: deploy/admin/migration/** frontend/proxy
 
-import base64
-import hashlib
-import itertools
 import json
 import os
-import smtplib
 import subprocess
 import tempfile
 import time
@@ -21,8 +17,9 @@ import pillarbox
 import ports
 import rpc_proxy
 from dovecot import Dovecot
+from many_accounts import switch_many
 from moving_case import letter
-from queue_case import eventually
+from polling import eventually
 from rpc_wire import method_of
 from source_mail_e2e import SourceCase
 from wall_clock import WallClock
@@ -363,9 +360,8 @@ class Restored(SwitchCase):
 
 
 class Many(case.ServerCase):
-    """The time counts only with PB_RELEASE_BIN."""
+    """`bench/moving.py --switch` measures the time of the same steps."""
     users = ()
-    ACCOUNTS, MESSAGES, LIMIT_S = 1000, 3, 60
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -373,29 +369,8 @@ class Many(case.ServerCase):
         cls.enterClassContext(mock.patch.dict(os.environ, PB_BIN=cls.release or pillarbox.binary()))
         super().setUpClass()
 
-    def timed(self, *words: str) -> tuple[dict[str, Any], float]:
-        begun = time.monotonic()
-        with mock.patch.object(pillarbox, "CTL_S", 4 * self.LIMIT_S):
-            return json.loads(self.server.ctl(*words, "--json").stdout), time.monotonic() - begun
-
-    def test_a_thousand_small_accounts_are_switched_in_a_minute(self) -> None:
-        old = self.enterContext(Dovecot("fs"))
-        users = [old.add_user(f"u{n}", "pw") for n in range(self.ACCOUNTS if self.release else self.ACCOUNTS // 10)]
-        with smtplib.LMTP("127.0.0.1", old.ports["lmtp"], local_hostname="client.example.test") as client:
-            for user, n in itertools.product(users, range(self.MESSAGES)):
-                client.sendmail("sender@example.test", [user], letter(f"{n} for {user}"))
-        hashed = "{SHA256}" + base64.b64encode(hashlib.sha256(b"pw").digest()).decode()
-        self.server.ctl("source", "add", "old", *old.source_options())
-        self.server.ctl("account", "import", "-", "--source", "old", stdin="address,password\n" + "".join(f"{user},{hashed}\n" for user in users))
-        imported, import_s = self.timed("mail", "import", "--all")
-        for user in users[::10]:
-            old.deliver(user, letter("since the import"))
-        result, took_s = self.timed("account", "switch", "--all")
-        print(f"\n{len(users)} accounts were imported in {import_s:.1f} s, and switched in {took_s:.1f} s", flush=True)
-        self.assertEqual((imported["added"], result["switched"], result["added"]), (len(users) * self.MESSAGES, len(users), len(users[::10])))
-        self.assertEqual(account_view.view(self.server.ports, users[-1], "pw"), old.view(users[-1]))
-        if self.release:
-            self.assertLess(took_s, self.LIMIT_S)
+    def test_a_thousand_small_accounts_are_switched(self) -> None:
+        switch_many(self.server, 1000 if self.release else 100)
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ import dns_lab
 import login_ways_e2e
 import ports
 import rpc_proxy
-from queue_case import eventually
+from polling import eventually
 
 MIB = 1 << 20
 HASH, PASSWORD = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1", "Hello world!"

@@ -10,12 +10,12 @@ import smtplib
 import socket
 import ssl
 import subprocess
-import time
 
 import case
 import mail
 import pillarbox
 from certificates import Authority
+from polling import eventually
 from wire import Closed, Wire
 
 
@@ -159,16 +159,14 @@ class Tls(case.ServerCase):
         os.replace(certificate, self.server.certificate)
         for p in self.server.processes:
             p.process.send_signal(signal.SIGHUP)
-        deadline = time.monotonic() + 20
-        while True:
+
+        def new_serial():
             try:
-                now = self.peer_of("imaps").getpeercert()["serialNumber"]
-                if now != before:
-                    break
+                serial = self.peer_of("imaps").getpeercert()["serialNumber"]
             except ssl.SSLError:
-                pass
-            self.assertLess(time.monotonic(), deadline, "the old certificate is still served")
-            time.sleep(0.1)
+                return None
+            return serial != before and serial
+        now = eventually(new_serial, "the new certificate")
         self.assertEqual(int(now, 16), 77)
         old.sendall(b"a NOOP\r\n")
         self.assertTrue(old.recv(1000))

@@ -16,7 +16,7 @@ import time
 import api
 import case
 from ctl_verbs import audit_lines
-from queue_case import eventually
+from polling import eventually
 
 PASSWORD = "Hello world!"
 HASH = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"
@@ -182,10 +182,10 @@ class SigningIn(Case):
             self.stranger.post("/login", body, 422)
 
     def test_a_link_works_once(self):
-        billing = self.token("provider")
+        billing, asked = self.token("provider"), time.time()
         made = billing.post("/login-links", {"role": "tenant", "scope": self.tenant}, 201)
         self.assertEqual(made["url"], f"{self.api.url}/#link={made['link']}")
-        self.assertAlmostEqual(made["expires"], time.time() + 60, delta=20)
+        self.assertTrue(asked + 58 <= made["expires"] <= time.time() + 62, (asked, made))
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             statuses = pool.map(lambda _: self.stranger.call("POST", "/login", {"link": made["link"]}).status, range(6))
         self.assertEqual(sorted(statuses), [200] + [401] * 5)

@@ -7,6 +7,7 @@ import time
 
 import case
 import mail
+import timing
 
 SOON_S = 10
 
@@ -30,27 +31,22 @@ class TwoSessions(case.ServerCase):
         c.send(b"DONE\r\n")
         return c.finish(tag)
 
-    def until(self, c, pattern):
-        """The untagged response that an idling session gets, soon."""
-        c.sock.settimeout(SOON_S)
-        started = time.monotonic()
-        while True:
-            r = c.response()
-            if re.search(pattern, r):
-                self.assertLess(time.monotonic() - started, SOON_S)
-                return r
+    def read_matching(self, c, pattern):
+        """Returns the next response of an idling session that matches the pattern."""
+        with timing.within(SOON_S, "the notification"):
+            return next(r for r in iter(c.response, None) if re.search(pattern, r))
 
     def test_new_mail_wakes_an_idling_session(self):
         tag = self.idle(self.b)
         self.deliver(self.user, mail.made(4))
-        self.until(self.b, rb"^\* 4 EXISTS")
+        self.read_matching(self.b, rb"^\* 4 EXISTS")
         self.assertEqual(self.done(self.b, tag)[0], "OK")
         self.assertTrue(self.b.must("FETCH 4 (UID)"))
 
     def test_a_flag_that_one_session_sets_wakes_the_other(self):
         tag = self.idle(self.b)
         self.a.must(r"STORE 2 +FLAGS (\Flagged)")
-        self.until(self.b, rb"^\* 2 FETCH .*\\Flagged")
+        self.read_matching(self.b, rb"^\* 2 FETCH .*\\Flagged")
         self.done(self.b, tag)
 
     def test_a_session_that_did_not_wait_for_one_change_is_woken_by_the_next(self):
@@ -61,18 +57,18 @@ class TwoSessions(case.ServerCase):
         unheard(r"\Seen")
         tag = self.idle(self.b)
         self.a.must(r"STORE 2 +FLAGS (\Flagged)")
-        self.until(self.b, rb"^\* 2 FETCH .*\\Flagged")
+        self.read_matching(self.b, rb"^\* 2 FETCH .*\\Flagged")
         self.done(self.b, tag)
         unheard(r"\Draft")
         self.b.must("NOTIFY SET (SELECTED (MessageNew MessageExpunge FlagChange))")
         self.a.must(r"STORE 3 +FLAGS (\Flagged)")
-        self.until(self.b, rb"^\* 3 FETCH .*\\Flagged")
+        self.read_matching(self.b, rb"^\* 3 FETCH .*\\Flagged")
 
     def test_an_expunge_wakes_the_other_and_renumbers_it(self):
         tag = self.idle(self.b)
         self.a.must(r"STORE 1 +FLAGS.SILENT (\Deleted)")
         self.a.must("EXPUNGE")
-        self.until(self.b, rb"^\* 1 EXPUNGE")
+        self.read_matching(self.b, rb"^\* 1 EXPUNGE")
         self.done(self.b, tag)
         self.assertIn(b"UID 2", self.b.must("FETCH 1 (UID)")[0])
 
@@ -80,7 +76,7 @@ class TwoSessions(case.ServerCase):
         self.a.must("CREATE Elsewhere")
         tag = self.idle(self.b)
         self.a.must("MOVE 3 Elsewhere")
-        self.until(self.b, rb"^\* 3 EXPUNGE")
+        self.read_matching(self.b, rb"^\* 3 EXPUNGE")
         self.done(self.b, tag)
 
     def test_a_pop3_deletion_wakes_an_idling_session(self):
@@ -88,7 +84,7 @@ class TwoSessions(case.ServerCase):
         p = self.pop3(self.user)
         p.dele(2)
         p.quit()
-        self.until(self.b, rb"^\* 2 EXPUNGE")
+        self.read_matching(self.b, rb"^\* 2 EXPUNGE")
         self.done(self.b, tag)
 
     def test_every_acknowledged_change_is_seen_by_the_next_command_of_the_other(self):

@@ -7,6 +7,7 @@ import time
 
 import case
 import mail
+from polling import DEADLINE_S, eventually
 
 
 class Undeleting(case.ServerCase):
@@ -40,12 +41,6 @@ class Undeleting(case.ServerCase):
         # Of the storage role, which has no HTTP of its own here when the roles are two processes.
         m = re.search(rf"(?m)^{name} (\d+)$", self.server.get("/metrics")[1])
         return int(m.group(1)) if m else None
-
-    def until(self, what, seconds, why):
-        deadline = time.monotonic() + seconds
-        while not what():
-            self.assertLess(time.monotonic(), deadline, why)
-            time.sleep(0.25)
 
 
 class Kept(Undeleting):
@@ -104,7 +99,7 @@ class Kept(Undeleting):
         self.ok(c.close())
         self.ok(c.delete('"Work/Gr&APw-n"'))
         self.ok(c.delete("Work"))
-        self.until(lambda: len(self.listed(user)) == 3, 30, "the mailbox is purged, its messages are kept")
+        eventually(lambda: len(self.listed(user)) == 3, "the mailbox is purged, its messages are kept")
         self.assertEqual({row[1] for row in self.listed(user, "--mailbox", "Work/Grün")}, {"Work/Grün"})
         self.assertEqual(self.listed(user, "--mailbox", "Work"), [])
         self.assertEqual(self.undelete(user, "--mailbox", "Work/Grün"), 3)
@@ -179,25 +174,28 @@ class Retention(Undeleting):
     def test_space_is_free_when_the_retention_is_over(self):
         self.server.add_user("space")
         c = self.imap("space", "INBOX")
-        self.until(lambda: self.metric("pillarbox_store_used_bytes"), 30, "the metric is there")
+        eventually(lambda: self.metric("pillarbox_store_used_bytes"), "the metric is there")
         before = self.metric("pillarbox_store_used_bytes")
         uids = [self.append(c, mail.dense(i, 2 << 20, "space")) for i in range(12)]
         filled = before + (22 << 20)
-        self.until(lambda: self.metric("pillarbox_store_used_bytes") >= filled, 30, "24 MiB are stored")
+        eventually(lambda: self.metric("pillarbox_store_used_bytes") >= filled, "24 MiB are stored")
         start = time.monotonic()
         self.expunge(c, *uids)
-        self.until(lambda: self.metric("pillarbox_store_kept_messages") == 12, 10, "they are kept")
+        eventually(lambda: self.metric("pillarbox_store_kept_messages") == 12, "they are kept")
         self.assertGreater(self.metric("pillarbox_store_kept_bytes"), 23 << 20)
-        while time.monotonic() - start < 15:
-            self.append(c, mail.made(0, marker="after"))  # the log goes on: it is not what keeps them
-            time.sleep(0.05)
         self.assertEqual(len(self.listed(self.address("space"))), 12)
-        self.assertGreaterEqual(self.metric("pillarbox_store_used_bytes"), filled)
-        self.until(lambda: self.metric("pillarbox_store_kept_messages") == 0, 30, "they are dropped")
+
+        def some_are_dropped():
+            for _ in range(10):
+                self.append(c, mail.made(0, marker="after"))  # the log goes on: it is not what keeps them
+            return self.metric("pillarbox_store_kept_messages") < 12 or self.metric("pillarbox_store_used_bytes") < filled
+        eventually(some_are_dropped, "the end of the retention", pause_s=0.5)
+        self.assertGreater(time.monotonic() - start, 15)
+        eventually(lambda: self.metric("pillarbox_store_kept_messages") == 0, "they are dropped")
         self.assertEqual(self.listed(self.address("space")), [])
         for i in range(300):
             self.append(c, mail.made(0, marker="after"))  # a sole voter's log: then it has forgotten them
-        self.until(lambda: self.metric("pillarbox_store_used_bytes") < before + (8 << 20), 60, "their space is free")
+        eventually(lambda: self.metric("pillarbox_store_used_bytes") < before + (8 << 20), "their space is free")
 
 
 class Pressed(Undeleting):
@@ -210,7 +208,7 @@ class Pressed(Undeleting):
             self.expunge(c, self.append(c, mail.dense(i, 1 << 20, "kept")))
         self.assertEqual(len(self.listed(user)), 20)
         refused, stored = False, 0
-        deadline = time.monotonic() + 120
+        deadline = time.monotonic() + 2 * DEADLINE_S
         while stored < 60 or not refused:
             self.assertLess(time.monotonic(), deadline, f"{stored} stored, {len(self.listed(user))} kept\n{self.server.ctl('status').stdout}")
             if c.append("INBOX", "", None, mail.dense(stored, 1 << 20, "new"))[0] == "OK":
@@ -240,7 +238,7 @@ class Restarted(Undeleting):
         self.server.kill9()
         del self.server.settings["storage.undelete_retention"]
         self.server.restart()
-        self.until(lambda: not self.listed(user), 30, "retention 0 lets go of what was kept")
+        eventually(lambda: not self.listed(user), "retention 0 lets go of what was kept")
         self.server.kill9()
         status, report = self.server.check()
         self.assertEqual(status, 0, report)

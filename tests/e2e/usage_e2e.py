@@ -11,7 +11,7 @@ import api
 import case
 import pillarbox
 from members_e2e import NodesCase
-from queue_case import eventually
+from polling import eventually
 from wall_clock import WallClock
 
 PASSWORD = "three blue letters"
@@ -149,8 +149,8 @@ class Cluster(NodesCase):
         tomorrow = day_ahead(1)
         for node, sizes in (a, [None, 0]), (b, [0, 0]):
             node.start()
-            self.eventually(lambda: a.ctl("tenant", "list", check=False).returncode == 0)
-            self.eventually(lambda sizes=sizes: [r["bytes"] for r in records_of(a, "--from", tomorrow)][-2:] == sizes, sizes)
+            eventually(lambda: a.ctl("tenant", "list", check=False).returncode == 0, "the directory to answer")
+            eventually(lambda sizes=sizes: [r["bytes"] for r in records_of(a, "--from", tomorrow)][-2:] == sizes, sizes)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@
 import api
 import case
 from pillarbox import DOMAIN
-from queue_case import eventually
+from polling import eventually
 
 HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
 

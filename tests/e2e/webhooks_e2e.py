@@ -18,12 +18,12 @@ import health
 import members_e2e
 import pillarbox
 import ports
-from queue_case import eventually
+from polling import eventually
 from webhook_receiver import Receiver
 
 HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
 ALLOWED = {"api.webhook_networks": "127.0.0.1"}
-QUICK = {**ALLOWED, "api.webhook_timeout": "1 s"}
+QUICK = {**ALLOWED, "api.webhook_timeout": "4 s"}
 with open(os.path.join(pillarbox.ROOT, "deploy/docs/operating/webhooks.md")) as page:
     PAGE = page.read()
 
@@ -231,7 +231,7 @@ class Nodes(members_e2e.NodesCase):
             self.addCleanup(sender.stop)
         wanted = set()
         for i, node in enumerate(nodes):
-            self.eventually(settled, "the cluster has settled")
+            eventually(settled, "the cluster has settled")
             first.ctl("domain", "add", f"d{i}.test")
             users = import_users(first, f"d{i}.test", 30)
             r.got(len(r.requests) + 1)

@@ -10,13 +10,14 @@ import urllib.request
 import case
 from kubernetes_api import ApiServer
 from members_e2e import NodesCase
+from polling import eventually
 
 READ = "pillarbox_kubernetes_node_read"
 REDUNDANT = 'pillarbox_cluster_redundant{over="zones"}'
 
 
 def metrics(node):
-    with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=10) as r:
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=60) as r:
         return {name: float(value) for name, value in re.findall(r"^(pillarbox_\S+) (\S+)$", r.read().decode(), re.M)}
 
 
@@ -49,18 +50,18 @@ class ZonesCase(NodesCase):
 
 class OneNode(ZonesCase):
     def lies_in(self, node, zone, host):
-        self.eventually(lambda: places(node) == [(zone, host)], f"in the zone '{zone}' on {host}")
+        eventually(lambda: places(node) == [(zone, host)], f"in the zone '{zone}' on {host}")
 
     def test_the_zone_follows_the_label_and_outlasts_the_api_server(self):
         a = self.start(self.node("a"), "m1")
         self.lies_in(a, "", "m1")
-        self.eventually(lambda: "may not get nodes of m1 (HTTP 403)" in a.process.log() and metrics(a).get(READ) == 0)
+        eventually(lambda: "may not get nodes of m1 (HTTP 403)" in a.process.log() and metrics(a).get(READ) == 0, "the metric of the lookup")
 
         self.api.zones = {"m1": "east", "m2": "west"}
         self.lies_in(a, "east", "m1")
-        self.eventually(lambda: metrics(a)[READ] == 1)
+        eventually(lambda: metrics(a)[READ] == 1, "the metric of the lookup")
         self.assertIn("loss of zone east\twould_stop=4\nloss of host m1\twould_stop=4\n", a.ctl("cluster", "status", check=False).stdout)
-        self.eventually(lambda: metrics(a).get('pillarbox_zone_shards_at_risk{zone="east"}') == 4)
+        eventually(lambda: metrics(a).get('pillarbox_zone_shards_at_risk{zone="east"}') == 4, "the metrics of the zones")
         self.assertEqual(metrics(a)[REDUNDANT], 0)
 
         self.api.silent = True
@@ -68,13 +69,13 @@ class OneNode(ZonesCase):
         self.lies_in(a, "east", "m2")
         self.api.body, self.api.silent = b'{"kind": "Status"}', False
         self.restart(a, "m1")
-        self.eventually(lambda: "is no Node" in a.process.log())
+        eventually(lambda: "is no Node" in a.process.log(), "the line in the log")
         self.lies_in(a, "east", "m1")
 
         self.api.body = None
         a.ctl("node", "zone", "1", "by-hand")
         self.api.zones["m1"] = "north"
-        self.eventually(lambda: '"zone":"north"' in a.process.log())
+        eventually(lambda: '"zone":"north"' in a.process.log(), "the line in the log")
         self.assertEqual(places(a), [("by-hand", "m1")])
         a.ctl("node", "zone", "1", "--unset")
         self.lies_in(a, "north", "m1")
@@ -100,7 +101,7 @@ class FiveNodes(ZonesCase):
             n.settings.update({"cluster.start": "wait", "cluster.seeds": self.nodes[0].rpc})
             self.nodes[0].ctl("node", "add", n.peer)
         self.start(n, f"m{i}")
-        self.eventually(lambda: n.status().get("nodes"), f"node {i} has the node table")
+        eventually(lambda: n.status().get("nodes"), f"node {i} has the node table")
         return n
 
     def voters(self):
@@ -125,38 +126,38 @@ class FiveNodes(ZonesCase):
     def test_replicas_move_into_zones_that_appear_and_survive_the_loss_of_one(self):
         self.label([None] * 5)
         a = [self.join(i) for i in range(1, 6)][0]
-        self.eventually(lambda: self.agree([""] * 5), "no zones")
+        eventually(lambda: self.agree([""] * 5), "no zones")
 
         self.label("aabbb")
-        self.eventually(lambda: self.agree("aabbb"), "two zones")
-        self.eventually(lambda: sum(at_risk(a, "zone").values()) == self.SHARDS, "each shard depends on one of them")
-        self.eventually(lambda: sum(metrics(n).get(REDUNDANT, 0) for n in self.nodes) == 1)
+        eventually(lambda: self.agree("aabbb"), "two zones")
+        eventually(lambda: sum(at_risk(a, "zone").values()) == self.SHARDS, "each shard depends on one of them")
+        eventually(lambda: sum(metrics(n).get(REDUNDANT, 0) for n in self.nodes) == 1, "the metrics of the zones")
 
         self.label("aabbc")
-        self.eventually(lambda: at_risk(a, "zone") == {"a": 0, "b": 0, "c": 0} and self.agree("aabbc"), "three zones")
-        self.eventually(lambda: at_risk(a, "host") == {f"m{i}": 0 for i in range(1, 6)})
+        eventually(lambda: at_risk(a, "zone") == {"a": 0, "b": 0, "c": 0} and self.agree("aabbc"), "three zones")
+        eventually(lambda: at_risk(a, "host") == {f"m{i}": 0 for i in range(1, 6)}, "no host to be a risk")
 
         for n in self.nodes[2:4]:
             n.process.kill()
         left = {"a": self.SHARDS, "b": 0, "c": self.SHARDS}
-        self.eventually(lambda: a.status()["led"] == self.SHARDS and at_risk(a, "zone") == left, "zone b is lost")
-        self.eventually(lambda: self.gauges() == sorted(left.items()))
+        eventually(lambda: a.status().get("led") == self.SHARDS and at_risk(a, "zone") == left, "zone b is lost")
+        eventually(lambda: self.gauges() == sorted(left.items()), "the metrics of the zones")
 
         self.nodes[4].process.kill()
-        self.eventually(lambda: "does not say what it would stop" in a.ctl("cluster", "status", check=False).stdout)
+        eventually(lambda: "does not say what it would stop" in a.ctl("cluster", "status", check=False).stdout, "the status without a majority")
         self.assertNotIn("at_risk", a.status())
 
     def test_a_node_gets_no_replica_before_its_zone_is_known(self):
         self.label("abcc")
         a = [self.join(i) for i in range(1, 4)][0]
-        self.eventually(lambda: self.agree("abc"), "three nodes")
+        eventually(lambda: self.agree("abc"), "three nodes")
         a.ctl("balance", "stop")
         a.ctl("node", "drain", "1", "--no-wait")  # node 4 must take it all, whatever its zone
         self.api.delay_s = 2.5
         d = self.node("n4")
         a.ctl("node", "add", d.peer)
         self.start(d, "m4", **{"cluster.start": "wait", "cluster.seeds": a.rpc})
-        self.eventually(lambda: any(4 in shard["planned"] for shard in rows(a, "shard", "list")), "node 4 gets replicas")
+        eventually(lambda: any(4 in shard["planned"] for shard in rows(a, "shard", "list")), "node 4 gets replicas")
         self.assertEqual(places(a)[3], ("c", "m4"))
 
 

@@ -13,18 +13,12 @@ import subprocess
 import sys
 import time
 
+from polling import eventually
+
 SCRATCH = "/run/pillarbox-test"  # on a tmpfs of the test's own
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 CGROUP = "pillarbox-test-"
 WAIT_S = 120
-
-
-def wait_for(what, condition):
-    deadline = time.monotonic() + WAIT_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"not within {WAIT_S} s: {what}"
-        time.sleep(0.1)
-    return result
 
 
 def own_cgroup():
@@ -48,11 +42,10 @@ def obstacle():
     return tried.stderr.strip() if tried.returncode != 0 else None
 
 
-def remove_cgroups(parent):
-    """Removes the cgroups of this run, and the empty ones that killed runs have left."""
+def remove_cgroups(parent, own):
+    """Removes the cgroups of this run, and the empty ones that killed runs left over an hour ago."""
     for top in glob.glob(os.path.join(parent, CGROUP + "*")):
-        owner = top.rpartition("-")[2]
-        if owner == str(os.getpid()) or not os.path.exists("/proc/" + owner):
+        if top == own or int(top.rpartition("-")[2]) < time.time_ns() - 3600 * 10**9:
             for folder, _, _ in os.walk(top, topdown=False):
                 with contextlib.suppress(OSError):
                     os.rmdir(folder)
@@ -78,7 +71,7 @@ def isolate():
         print("skipped:", why)
         sys.exit(77)
     parent = own_cgroup()
-    cgroup = os.path.join(parent, CGROUP + str(os.getpid()))
+    cgroup = os.path.join(parent, CGROUP + str(time.time_ns()))  # a process id is not unique across PID namespaces
     os.makedirs(cgroup, exist_ok=True)
     inner = subprocess.Popen(["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', cgroup, "setpriv", "--pdeathsig", "KILL",
                               "unshare", "--mount", "--cgroup", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.argv],
@@ -86,8 +79,8 @@ def isolate():
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, lambda *_: inner.kill())
     status = inner.wait()
-    wait_for("the last process ends", lambda: "populated 0" in read(os.path.join(cgroup, "cgroup.events")))
-    remove_cgroups(parent)
+    eventually(lambda: "populated 0" in read(os.path.join(cgroup, "cgroup.events")), "the last process ends")
+    remove_cgroups(parent, cgroup)
     sys.exit(status if status >= 0 else 1)
 
 
@@ -116,7 +109,7 @@ class Container:
                                             "--system-call-filter=landlock_create_ruleset landlock_add_rule landlock_restrict_self",  # as on a real machine
                                             "--console=read-only", *limits, "systemd.mask=timers.target"],  # apt's timer takes its lock
                                            stdin=subprocess.DEVNULL, stdout=console, stderr=console)
-        self.init = wait_for("systemd starts", self.find_init)
+        self.init = eventually(self.find_init, "systemd starts")
         self.run("systemctl is-system-running --wait", check=False)
 
     def find_init(self):

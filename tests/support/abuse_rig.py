@@ -3,23 +3,15 @@
 import json
 import re
 import socket
-import time
 import urllib.request
-from typing import Any, Callable
+from typing import Any
 
 import pillarbox
 import ports
+from polling import eventually
 from wire import TIMEOUT_S, Smtp
 
 ALICE = "alice@example.test"
-WAIT_S = 30
-
-
-def eventually(condition: Callable[[], Any], what: str, pause_s: float = 0.05) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline, f"not within {WAIT_S} s: {what}"
-        time.sleep(pause_s)
 
 
 class Client(Smtp):
@@ -81,7 +73,7 @@ class Frontend:
 
     def metric(self, series: str) -> float:
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['admin']}/metrics", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['admin']}/metrics", timeout=60) as r:
                 found = re.search(rf"(?m)^{re.escape(series)} (\S+)$", r.read().decode())
         except OSError:
             found = None
@@ -130,5 +122,5 @@ class Rig:
         for address in addresses:
             assert offer(port, address, name="pc") == 451
         for address in addresses:
-            eventually(lambda: offer(port, address, name="pc") == 250, f"{address} passes", 0.4)
+            eventually(lambda: offer(port, address, name="pc") == 250, f"{address} passes", pause_s=0.4)
         eventually(lambda: self.client(addresses[-1])["known_good"], "storage has the note")

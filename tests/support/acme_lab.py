@@ -20,7 +20,7 @@ from typing import Any, Optional
 import pillarbox
 import ports
 from certificates import Authority
-from queue_case import eventually
+from polling import eventually
 
 SIGNER = """
 [ca]

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 import case
 import pillarbox
 import ports
+from polling import eventually
 
 JOB_S = 300
 TYPES = {"string": str, "integer": int, "number": (int, float), "boolean": bool, "array": list, "object": dict, "null": type(None)}
@@ -120,12 +121,9 @@ class Client:
         return Answer(r.status, r.headers, value, text)
 
     def job_end(self, job):
-        deadline = time.monotonic() + JOB_S
-        while job["state"] == "running":
-            assert time.monotonic() < deadline, f"the job has not ended: {job}"
-            time.sleep(0.2)
-            job = self.get("/jobs/" + job["id"])
-        return job
+        if job["state"] != "running":
+            return job
+        return eventually(lambda: (now := self.get("/jobs/" + job["id"]))["state"] != "running" and now, f"the end of {job}", deadline_s=JOB_S, pause_s=0.2)
 
     def expect(self, method, path, body, want, headers):
         """The JSON of the answer, or its text if it is a document. A job is followed to its end, unless 202 is wanted."""
@@ -207,11 +205,9 @@ class Api:
             c.close()
 
     def wait_ready(self):
-        deadline = time.monotonic() + pillarbox.START_S
-        while not self.is_ready():
-            if not self.process.alive() or time.monotonic() > deadline:
-                raise pillarbox.ServerError(f"the API has not become ready\n{self.log()[-8000:]}")
-            time.sleep(0.05)
+        eventually(lambda: self.is_ready() or not self.process.alive(), lambda: f"the API to be ready\n{self.log()[-8000:]}")
+        if not self.process.alive():
+            raise pillarbox.ServerError(f"the API has not become ready\n{self.log()[-8000:]}")
         return self
 
     def start(self):

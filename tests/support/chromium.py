@@ -9,7 +9,8 @@ import subprocess
 import tempfile
 from typing import Any
 
-from machine import WAIT_S, eventually, save_screenshot
+from machine import WAIT_S, save_screenshot
+from polling import eventually
 
 OPTIONS = ("--headless --no-sandbox --disable-gpu --no-first-run --disable-background-networking --disable-component-update "
            "--force-prefers-reduced-motion --lang=en-US --window-size=1400,860 --remote-debugging-pipe")

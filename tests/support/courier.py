@@ -16,7 +16,7 @@ import account_view
 import pillarbox
 import ports
 import unpacked
-from queue_case import eventually
+from polling import eventually
 from wire import Imap
 
 PACKAGES = ["courier-base", "courier-imap", "courier-pop", "courier-authlib", "courier-authdaemon", "courier-authlib-userdb"]

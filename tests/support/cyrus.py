@@ -14,7 +14,7 @@ import account_view
 import pillarbox
 import ports
 import unpacked
-from queue_case import eventually
+from polling import eventually
 from wire import Imap, ManageSieve
 
 PACKAGES = ["cyrus-common", "cyrus-imapd", "cyrus-pop3d", "sasl2-bin"]

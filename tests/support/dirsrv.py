@@ -13,7 +13,7 @@ import subprocess
 import pillarbox
 import ports
 import unpacked
-from queue_case import eventually
+from polling import eventually
 
 MANAGER, MANAGER_PASSWORD = "cn=Directory Manager", "pw-manager"
 MANAGER_HASH = "{SHA256}" + base64.b64encode(hashlib.sha256(MANAGER_PASSWORD.encode()).digest()).decode()

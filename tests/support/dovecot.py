@@ -26,7 +26,7 @@ import pillarbox
 import ports
 import unpacked
 from certificates import Authority
-from queue_case import eventually
+from polling import eventually
 from wire import Imap, ManageSieve
 
 MASTER, MASTER_PASSWORD = "mover", "pw-mover"

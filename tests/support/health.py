@@ -6,12 +6,11 @@ import os
 import re
 import shlex
 import subprocess
-import time
 from typing import Any, Callable, Protocol
 
 import pillarbox
+from polling import DEADLINE_S, eventually
 
-WAIT_S = 60
 PAUSE_S = 0.25
 EXIT = {"ok": (0,), "warning": (4,), "critical": (1, 3)}
 Verdict = dict[str, Any]
@@ -36,12 +35,9 @@ def verdict(node: Asked) -> Verdict:
     return found
 
 
-def wait(node: Asked, holds: Callable[[Verdict], object], what: str, wait_s: float = WAIT_S) -> Verdict:
-    deadline = time.monotonic() + wait_s
-    while not holds(found := verdict(node)):
-        assert time.monotonic() < deadline, f"waited {wait_s} s for {what}: {json.dumps(found, indent=1)}"
-        time.sleep(PAUSE_S)
-    return found
+def wait(node: Asked, holds: Callable[[Verdict], object], what: str, wait_s: float = DEADLINE_S) -> Verdict:
+    return eventually(lambda: found if holds(found := verdict(node)) else {}, lambda: f"{what}: {json.dumps(verdict(node), indent=1)}",
+                      deadline_s=wait_s, pause_s=PAUSE_S)
 
 
 def named(found: Verdict, name: str) -> list[dict[str, Any]]:
@@ -58,7 +54,7 @@ def check_command(command: str) -> None:
         assert r.returncode != 2 and "no node runs" in r.stderr, (command, r.stderr)
 
 
-def finds(node: Asked, name: str, words: str = "", wait_s: float = WAIT_S, severity: str = "") -> dict[str, Any]:
+def finds(node: Asked, name: str, words: str = "", wait_s: float = DEADLINE_S, severity: str = "") -> dict[str, Any]:
     """Waits for the finding with this id or alert whose summary and `affected` match the words, and checks it."""
     def matching(found: Verdict) -> list[dict[str, Any]]:
         return [f for f in named(found, name) if re.search(words, f"{f['summary']} {f['affected']}")]

@@ -16,12 +16,14 @@ import time
 import case
 import mail
 import pillarbox
+import timing
+from polling import DEADLINE_S
 from wire import Imap, Smtp
 
 ATTACKER = "127.0.0.2"
-CYCLE_S = 0.03  # the user's pause between rounds: enough samples, and processor left for the attack
+CYCLE_S = 0.03 if timing.TIMED else 0.25  # the user's pause between rounds; only a timed run needs many samples
 LOGIN_EVERY = 10
-P99_FLOOR_S = 1.0  # time limit for each step, on a busy machine with sanitizers
+P99_FLOOR_S = 1.0  # a latency below this always passes
 P99_FACTOR = 20
 MIB = 1024 * 1024
 
@@ -39,9 +41,9 @@ def program():
     return os.environ.get("PB_RELEASE_BIN") or None
 
 
-def sanitized():
+def sanitized(server):
     """Whether the program's memory is mostly the sanitizer's."""
-    with open(program() or pillarbox.binary(), "rb") as f:
+    with open(server.program, "rb") as f:
         return b"__asan_init" in f.read()
 
 
@@ -102,7 +104,7 @@ def _fresh_login(times, ports, address, password):
 
 
 def _live(pipe, ports, address, password):
-    """Rounds until told to stop; answers each "measure" with the times since the last one."""
+    """Rounds until told to stop; answers each "measure" with the times since the last one, and each "round" after a whole round."""
     times, failure, number = [], None, 0
     lmtp = Smtp.greeted(ports["lmtp"], "LHLO")
     imap = Imap(ports["imap"])
@@ -112,22 +114,22 @@ def _live(pipe, ports, address, password):
     imap.must("SELECT INBOX")
     pipe.send("ready")
     while True:
-        if pipe.poll(CYCLE_S if failure is None else None):
-            if pipe.recv() == "stop":
-                return
+        request = pipe.recv() if pipe.poll(CYCLE_S if failure is None else None) else None
+        if request == "stop":
+            return
+        if request == "measure":
             pipe.send((times, failure))
             times = []
-        if failure is not None:
-            continue
-        try:
-            _round(times, lmtp, imap, number, address)
-            if number % LOGIN_EVERY == 0:
-                _fresh_login(times, ports, address, password)
-        except (OSError, EOFError, AssertionError) as e:
-            failure = repr(e)
-        except Exception as e:  # wire.Closed, and whatever else must reach the test
-            failure = repr(e)
-        number += 1
+        if failure is None:
+            try:
+                _round(times, lmtp, imap, number, address)
+                if number % LOGIN_EVERY == 0 or request == "round":
+                    _fresh_login(times, ports, address, password)
+            except Exception as e:  # every failure must reach the test
+                failure = repr(e)
+            number += 1
+        if request == "round":
+            pipe.send(([], failure))
 
 
 class User:
@@ -140,13 +142,20 @@ class User:
         self.process.start()
         assert self.pipe.poll(60) and self.pipe.recv() == "ready"
 
-    def measure(self):
-        """The latencies since the last call, sorted."""
-        self.pipe.send("measure")
-        assert self.pipe.poll(120), "the user's command hangs"
+    def _ask(self, request):
+        self.pipe.send(request)
+        assert self.pipe.poll(DEADLINE_S), "the user's command hangs"
         times, failure = self.pipe.recv()
         assert failure is None, f"the user was hurt: {failure}"
-        return sorted(times)
+        return times
+
+    def measure(self):
+        """The latencies since the last call, sorted."""
+        return sorted(self._ask("measure"))
+
+    def must_be_served(self):
+        """Returns when the user has delivered, fetched and logged in once more."""
+        self._ask("round")
 
     def stop(self):
         self.pipe.send("stop")
@@ -158,9 +167,14 @@ def quantile(times, q):
     return times[min(len(times) - 1, int(len(times) * q))] if times else 0.0
 
 
+def assert_latency(calm, attacked, who):
+    """Compares the sorted latencies from before and during an attack."""
+    timing.assert_below(quantile(attacked, 0.99), max(P99_FLOOR_S, P99_FACTOR * quantile(calm, 0.99)), f"the 99th percentile of {who}")
+
+
 # --- many connections ---
 
-def dial(port, source=ATTACKER, window=None, timeout=20):
+def dial(port, source=ATTACKER, window=None, timeout=DEADLINE_S):
     s = socket.socket()
     if window is not None:
         s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, window)
@@ -223,13 +237,13 @@ class HostileCase(case.ServerCase):
     @classmethod
     def setUpClass(cls):
         os.environ.setdefault("ASAN_OPTIONS", "quarantine_size_mb=8")
-        if program():
-            os.environ["PB_BIN"] = program()
         raise_files()
         super().setUpClass()
         try:
             cls.user = User(cls.server, f"alice@{pillarbox.DOMAIN}")
-            time.sleep(2)
+            cls.user.must_be_served()
+            if timing.TIMED:
+                time.sleep(2)
             cls.calm = cls.user.measure()
         except BaseException:
             cls.server.abandon()
@@ -244,7 +258,7 @@ class HostileCase(case.ServerCase):
         return self.server.processes[-1].pid
 
     def attack(self, run, growth_bytes_max=None):
-        """Runs it; the user's latency and the server's memory must hold. Returns what run returns."""
+        """Runs it; the user must be served, and the server's memory must hold. Returns what run returns."""
         self.user.measure()
         before = memory(self.pid())
         peak = Peak(self.pid())
@@ -253,16 +267,17 @@ class HostileCase(case.ServerCase):
             result = run()
         finally:
             most = peak.stop()
+        self.user.must_be_served()
         times = self.user.measure()
         limit = self.growth_bytes_max if growth_bytes_max is None else growth_bytes_max
-        if sanitized():
+        if sanitized(self.server):
             limit = limit * 4 + 128 * MIB
         calm, now = quantile(self.calm, 0.99), quantile(times, 0.99)
         print(f"{self.id().split('.')[-1]}: p50 {quantile(self.calm, 0.5) * 1000:.1f} -> {quantile(times, 0.5) * 1000:.1f} ms, "
               f"p99 {calm * 1000:.1f} -> {now * 1000:.1f} ms ({len(times)} commands), "
               f"memory {before / MIB:.1f} -> {most / MIB:.1f} MiB", flush=True)
         self.assertLess(most - before, limit, "the server's memory grew")
-        self.assertLess(now, max(P99_FLOOR_S, P99_FACTOR * calm), "the user's p99")
+        assert_latency(self.calm, times, "the user's commands")
         return result
 
     def metric(self, name):

@@ -14,7 +14,7 @@ from typing import Any
 import pillarbox
 import ports
 from certificates import Authority
-from queue_case import eventually
+from polling import eventually
 
 MODULES = os.path.join(os.environ.get("PB_NPM", ""), "node_modules")
 REDIRECT = "http://127.0.0.1:8080/index.php/login/oauth"  # of the client "webmail"; only a browser goes there

@@ -16,13 +16,13 @@ import ssl
 import subprocess
 import sys
 import textwrap
-import time
 import unittest
-from typing import Callable, TypeVar
+from typing import Callable
 
 import case
 import pillarbox
 from certificates import Authority
+from polling import eventually
 
 UNSHARE = ["unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"]
 JOURNALD = "/lib/systemd/systemd-journald"
@@ -33,7 +33,6 @@ WAIT_S = 90
 # The machine may have these folders for services of its own.
 EMPTIED = "/etc/pillarbox /usr/share/pillarbox /var/lib/pillarbox /var/lib/prometheus/metrics2 /var/lib/fail2ban /var/spool/postfix /var/lib/postfix"
 PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "imap": 143, "imaps": 993, "pop3": 110, "pop3s": 995, "managesieve": 4190}
-T = TypeVar("T")
 
 
 def sh(commands: str, check: bool = True, timeout_s: int = WAIT_S) -> str:
@@ -42,14 +41,6 @@ def sh(commands: str, check: bool = True, timeout_s: int = WAIT_S) -> str:
                        text=True, errors="replace", timeout=timeout_s)
     assert r.returncode == 0 or not check, f"status {r.returncode} of\n{commands}\n{r.stdout}"
     return r.stdout
-
-
-def eventually(condition: Callable[[], T], what: str) -> T:
-    deadline = time.monotonic() + WAIT_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(0.1)
-    return result
 
 
 def wait_port(port: int) -> None:

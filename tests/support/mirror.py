@@ -71,7 +71,7 @@ class Notified(Copy):
         self.take(c.must(f"NOTIFY SET STATUS (selected (MessageNew (FLAGS) MessageExpunge FlagChange)) (personal {EVENTS})"))
         self.take(c.must("UID FETCH 1:* (FLAGS)") + c.must('LIST (SUBSCRIBED) "" *'))
 
-    def must_become(self, wanted, seconds=30):
+    def must_become(self, wanted, seconds=60):
         deadline = time.monotonic() + seconds
         while self.state() != wanted.state():
             self.c.sock.settimeout(max(deadline - time.monotonic(), 0.1))

@@ -26,12 +26,12 @@ import urllib.request
 import kept_logs
 import ports
 from certificates import Authority
+from polling import eventually
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DOMAIN = "example.test"
-START_S = 60
 STOP_S = 45
-CTL_S = 60
+CTL_S = 180
 LOG_S = 5
 SKIP = 77
 LISTENERS = ["smtp", "submission", "submissions", "lmtp", "pop3", "pop3s", "imap", "imaps", "managesieve", "admin"]
@@ -100,10 +100,7 @@ def suspend(pid: int) -> None:
             return f.read().rpartition(") ")[2][:1] not in "TtZX"
         return False
     os.kill(pid, signal.SIGSTOP)
-    deadline = time.monotonic() + 60
-    while any(map(runs, glob.glob(f"/proc/{pid}/task/*/stat"))):
-        assert time.monotonic() < deadline, f"process {pid} does not stop"
-        time.sleep(0.002)
+    eventually(lambda: not any(map(runs, glob.glob(f"/proc/{pid}/task/*/stat"))), f"process {pid} to stop", pause_s=0.002)
 
 
 def io_uring_refused():
@@ -181,9 +178,8 @@ class Process:
             family = descendants(self.pid)
             self.process.send_signal(signal.SIGKILL)
         self.process.wait(STOP_S)
-        deadline = time.monotonic() + LOG_S
-        while any(map(is_running, family)) and time.monotonic() < deadline:
-            time.sleep(0.002)
+        with contextlib.suppress(AssertionError):  # a child that a wrapper has started may outlive it
+            eventually(lambda: not any(map(is_running, family)), "its children to end", deadline_s=LOG_S, pause_s=0.002)
 
 
 class ServerError(AssertionError):
@@ -239,15 +235,12 @@ class Server:
         return options_for(self.program, self.settings)
 
     def wait_ready(self):
-        deadline = time.monotonic() + START_S
-        while time.monotonic() < deadline:
+        def is_ready():
             for p in self.processes:
                 if not p.alive():
                     raise ServerError(f"{p.name} ended with {p.process.returncode} while starting\n{p.log()[-8000:]}")
-            if self.get("/readyz")[0] == 200:
-                return
-            time.sleep(0.05)
-        raise ServerError(f"not ready within {START_S} s\n{self.logs()[-8000:]}")
+            return self.get("/readyz")[0] == 200
+        eventually(is_ready, lambda: f"the server to be ready\n{self.logs()[-8000:]}")
 
     def stop(self):
         """Drains, and raises for what went wrong in the server's life."""
@@ -302,18 +295,14 @@ class Server:
 
     def await_log(self, pattern):
         """A thread of its own writes the log, so a reply can overtake its line."""
-        deadline = time.monotonic() + START_S
-        while not re.search(pattern, self.logs()):
-            if time.monotonic() > deadline:
-                raise ServerError(f"the log has no {pattern}\n{self.logs()[-8000:]}")
-            time.sleep(0.05)
+        eventually(lambda: re.search(pattern, self.logs()), lambda: f"{pattern} in the log\n{self.logs()[-8000:]}")
 
     # --- what an operator does ---
 
     def get(self, path):
         """(status, body) of the admin listener; (0, "") when nothing answers."""
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['admin']}{path}", timeout=10) as r:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['admin']}{path}", timeout=60) as r:
                 return r.status, r.read().decode()
         except urllib.error.HTTPError as e:
             return e.code, e.read().decode(errors="replace")

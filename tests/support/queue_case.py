@@ -3,22 +3,11 @@
 import json
 import re
 import smtplib
-import time
-from typing import Any, Callable, TypeVar
+from typing import Any
 
 from case import ServerCase
-from remote import WAIT_S, Remote
-
-T = TypeVar("T")
-
-
-def eventually(condition: Callable[[], T], what: str) -> T:
-    deadline = time.monotonic() + WAIT_S
-    while not (value := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited {WAIT_S} s for {what}")
-        time.sleep(0.05)
-    return value
+from polling import eventually
+from remote import Remote
 
 
 def send(client: smtplib.SMTP, *recipients: str) -> str:

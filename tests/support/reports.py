@@ -4,17 +4,13 @@ import email
 import email.message
 import email.policy
 import imaplib
-import time
 
-WAIT_S = 60
+from polling import eventually
 
 
 def wait_inbox(client: imaplib.IMAP4, count: int = 1) -> list[email.message.Message]:
     """All messages of the INBOX, once there are at least so many."""
-    deadline = time.monotonic() + WAIT_S
-    while int(client.select()[1][0]) < count:
-        assert time.monotonic() < deadline, f"fewer than {count} messages in the INBOX"
-        time.sleep(0.05)
+    eventually(lambda: int(client.select()[1][0]) >= count, f"{count} messages in the INBOX")
     return [email.message_from_bytes(item[1], policy=email.policy.SMTP) for item in client.fetch("1:*", "BODY.PEEK[]")[1] if isinstance(item, tuple)]
 
 

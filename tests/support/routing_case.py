@@ -11,7 +11,7 @@ import dns_lab
 import pillarbox
 import ports
 from certificates import Authority
-from queue_case import eventually
+from polling import eventually
 from remote import Remote
 
 Attempt = dict[str, Any]

@@ -11,11 +11,12 @@ import socket
 import threading
 import time
 
+from polling import eventually
 from rpc_wire import OLD, Messages, method_of
 
 ERR_UNSUPPORTED = 20  # proto/base/err.h
 LATE_S = 0.05
-WAIT_S = 30
+WAIT_S = 120
 
 # What can happen to a request.
 REFUSE = "refuse"          # the link is cut, the request never arrives
@@ -36,7 +37,7 @@ class Link:
     def __init__(self, proxy, client):
         self.proxy = proxy
         self.client = client
-        self.storage = socket.create_connection(proxy.target, timeout=10)
+        self.storage = socket.create_connection(proxy.target, timeout=60)
         self.messages = {self.client: Messages(), self.storage: Messages()}
         self.out = {self.client: b"", self.storage: b""}
         self.lose = set()  # tags whose reply is swallowed, with a cut behind it
@@ -192,13 +193,12 @@ class Proxy:
     def happened(self):
         """What was done since the plan; everything that arrived twice has been answered twice then."""
         assert OLD not in self.wires, "a request came on the old wire"
-        deadline = time.monotonic() + WAIT_S
-        while time.monotonic() < deadline:
+
+        def all_are_answered():
             with self.mutex:
-                if not self.waiting and not any(link.owed for link in self.links):
-                    return list(self.fired)
-            time.sleep(LATE_S / 5)
-        raise AssertionError(f"a request that arrived twice was not answered within {WAIT_S} s")
+                return not self.waiting and not any(link.owed for link in self.links)
+        eventually(all_are_answered, "the second answer to each repeated request", pause_s=LATE_S / 5)
+        return list(self.fired)
 
     def stop(self):
         self.stopping = True

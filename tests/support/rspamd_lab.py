@@ -16,7 +16,7 @@ from typing import Any
 
 import pillarbox
 import ports
-from queue_case import eventually
+from polling import eventually
 
 PASSWORD = "a secret"
 

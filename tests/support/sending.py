@@ -5,7 +5,8 @@ import email.message
 import smtplib
 from typing import Iterable
 
-from queue_case import QueueCase, eventually
+from polling import eventually
+from queue_case import QueueCase
 from remote import Message
 
 

@@ -8,7 +8,8 @@ import socket
 import subprocess
 from typing import Any
 
-from machine import WAIT_S, eventually, wait_port
+from machine import WAIT_S, wait_port
+from polling import eventually
 
 WIDTH, HEIGHT = 960, 640
 PREFERENCES = {

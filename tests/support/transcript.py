@@ -9,7 +9,6 @@ import re
 import shlex
 import smtplib
 import subprocess
-import time
 from typing import Callable
 
 import archive_rig
@@ -19,6 +18,7 @@ import pillarbox
 import ports
 import s3_mock
 from ctl_verbs import audit_lines
+from polling import eventually
 from queue_case import send
 from remote import WAIT_S, Remote, Rule
 
@@ -126,10 +126,9 @@ class Transcript:
 
     def step_await(self, pattern: str, *words: str) -> None:
         """Repeats a command until its output fits. Named groups become values."""
-        deadline = time.monotonic() + WAIT_S
-        while not (found := re.search(pattern, output := "".join(self.run(list(words), self.server.program)[:2]))):
-            assert time.monotonic() < deadline, f"{words} has not printed {pattern}, but\n{output}"
-            time.sleep(0.05)
+        def output() -> str:
+            return "".join(self.run(list(words), self.server.program)[:2])
+        found = eventually(lambda: re.search(pattern, output()), lambda: f"{words} to print {pattern}, not\n{output()}")
         self.values.update(found.groupdict())
 
     def step_mask(self, pattern: str, replacement: str) -> None:

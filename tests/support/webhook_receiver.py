@@ -6,7 +6,8 @@ import ssl
 import threading
 from typing import Any, Callable
 
-from queue_case import eventually
+from polling import eventually
+
 
 Event = dict[str, Any]
 

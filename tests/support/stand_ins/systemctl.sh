@@ -38,7 +38,7 @@ supervise() {
 ended() { [ -s "$state.status" ]; }
 ready() { ended || { [ -s "$state.pid" ] && { [ "$unit" != pillarbox ] || curl -fs -o /dev/null http://127.0.0.1:2080/readyz; }; }; }
 
-wait_until() {
+await_state() {
   for _ in $(seq 1200); do
     if "$1"; then return 0; fi
     sleep 0.05
@@ -50,7 +50,7 @@ wait_until() {
 start() {
   rm -f "$state".*
   supervise </dev/null &>/dev/null &
-  wait_until ready
+  await_state ready
   ! ended
 }
 
@@ -58,7 +58,7 @@ start() {
 stop() {
   [ -s "$state.pid" ] || return 0
   ended || kill "$(<"$state.pid")"
-  wait_until ended
+  await_state ended
   rm "$state.pid"
   return "$(<"$state.status")"
 }
