@@ -2,6 +2,7 @@
 """What it costs to move mail in: `mail import` from Maildir files, beside `doveadm backup` and imapsync; and the memory of ctl.
 
     bench/moving.py [--imapsync FILE]     as root; starts its own node (PB_BIN, else build/release) and Dovecot, below TMPDIR
+    bench/moving.py --switch              the elapsed time of `account switch` for 1,000 small accounts
 
 All ways copy the same INBOX into empty accounts. CPU time is that of the tool and of the servers that it uses. The node has no
 text index. Memory is the peak of ctl's resident set.
@@ -27,6 +28,7 @@ os.environ.setdefault("PB_BIN", str(ROOT / "build" / "release" / "program" / "pi
 
 import dovecot  # type: ignore  # noqa: E402
 import pillarbox  # type: ignore  # noqa: E402
+from many_accounts import switch_many  # type: ignore  # noqa: E402
 from prose import Prose  # type: ignore  # noqa: E402
 from sample_mail import Draft  # type: ignore  # noqa: E402
 from wire import Imap  # type: ignore  # noqa: E402
@@ -34,6 +36,7 @@ from wire import Imap  # type: ignore  # noqa: E402
 MESSAGE_BYTES = 20_000
 MIME_BYTES = 310  # of the boundaries and the parts' headers
 BAR = 2000  # messages a CPU second
+SWITCH_ACCOUNTS, SWITCH_BAR_S = 1000, 60
 SETTLE_S = 2  # the node's checkpoint falls into it, and Dovecot's processes end
 OWNER = "owner@example.test"
 
@@ -171,6 +174,18 @@ def compare(ways: dict[str, Way], count: int, rounds: int) -> None:
     print(f"The bar for `mail import` is {BAR:,}.")
 
 
+def measure_switch() -> None:
+    server = pillarbox.Server(split=False).start()
+    try:
+        server.add_domain()
+        import_s, switch_s = switch_many(server, SWITCH_ACCOUNTS)
+    finally:
+        server.stop()
+    print(f"{SWITCH_ACCOUNTS:,} accounts were imported in {import_s:.1f} s, and switched in {switch_s:.1f} s.")
+    if switch_s >= SWITCH_BAR_S:
+        raise SystemExit(f"The switch has missed its bar of {SWITCH_BAR_S} s.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--messages", type=int, default=5000, help="of 20 KB each (5000)")
@@ -178,9 +193,13 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="the table has the middle one (3)")
     parser.add_argument("--imapsync", metavar="FILE", help="that Perl script; without it its row is left out")
     parser.add_argument("--no-memory", action="store_true", help="measure only CPU time")
+    parser.add_argument("--switch", action="store_true", help="measure `account switch` instead")
     args = parser.parse_args()
     if not dovecot.available():
         raise SystemExit("this needs root and Dovecot: run deploy/scripts/install_deps.sh bench")
+    if args.switch:
+        measure_switch()
+        return
     server = pillarbox.Server({"storage.text_index": "false", "storage.map_size": "32 GiB"}, split=False).start()
     try:
         with dovecot.Dovecot(prefix="", plugins=()) as old:
