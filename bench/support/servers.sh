@@ -23,7 +23,8 @@ port_of() {
   if is_cluster "$1"; then echo $((base + 1100 + 10 * place + $2)); else echo $((base + 100 * place + $2 % 100)); fi
 }
 
-cgroup_of() { echo "$cgroups/pillarbox-bench-$$-$1"; }
+cgroup_prefix=pillarbox-bench-$$-$SRANDOM # runs in different PID namespaces can have the same process id
+cgroup_of() { echo "$cgroups/$cgroup_prefix-$1"; }
 
 family_of() { case "$1" in dovecot*) echo dovecot ;; postfix) echo postfix ;; *) echo pillarbox ;; esac; }
 
@@ -38,7 +39,7 @@ find_cgroups() {
   local c
   for c in /sys/fs/cgroup/cpuacct /sys/fs/cgroup; do
     if [ -f "$c/cpuacct.usage" ] || [ -f "$c/cpu.stat" ]; then
-      if mkdir "$c/pillarbox-bench-$$" 2>/dev/null; then rmdir "$c/pillarbox-bench-$$"; cgroups=$c; return; fi
+      if mkdir "$c/$cgroup_prefix" 2>/dev/null; then rmdir "$c/$cgroup_prefix"; cgroups=$c; return; fi
     fi
   done
   fail "no control group can be made: the servers' CPU time cannot be measured"
@@ -50,7 +51,7 @@ memory_group_of() {
   if [ ! -f $top/memory.limit_in_bytes ]; then cgroup_of "$1"; return; fi
   own=$top$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
   [ -d "$own" ] || own=$top # a container sees its own group as the top
-  echo "$own/pillarbox-bench-$$-$1"
+  echo "$own/$cgroup_prefix-$1"
 }
 
 # memory_limit SERVER BYTES: for its processes, their page cache and their memory in the kernel together, without swap.
