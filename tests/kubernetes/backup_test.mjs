@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { component, environmentOf, kind, pod, selects, setting } from './documents.mjs';
 import { chart, checked, cluster, ONLINE, refused, rendered, runTests, volume } from './helm.mjs';
-import { from, released, reusing } from './released.mjs';
+import { from, releases, reusing } from './released.mjs';
 import { rules } from './rules.mjs';
 import { modules } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
@@ -56,11 +56,13 @@ const CANNOT_WORK = [
 ];
 
 await runTests({
-  async 'the last release\'s values give its claim and its CronJob, also by --reuse-values'() {
+  async 'each release\'s values give its claim and its CronJob, also by --reuse-values'() {
     const values = { backup: { enabled: true }, image: { tag: '1.0' } };
     const objects = (set) => kind(set, 'PersistentVolumeClaim', 'CronJob');
-    const was = objects(await from(released, values));
-    for (const folder of [chart, reusing]) assert.deepEqual(objects(await from(folder, values)), was);
+    for (const old of releases) {
+      const was = objects(await from(old.released, values));
+      for (const folder of [chart, old.reusing]) assert.deepEqual(objects(await from(folder, values)), was);
+    }
   },
 
   async 'a bucket needs no claim, and no policy blocks it, also by --reuse-values'() {

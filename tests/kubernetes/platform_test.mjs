@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { component, containers, kind, lasting, name, pod, template, workloads } from './documents.mjs';
 import { chart, checked, cluster, frontend, named, ONLINE, refused, rendered, run, runTests, written } from './helm.mjs';
-import { from, released, reusing } from './released.mjs';
+import { from, released, releases, reusing } from './released.mjs';
 import { modules, read, yaml } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
 
@@ -61,13 +61,15 @@ const CANNOT_WORK = [
 ];
 
 await runTests({
-  async 'the last release\'s values give its Services, Roles and NetworkPolicies, also by --reuse-values'() {
+  async 'each release\'s values give its Services, Roles and NetworkPolicies, also by --reuse-values'() {
     const fixed = (set) => [...kind(set, 'Service', 'Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding', 'NetworkPolicy'),
       ...lasting(set).map((d) => [d.spec.selector, d.spec.volumeClaimTemplates, pod(d).securityContext])];
     for (const values of [{}, { service: { type: 'NodePort' }, api: { enabled: false, config: { 'api.listen': '*:8080' } }, rspamd: { enabled: true }, serviceMonitor: { enabled: true } },
       { service: { ...BALANCED, annotations: { pool: 'a' } }, acme: ACME, autoconfig: { enabled: true }, proxy: { enabled: true, networks: ['10.0.5.0/24'], annotations: { proxy: 'v2' } } }]) {
-      const was = fixed(await from(released, values));
-      for (const folder of [chart, reusing]) assert.deepEqual(fixed(await from(folder, values)), was);
+      for (const old of releases) {
+        const was = fixed(await from(old.released, values));
+        for (const folder of [chart, old.reusing]) assert.deepEqual(fixed(await from(folder, values)), was);
+      }
     }
   },
 

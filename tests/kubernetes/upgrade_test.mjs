@@ -1,4 +1,4 @@
-// The base, applied over the running cluster of the version that tests/data/upgrade_from names, and of the release before it.
+// The base, applied over the running cluster of the version that tests/data/upgrade_from names, and of the two releases before it.
 // It needs the project's history.
 // Covers: deploy/kubernetes/base/**
 
@@ -18,7 +18,8 @@ function released(commit) {
   }
 }
 
-const releases = ['0e5753664d6ef728e1b3d5116be737bf61b3cc54', read('tests/data/upgrade_from').trim()].map(released);
+const releases = ['0e5753664d6ef728e1b3d5116be737bf61b3cc54', '6797069362cb5b677cc7bcddc1cbc3737882a1cc',
+  read('tests/data/upgrade_from').trim()].map(released);
 const counterpart = (set, doc) => [...set.entries, ...set.local].map((e) => e.doc).find((d) => name(d) === name(doc));
 
 // An apply sets `replicas` to the manifest's number, or to 1 if the field is dropped. An overlay may have raised the number.
