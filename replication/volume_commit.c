@@ -348,7 +348,7 @@ static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
     }
     if (e == ERR_CORRUPT && turn->bad != NULL) {
         if (v->health.store == NULL || v->health.store->refused == turn->refused) {
-            volume_quarantine(v, turn->bad);
+            volume_quarantine(v, turn->bad, e);
             return;
         }
         if (wait_for_repair(v, turn, turn->bad)) {

@@ -6,7 +6,7 @@
 #include "replication/log/replicas.h"
 #include "replication/volume_run.h"
 
-static bool is_empty(const struct group *g)
+static bool volume_leave_is_empty(const struct group *g)
 {
     return g->meta.log_last == 0 && g->meta.applied == 0;
 }
@@ -80,7 +80,7 @@ enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t 
     if (g == NULL || g->state != GROUP_RUNNING) {
         return ERR_NOTFOUND;
     }
-    if (is_empty(g)) {
+    if (volume_leave_is_empty(g)) {
         return OK;
     }
     if (!is_idle(v, g, term)) {
@@ -98,7 +98,7 @@ enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t 
  * So a majority without this server has that entry and all before it, and no later entry of this log is committed. */
 void volume_leave_stale(struct volume *v, struct group *g)
 {
-    if (is_empty(g) || !group_is_durable(g) || (g->shard.v == 0 && v->cfg.keeps_shard_0)) {
+    if (volume_leave_is_empty(g) || !group_is_durable(g) || (g->shard.v == 0 && v->cfg.keeps_shard_0)) {
         return;
     }
     if (make_empty(v, g) == OK) {

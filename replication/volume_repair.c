@@ -324,7 +324,7 @@ static enum err is_garbage(struct volume *v, uint32_t replica, bool *out)
     struct kv_txn *t;
     struct slice row;
     TRY(volume_reader(v, &t));
-    enum err e = row_optional(kv_get(t, key_slice(&k), &row), out);
+    enum err e = row_optional(kv_get(t, repl_key_slice(&k), &row), out);
     volume_end_reader(v);
     return e;
 }

@@ -214,7 +214,7 @@ void volume_fail_waiting(struct group *g, enum err status);
 /* The group forgets its raft, and is GROUP_FAILED. */
 void volume_stop(struct volume *v, struct group *g);
 /* A corrupt row stops its shard, not its neighbours. */
-void volume_quarantine(struct volume *v, struct group *g);
+void volume_quarantine(struct volume *v, struct group *g, enum err e);
 /* Answers a proposal whose answer has waited for a majority: with its result for OK. */
 void volume_answer_held(struct group *g, struct group_held *h, enum err status);
 /* The transaction is thrown away: every group of the batch is as before. */

@@ -36,7 +36,7 @@ static enum err count_rows(struct volume *v)
         if (e == ERR_CORRUPT && v->health.store != NULL && damage_nth(volume_damage(v), 0) != NULL) {
             list_push_back(&v->counting, &g->count);
         } else if (e == ERR_CORRUPT) {
-            volume_quarantine(v, g);
+            volume_quarantine(v, g, e);
         } else if (!g->counted) {
             list_push_front(&v->counting, &g->count);
         }

@@ -74,7 +74,7 @@ static enum err commit_starts(struct volume *v)
     }
     volume_abort_batch(v);
     if (e == ERR_CORRUPT && bad != NULL) {
-        volume_quarantine(v, bad);
+        volume_quarantine(v, bad, e);
         return OK;
     }
     return e;
@@ -86,7 +86,7 @@ static enum err run_group(struct volume *v, struct group *g, struct kv_txn *t, u
     struct raft_driver_update u;
     enum err e = group_start_raft(g, t, now_ms, (unsigned)rng_u64(v->cfg.rng), &u);
     if (e == ERR_CORRUPT) {
-        volume_quarantine(v, g);
+        volume_quarantine(v, g, e);
         return OK;
     }
     if (e != OK) {

@@ -118,7 +118,7 @@ static enum err workers_start_all(struct acme *a)
     return OK;
 }
 
-static int64_t rows_due(const struct acme_mirror *m, int64_t now_s)
+static int64_t acme_work_rows_due(const struct acme_mirror *m, int64_t now_s)
 {
     int64_t n_due = 0;
     struct hmap_iter it = hmap_iter_make(&m->rows);
@@ -133,7 +133,7 @@ enum err acme_work_start(struct acme *a)
 {
     int64_t n_due = 0;
     if (acme_holds_lease(a)) {
-        n_due = rows_due(&a->hosts, acme_wall_s(a)) + rows_due(&a->domains, acme_wall_s(a));
+        n_due = acme_work_rows_due(&a->hosts, acme_wall_s(a)) + acme_work_rows_due(&a->domains, acme_wall_s(a));
     }
     metric_set(&metric_due, n_due);
     if (n_due == 0) {

@@ -115,7 +115,7 @@ void auth_login_record(struct auth *a, const struct account_ref *account)
 /* --- addresses that users have logged in from: leaders remember them over a frontend's restart --- */
 
 /* An address is remembered as a password is: the client's address takes the password's place in the digest. */
-static struct verified address_make(const struct attempt *t, uint64_t version)
+static struct verified address_make(const struct auth_attempt *t, uint64_t version)
 {
     struct verified v = {.account = t->account.id,
                          .shard = t->account.shard,
@@ -129,7 +129,7 @@ static struct verified address_make(const struct attempt *t, uint64_t version)
     return v;
 }
 
-static void address_remember(struct attempt *t)
+static void address_remember(struct auth_attempt *t)
 {
     struct verified v = address_make(t, t->login.version);
     if (t->auth->resend != NULL && !verified_has(t->auth->verified, &v, clock_mono_ms(clock_system())) &&
@@ -139,7 +139,7 @@ static void address_remember(struct attempt *t)
 }
 
 /* Whether the attempt may pass after all: a user who is known at this address has a limit of its own. */
-static bool address_recalled(struct attempt *t)
+static bool address_recalled(struct auth_attempt *t)
 {
     struct auth_shared known;
     if (t->auth->resend == NULL || (t->target == NULL && attempt_find(t) != OK)) {
@@ -156,7 +156,7 @@ static bool address_recalled(struct attempt *t)
 
 /* --- an attempt --- */
 
-static enum err proof_check(struct attempt *t)
+static enum err proof_check(struct auth_attempt *t)
 {
     bool found;
     if (t->token.n > 0) {
@@ -172,7 +172,7 @@ static enum err proof_check(struct attempt *t)
     return auth_password_check(t);
 }
 
-static enum err limits_check(struct attempt *t)
+static enum err limits_check(struct auth_attempt *t)
 {
     if (attempt_throttled(t) && !address_recalled(t)) {
         return ERR_THROTTLED;
@@ -181,7 +181,7 @@ static enum err limits_check(struct attempt *t)
 }
 
 /* ERR_STALE: the name may have another owner by now, and no password was compared. */
-static enum err user_check(struct attempt *t)
+static enum err user_check(struct auth_attempt *t)
 {
     enum err e = attempt_find(t);
     if (e == ERR_NOTFOUND && t->token.n > 0) {
@@ -208,7 +208,7 @@ static enum err user_check(struct attempt *t)
     return OK;
 }
 
-static enum err user_login(struct attempt *t)
+static enum err user_login(struct auth_attempt *t)
 {
     const struct auth_who typed = t->who;
     TRY(limits_check(t));
@@ -234,7 +234,7 @@ static bool is_address(struct slice user)
     return domain.n > 0 && slice_find(domain, '.') < domain.n;
 }
 
-static enum err attempt_run(struct attempt *t, const struct auth_request *r)
+static enum err attempt_run(struct auth_attempt *t, const struct auth_request *r)
 {
     const Pb__Setting *master = NULL;
     struct slice user = r->user;
@@ -259,7 +259,7 @@ static enum err attempt_run(struct attempt *t, const struct auth_request *r)
     return user_login(t);
 }
 
-static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)
+static void attempt_finish(struct auth_attempt *t, enum err e, uint64_t start_ms)
 {
     if (e == OK) {
         metric_inc(t->recalled ? &metric_cached : &metric_ok);
@@ -295,7 +295,7 @@ static struct network_address client_address(const struct auth *a, const struct 
     return peer;
 }
 
-static void attempt_free(struct attempt *t)
+static void attempt_free(struct auth_attempt *t)
 {
     if (t->token_text != NULL) {
         explicit_bzero(t->token_text, t->token.n);
@@ -318,7 +318,7 @@ enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *r
         slice_find(request->user, '\0') < request->user.n) {
         return ERR_AUTH;
     }
-    struct attempt *t = mem_zalloc(sizeof(*t));
+    struct auth_attempt *t = mem_zalloc(sizeof(*t));
     if (t == NULL) {
         return ERR_OVERLOAD;
     }

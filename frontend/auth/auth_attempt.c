@@ -5,7 +5,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-enum err attempt_name(struct attempt *t, struct slice user)
+enum err attempt_name(struct auth_attempt *t, struct slice user)
 {
     const char *domain = t->auth->cfg.default_domain;
     char *text;
@@ -31,7 +31,7 @@ enum err attempt_name(struct attempt *t, struct slice user)
     return OK;
 }
 
-struct sockaddr_storage attempt_peer(const struct attempt *t)
+struct sockaddr_storage attempt_peer(const struct auth_attempt *t)
 {
     if (t->conn == NULL) {
         return network_address_socket(&t->who.address);
@@ -39,7 +39,7 @@ struct sockaddr_storage attempt_peer(const struct attempt *t)
     return *conn_peer_addr(t->conn);
 }
 
-const char *attempt_peer_ip(const struct attempt *t, char room[INET6_ADDRSTRLEN])
+const char *attempt_peer_ip(const struct auth_attempt *t, char room[INET6_ADDRSTRLEN])
 {
     if (t->conn == NULL) {
         return network_address_text(&t->who.address, room);
@@ -47,7 +47,7 @@ const char *attempt_peer_ip(const struct attempt *t, char room[INET6_ADDRSTRLEN]
     return conn_peer_ip(t->conn);
 }
 
-void attempt_pause(const struct attempt *t, uint64_t ms)
+void attempt_pause(const struct auth_attempt *t, uint64_t ms)
 {
     if (t->conn == NULL) {
         backend_pause(ms);
@@ -56,12 +56,12 @@ void attempt_pause(const struct attempt *t, uint64_t ms)
     }
 }
 
-bool attempt_throttled(const struct attempt *t)
+bool attempt_throttled(const struct auth_attempt *t)
 {
     return auth_limits_closed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
 }
 
-void attempt_count_failure(struct attempt *t)
+void attempt_count_failure(struct auth_attempt *t)
 {
     auth_limits_failed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
 }
@@ -69,7 +69,7 @@ void attempt_count_failure(struct attempt *t)
 /* --- the account --- */
 
 /* ERR_NOTFOUND: the answer is not one account. */
-static enum err answer_check(const struct attempt *t, const Pb__ReadResolveResult *r)
+static enum err answer_check(const struct auth_attempt *t, const Pb__ReadResolveResult *r)
 {
     if (r->refusals_wait) { /* a device that hears "wrong password" may forget the right one */
         return ERR_UNAVAILABLE;
@@ -82,7 +82,7 @@ static enum err answer_check(const struct attempt *t, const Pb__ReadResolveResul
 }
 
 /* Nobody can tell users which of their two addresses they have while their domain is renamed, so both log in. */
-static bool is_other_address(struct attempt *t, const Pb__ReadResolveResult *r)
+static bool is_other_address(struct auth_attempt *t, const Pb__ReadResolveResult *r)
 {
     const struct slice local = mail_address_split(t->address).local;
     if (t->mode != RESOLVE_FRESH || r->other_domain[0] == '\0') {
@@ -92,7 +92,7 @@ static bool is_other_address(struct attempt *t, const Pb__ReadResolveResult *r)
     return other != NULL && mail_address_same(&t->arena, slice_str(r->targets[0]->name), slice_str(other));
 }
 
-static enum err find_by_address(struct attempt *t)
+static enum err find_by_address(struct auth_attempt *t)
 {
     const Pb__ReadResolveResult *r;
     TRY(backend_resolve_with(t->auth->cfg.backend, t->address, t->mode, &t->arena, &r));
@@ -111,7 +111,7 @@ static enum err find_by_address(struct attempt *t)
     return OK;
 }
 
-static enum err find_by_login_name(struct attempt *t)
+static enum err find_by_login_name(struct auth_attempt *t)
 {
     const Pb__ReadResolveResult *r;
     TRY(backend_resolve_login_name(t->auth->cfg.backend, t->name, t->mode, &t->arena, &r));
@@ -121,7 +121,7 @@ static enum err find_by_login_name(struct attempt *t)
     return OK;
 }
 
-enum err attempt_find(struct attempt *t)
+enum err attempt_find(struct auth_attempt *t)
 {
     bool may_be_name = login_name_valid(t->name) && backend_has(t->auth->cfg.backend, FEATURE_LOGIN_NAMES);
     enum err e = ERR_NOTFOUND;
@@ -141,7 +141,7 @@ enum err attempt_find(struct attempt *t)
     return OK;
 }
 
-enum err attempt_read(struct attempt *t, uint64_t have_version)
+enum err attempt_read(struct auth_attempt *t, uint64_t have_version)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     SCOPED_REPLY(reply);
@@ -163,12 +163,12 @@ enum err attempt_read(struct attempt *t, uint64_t have_version)
 }
 
 /* The credentials are absent only if a password is remembered under their version, and a refused one never is. */
-bool attempt_needs_app_password(const struct attempt *t)
+bool attempt_needs_app_password(const struct auth_attempt *t)
 {
     return t->protocol != LOGIN_CONSOLE && t->state->credentials != NULL && t->state->credentials->app_passwords_only;
 }
 
-enum err attempt_admit(const struct attempt *t)
+enum err attempt_admit(const struct auth_attempt *t)
 {
     if (t->state->disabled) {
         return ERR_PERM;
@@ -176,7 +176,7 @@ enum err attempt_admit(const struct attempt *t)
     return OK;
 }
 
-enum err attempt_tenant_check(const struct attempt *t)
+enum err attempt_tenant_check(const struct auth_attempt *t)
 {
     if (t->target->suspended) {
         return ERR_PERM;
@@ -191,7 +191,7 @@ enum err attempt_tenant_check(const struct attempt *t)
  * login needs a hash. */
 static bool shortcut_answered(void *user, enum err *out_result)
 {
-    const struct attempt *t = user;
+    const struct auth_attempt *t = user;
     if (attempt_throttled(t)) {
         *out_result = ERR_THROTTLED;
         return true;
@@ -200,14 +200,14 @@ static bool shortcut_answered(void *user, enum err *out_result)
     return t->login.version != 0 && verified_has(t->verified, &t->login, clock_mono_ms(clock_system()));
 }
 
-enum err attempt_hash(struct attempt *t, const Pb__Credentials *c)
+enum err attempt_hash(struct auth_attempt *t, const Pb__Credentials *c)
 {
     static const Pb__Credentials nobody = PB__CREDENTIALS__INIT;
     const struct auth_pool_shortcut shortcut = {shortcut_answered, t};
     return auth_pool_verify(t->auth->pool, c == NULL ? &nobody : c, t->password, &shortcut);
 }
 
-enum err attempt_recall(struct attempt *t)
+enum err attempt_recall(struct auth_attempt *t)
 {
     if (attempt_throttled(t)) {
         return attempt_hash(t, NULL);

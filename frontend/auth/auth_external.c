@@ -9,7 +9,7 @@ bool auth_takes_tokens(const struct auth *a)
 
 /* Guesses that were sent together have all passed the limits. Once those are reached, no answer tells which of them was
  * right. */
-static enum err external_ask(struct attempt *t, struct slice secret,
+static enum err external_ask(struct auth_attempt *t, struct slice secret,
                              enum err (*check)(struct external *x, const struct external_login *login))
 {
     char client[INET6_ADDRSTRLEN];
@@ -28,7 +28,7 @@ static enum err external_ask(struct attempt *t, struct slice secret,
     return e;
 }
 
-enum err auth_external_password_check(struct attempt *t)
+enum err auth_external_password_check(struct auth_attempt *t)
 {
     TRY(attempt_read(t, 0));
     if ((t->state->credentials != NULL && t->state->credentials->password_off) || attempt_needs_app_password(t)) {
@@ -44,7 +44,7 @@ enum err auth_external_password_check(struct attempt *t)
     return attempt_admit(t);
 }
 
-enum err auth_token_take(struct attempt *t, struct slice token, struct slice *io_user)
+enum err auth_token_take(struct auth_attempt *t, struct slice token, struct slice *io_user)
 {
     t->token_text = arena_dup(&t->arena, token.p, token.n);
     if (t->token_text == NULL) {
@@ -57,7 +57,7 @@ enum err auth_token_take(struct attempt *t, struct slice token, struct slice *io
     return OK;
 }
 
-enum err auth_token_check(struct attempt *t)
+enum err auth_token_check(struct auth_attempt *t)
 {
     TRY(attempt_read(t, 0));
     TRY(external_ask(t, t->token, external_token_check));

@@ -14,7 +14,7 @@ struct auth_limits {
     struct networks trusted;
 };
 
-static enum err parts_open(const struct auth_limits_config *cfg, struct auth_limits *l, struct buf *why)
+static enum err auth_limits_parts_open(const struct auth_limits_config *cfg, struct auth_limits *l, struct buf *why)
 {
     enum err e = networks_parse(cfg->trusted, &l->trusted, why);
     if (e != OK) {
@@ -30,7 +30,7 @@ enum err auth_limits_open(const struct auth_limits_config *cfg, struct auth_limi
 {
     struct auth_limits *l = mem_zalloc(sizeof(*l));
     TRY_ALLOC(l);
-    enum err e = parts_open(cfg, l, why);
+    enum err e = auth_limits_parts_open(cfg, l, why);
     if (e != OK) {
         auth_limits_close(l);
         return e;
@@ -60,7 +60,7 @@ bool auth_limits_trust(const struct auth_limits *l, const struct network_address
 }
 
 /* user NUL client */
-static struct slice pair_key(const struct auth_who *w, struct slice client, uint8_t out[PAIR_BYTES_MAX])
+static struct slice auth_limits_pair_key(const struct auth_who *w, struct slice client, uint8_t out[PAIR_BYTES_MAX])
 {
     struct slice user = slice_sub(w->user, 0, PAIR_BYTES_MAX - client.n - 1);
     memcpy(out, user.p, user.n);
@@ -82,7 +82,7 @@ static size_t counts_of(struct auth_limits *l, const struct auth_who *w, uint64_
     uint8_t pair[PAIR_BYTES_MAX];
     struct slice client = network_address_client(&w->address);
     if (auth_known_has(l->known, w->user, client, now_ms)) {
-        out[0] = failures_of(ABUSE_OTHER, pair_key(w, client, pair), l->cfg.per_minute_user);
+        out[0] = failures_of(ABUSE_OTHER, auth_limits_pair_key(w, client, pair), l->cfg.per_minute_user);
         return 1;
     }
     out[0] = failures_of(ABUSE_USER, w->user, l->cfg.per_minute_user);

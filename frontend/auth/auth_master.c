@@ -15,7 +15,7 @@
 /* --- which master --- */
 
 /* The peer counts, not the client that it names: a webmail logs in for clients from everywhere. */
-static enum err peer_check(struct attempt *t, const char *networks)
+static enum err peer_check(struct auth_attempt *t, const char *networks)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
     const struct network_address peer = network_address_of(conn_peer_addr(t->conn));
@@ -31,7 +31,7 @@ static enum err peer_check(struct attempt *t, const char *networks)
 
 /* ERR_NOTFOUND also for a master that may not log in from there or by this protocol: that client cannot learn its name,
  * or use up its limit. name ends with a NUL. */
-static enum err master_get(struct attempt *t, const char *name, const Pb__Setting **out)
+static enum err master_get(struct auth_attempt *t, const char *name, const Pb__Setting **out)
 {
     const Pb__Setting *found = NULL;
     if (backend_has(t->auth->cfg.backend, FEATURE_MASTERS)) {
@@ -48,7 +48,7 @@ static enum err master_get(struct attempt *t, const char *name, const Pb__Settin
 }
 
 /* Users are counted in lower case, so no typed name has this key. */
-static enum err master_who(struct attempt *t, const char *name)
+static enum err master_who(struct auth_attempt *t, const char *name)
 {
     const char *key = arena_printf(&t->arena, "MASTER %s", name);
     if (key == NULL) {
@@ -58,7 +58,7 @@ static enum err master_who(struct attempt *t, const char *name)
     return OK;
 }
 
-static enum err find_by_authzid(struct attempt *t, struct slice authzid, const Pb__Setting **out)
+static enum err find_by_authzid(struct auth_attempt *t, struct slice authzid, const Pb__Setting **out)
 {
     const char *name = arena_slice_str(&t->arena, t->name);
     if (name == NULL) {
@@ -80,7 +80,7 @@ static enum err find_by_authzid(struct attempt *t, struct slice authzid, const P
 }
 
 /* A local part may have a "*", so without such a master it is a user's own login. */
-static enum err find_by_suffix(struct attempt *t, const Pb__Setting **out)
+static enum err find_by_suffix(struct auth_attempt *t, const Pb__Setting **out)
 {
     const uint8_t *star = memrchr(t->name.p, '*', t->name.n);
     if (star == NULL) {
@@ -104,7 +104,7 @@ static enum err find_by_suffix(struct attempt *t, const Pb__Setting **out)
     return attempt_name(t, user);
 }
 
-enum err auth_master_find(struct attempt *t, struct slice authzid, const Pb__Setting **out)
+enum err auth_master_find(struct auth_attempt *t, struct slice authzid, const Pb__Setting **out)
 {
     *out = NULL;
     if (authzid.n > 0) {
@@ -115,7 +115,7 @@ enum err auth_master_find(struct attempt *t, struct slice authzid, const Pb__Set
 
 /* --- its password --- */
 
-static enum err master_password_check(struct attempt *t, const Pb__Setting *master)
+static enum err master_password_check(struct auth_attempt *t, const Pb__Setting *master)
 {
     Pb__Credentials hash = PB__CREDENTIALS__INIT;
     struct verified own;
@@ -142,7 +142,7 @@ static enum err master_password_check(struct attempt *t, const Pb__Setting *mast
 /* --- the user --- */
 
 /* ERR_NOTFOUND: the user's domain was not given to the master. */
-static enum err domain_check(struct attempt *t, const Pb__Master *master)
+static enum err domain_check(struct auth_attempt *t, const Pb__Master *master)
 {
     const Pb__Setting *given;
     if (master->all_domains) {
@@ -158,14 +158,14 @@ static enum err domain_check(struct attempt *t, const Pb__Master *master)
     return ERR_NOTFOUND;
 }
 
-static enum err user_open(struct attempt *t, const Pb__Master *master)
+static enum err user_open(struct auth_attempt *t, const Pb__Master *master)
 {
     TRY(attempt_find(t));
     TRY(domain_check(t, master));
     return attempt_read(t, 0);
 }
 
-static enum err user_enter(struct attempt *t, const Pb__Setting *master)
+static enum err user_enter(struct auth_attempt *t, const Pb__Setting *master)
 {
     const struct slice typed = t->address;
     enum err e = user_open(t, master->master);
@@ -187,13 +187,13 @@ static enum err user_enter(struct attempt *t, const Pb__Setting *master)
     return OK;
 }
 
-static enum err master_enter(struct attempt *t, const Pb__Setting *master)
+static enum err master_enter(struct auth_attempt *t, const Pb__Setting *master)
 {
     TRY(master_password_check(t, master));
     return user_enter(t, master);
 }
 
-enum err auth_master_login(struct attempt *t, const Pb__Setting *master)
+enum err auth_master_login(struct auth_attempt *t, const Pb__Setting *master)
 {
     enum err e = master_enter(t, master);
     if (e != OK) {

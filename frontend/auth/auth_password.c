@@ -4,7 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
-enum err auth_password_store(struct attempt *t)
+enum err auth_password_store(struct auth_attempt *t)
 {
     Pb__Credentials made = PB__CREDENTIALS__INIT;
     Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
@@ -21,7 +21,7 @@ enum err auth_password_store(struct attempt *t)
 
 /* An imported hash becomes Argon2id at the first login with the password; failing to do so fails nothing. Of logins at
  * the same time one does it. */
-static void hash_upgrade(struct attempt *t)
+static void hash_upgrade(struct auth_attempt *t)
 {
     struct verified known;
     char ip[INET6_ADDRSTRLEN];
@@ -39,7 +39,7 @@ static void hash_upgrade(struct attempt *t)
     }
 }
 
-static void login_remember(struct attempt *t)
+static void login_remember(struct auth_attempt *t)
 {
     t->login.since_ms = clock_mono_ms(clock_system());
     verified_put(t->auth->verified, &t->login);
@@ -52,7 +52,7 @@ static void login_remember(struct attempt *t)
 /* Compares the password with the account's credentials. own: what this frontend remembers of the account; match:
  * whether that is the same password. Then the version of the credentials is enough, and no hash is made.
  * ERR_STALE: the account has another name than the cache says. */
-static enum err password_compare(struct attempt *t, enum verified_match match, const struct verified *own)
+static enum err password_compare(struct auth_attempt *t, enum verified_match match, const struct verified *own)
 {
     TRY(attempt_read(t, match == VERIFIED_SAME ? own->version : 0));
     const Pb__ReadAccountResult *r = t->state;
@@ -82,7 +82,8 @@ static enum err password_compare(struct attempt *t, enum verified_match match, c
 
 /* Asks the account's leader whether another frontend has verified this password, or tells it that this one has.
  * *out_known: the password is right, and no hash is needed. */
-static enum err login_query(struct attempt *t, enum verified_match match, const struct verified *own, bool *out_known)
+static enum err login_query(struct auth_attempt *t, enum verified_match match, const struct verified *own,
+                            bool *out_known)
 {
     struct auth_shared known;
     const struct verified *v = match == VERIFIED_SAME ? own : &t->login;
@@ -107,7 +108,7 @@ static enum err login_query(struct attempt *t, enum verified_match match, const 
 }
 
 /* Asks from the cheapest to the dearest: this frontend's memory, the leader's, a hash. */
-enum err auth_password_check(struct attempt *t)
+enum err auth_password_check(struct auth_attempt *t)
 {
     struct auth *a = t->auth;
     struct verified own = {.version = 0};

@@ -6,14 +6,14 @@
 #define TURN_POLL_MS 50
 #define TURN_POLLS_MAX 400
 
-bool auth_source_knows(const struct attempt *t)
+bool auth_source_knows(const struct auth_attempt *t)
 {
     const Pb__ReadAccountResult *r = t->state;
     return t->auth->cfg.sources != NULL && r->remote != NULL && r->remote->remote && r->credentials != NULL &&
            r->credentials->argon2id.len == 0 && r->credentials->crypt.len == 0 && !r->credentials->password_off;
 }
 
-static enum err source_ask(struct attempt *t)
+static enum err source_ask(struct auth_attempt *t)
 {
     const struct auth_config *cfg = &t->auth->cfg;
     const struct sockaddr_storage peer = attempt_peer(t);
@@ -30,7 +30,7 @@ static enum err source_ask(struct attempt *t)
 
 /* A source takes seconds to refuse a password. An account's attempts take turns, or all that are sent together would
  * pass the limits before the first has failed. */
-enum err auth_source_check(struct attempt *t)
+enum err auth_source_check(struct auth_attempt *t)
 {
     bool *taken = &t->auth->source_turns[t->account.id.v % AUTH_SOURCE_TURNS];
     for (unsigned polls = 0; __atomic_exchange_n(taken, true, __ATOMIC_ACQUIRE); polls++) {

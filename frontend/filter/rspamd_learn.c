@@ -55,7 +55,7 @@ struct rspamd_learn {
 /* --- one learn job --- */
 
 /* The learn job's message, of which one piece is in memory. */
-struct reading {
+struct rspamd_learn_reading {
     struct backend *backend;
     struct account_ref account;
     struct learn_job learn_job;
@@ -63,12 +63,12 @@ struct reading {
     struct backend_reply piece;
 };
 
-static void reading_fini(struct reading *r)
+static void reading_fini(struct rspamd_learn_reading *r)
 {
     backend_reply_fini(&r->piece);
 }
 
-static enum err piece_fetch(struct reading *r, uint32_t offset)
+static enum err piece_fetch(struct rspamd_learn_reading *r, uint32_t offset)
 {
     Pb__ReadBody body = PB__READ_BODY__INIT;
     body.account = r->account.id.v;
@@ -96,7 +96,7 @@ static enum err piece_fetch(struct reading *r, uint32_t offset)
 /* The first piece is there already: it has brought the size. */
 static enum err piece_read(void *user, uint64_t offset, struct slice *out)
 {
-    struct reading *r = user;
+    struct rspamd_learn_reading *r = user;
     if (offset > 0) {
         TRY(piece_fetch(r, (uint32_t)offset));
     }
@@ -104,7 +104,8 @@ static enum err piece_read(void *user, uint64_t offset, struct slice *out)
     return OK;
 }
 
-static enum err post_message(struct rspamd_learn *t, struct reading *r, struct http_response *response, struct buf *why)
+static enum err rspamd_learn_post_message(struct rspamd_learn *t, struct rspamd_learn_reading *r,
+                                          struct http_response *response, struct buf *why)
 {
     SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/learnspam"));
     SCOPED(buf_wipe) struct buf fields = {.limit_bytes = 2 * PASSWORD_BYTES_MAX};
@@ -123,7 +124,7 @@ static enum err post_message(struct rspamd_learn *t, struct reading *r, struct h
     return http_exchange(t->dial, &request, response, why);
 }
 
-static void log_failure(struct rspamd_learn *t, const struct reading *r, enum err e, struct slice why)
+static void log_failure(struct rspamd_learn *t, const struct rspamd_learn_reading *r, enum err e, struct slice why)
 {
     if (!fiber_job_stopping(&t->job) && loop_mono_ms(t->job.loop) >= t->logged_ms) {
         t->logged_ms = loop_mono_ms(t->job.loop) + LOG_EVERY_MS;
@@ -133,7 +134,7 @@ static void log_failure(struct rspamd_learn *t, const struct reading *r, enum er
 }
 
 /* Learn jobs wait for a controller that is away. */
-static enum err controller_await(struct rspamd_learn *t, const struct reading *r)
+static enum err controller_await(struct rspamd_learn *t, const struct rspamd_learn_reading *r)
 {
     while (!fiber_job_stopping(&t->job)) {
         SCOPED_BUF(why, 1024);
@@ -149,17 +150,17 @@ static enum err controller_await(struct rspamd_learn *t, const struct reading *r
 }
 
 /* ERR_EXISTS: Rspamd knows the message already, or finds too few words in it. */
-static enum err learn(struct rspamd_learn *t, struct reading *r, struct buf *why)
+static enum err learn(struct rspamd_learn *t, struct rspamd_learn_reading *r, struct buf *why)
 {
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
     struct http_response response = {.body = &body};
     TRY(piece_fetch(r, 0));
     TRY(controller_await(t, r));
-    TRY(post_message(t, r, &response, why));
+    TRY(rspamd_learn_post_message(t, r, &response, why));
     return rspamd_answer_learned(response.status, buf_slice(&body), why);
 }
 
-static void learn_job_run(struct rspamd_learn *t, struct reading *r)
+static void learn_job_run(struct rspamd_learn *t, struct rspamd_learn_reading *r)
 {
     SCOPED_BUF(why, 1024);
     enum err e = learn(t, r, &why);
@@ -177,7 +178,7 @@ static void learn_job_run(struct rspamd_learn *t, struct reading *r)
 
 /* --- the thread --- */
 
-static bool learn_job_next(struct rspamd_learn *t, struct reading *r)
+static bool learn_job_next(struct rspamd_learn *t, struct rspamd_learn_reading *r)
 {
     (void)pthread_mutex_lock(&t->lock);
     bool found = learn_queue_take(&t->learn_queue, &r->account, &r->learn_job);
@@ -187,7 +188,7 @@ static bool learn_job_next(struct rspamd_learn *t, struct reading *r)
 
 static enum err queue_drain(struct rspamd_learn *t)
 {
-    SCOPED(reading_fini) struct reading r = {.backend = t->cfg.backend};
+    SCOPED(reading_fini) struct rspamd_learn_reading r = {.backend = t->cfg.backend};
     TRY(fiber_job_await(&t->job));
     while (learn_job_next(t, &r)) {
         learn_job_run(t, &r);

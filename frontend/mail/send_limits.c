@@ -36,8 +36,8 @@ struct send_ticket {
 /* --- settings --- */
 
 /* account: of a name that is a user's. */
-static enum err apply_setting(struct backend *b, const char *name, struct account_id account, struct arena *arena,
-                              Pb__QueueLimits *io_each, Pb__QueueLimits *out_total)
+static enum err send_limits_apply_setting(struct backend *b, const char *name, struct account_id account,
+                                          struct arena *arena, Pb__QueueLimits *io_each, Pb__QueueLimits *out_total)
 {
     const Pb__Setting *setting;
     TRY(settings_get_of_user(b, PB__SETTING_KIND__SETTING_LIMITS, name, account, arena, &setting));
@@ -58,8 +58,8 @@ static enum err policy_load(struct backend *b, const char *user, struct arena *a
     pb__op_send_count__init(&p->count);
     p->count.domain = arena_strdup(arena, mail_address_domain(user));
     TRY_ALLOC(p->count.domain);
-    TRY(apply_setting(b, LIMIT_CLUSTER, (struct account_id){0}, arena, &p->each, &p->cluster_total));
-    TRY(apply_setting(b, p->count.domain, (struct account_id){0}, arena, &p->each, &p->domain_total));
+    TRY(send_limits_apply_setting(b, LIMIT_CLUSTER, (struct account_id){0}, arena, &p->each, &p->cluster_total));
+    TRY(send_limits_apply_setting(b, p->count.domain, (struct account_id){0}, arena, &p->each, &p->domain_total));
     if (limit_any(&p->cluster_total)) {
         p->count.cluster_limits = &p->cluster_total;
     }
@@ -80,7 +80,7 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
     p->each.recipients_day = cfg->recipients_day;
     p->each.failed_percent = cfg->failed_percent;
     TRY(policy_load(b, user->name, arena, p));
-    return apply_setting(b, user->name, user->id, arena, &p->each, &no_total);
+    return send_limits_apply_setting(b, user->name, user->id, arena, &p->each, &no_total);
 }
 
 /* --- totals --- */

@@ -10,8 +10,8 @@
 #define NAME_BYTES_MAX 2048 /* above the longest sender that an SRS address stands for */
 
 /* The directory knows names without their quotes. */
-static enum err resolve_sender(struct backend *b, const char *sender, struct arena *arena,
-                               const Pb__ReadResolveResult **out)
+static enum err submit_srs_resolve_sender(struct backend *b, const char *sender, struct arena *arena,
+                                          const Pb__ReadResolveResult **out)
 {
     const struct mail_address parts = mail_address_split_str(sender);
     SCOPED_BUF(name, NAME_BYTES_MAX);
@@ -35,7 +35,7 @@ static enum err reverse_once(struct backend *b, struct arena *arena, const char 
         return ERR_AUTH;
     }
     TRY(e);
-    TRY(resolve_sender(b, *io_address, arena, io_r));
+    TRY(submit_srs_resolve_sender(b, *io_address, arena, io_r));
     return backend_resolved_for(b, forwarder, arena, io_r);
 }
 

@@ -11,7 +11,7 @@
 /* --- receiving --- */
 
 /* Receiving goes on as long as all received bytes fit into `in`. A PROXY header gathers in raw. */
-static bool has_room(const struct conn *c)
+static bool conn_in_has_room(const struct conn *c)
 {
     if (c->state == CONN_PROXY) {
         return c->raw.len < PROXY_HEADER_BYTES_MAX;
@@ -21,7 +21,7 @@ static bool has_room(const struct conn *c)
 
 void conn_in_pace(struct conn *c)
 {
-    bool want = !c->dead && !c->eof && (has_room(c) || c->state >= CONN_CLOSING);
+    bool want = !c->dead && !c->eof && (conn_in_has_room(c) || c->state >= CONN_CLOSING);
     if (want == c->reading) {
         return;
     }

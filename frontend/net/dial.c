@@ -98,7 +98,7 @@ static void dial_on_received(void *user, const uint8_t *p, int n)
     dial_wake(d);
 }
 
-static void send_wire(struct dial *d)
+static void dial_send_wire(struct dial *d)
 {
     d->sending = d->wire.len > 0 && d->send_errno == 0;
     if (d->sending) {
@@ -115,7 +115,7 @@ static void dial_on_sent(void *user, int n)
         buf_consume(&d->wire, (size_t)n);
         d->traffic_bytes += (size_t)n;
     }
-    send_wire(d);
+    dial_send_wire(d);
     dial_wake(d);
 }
 
@@ -325,7 +325,7 @@ static enum err send_buffer(struct dial *d, struct buf *ready, uint64_t until_ms
     struct buf empty = d->wire;
     d->wire = *ready;
     *ready = empty;
-    send_wire(d);
+    dial_send_wire(d);
     return wait_sent(d, until_ms);
 }
 
@@ -423,7 +423,7 @@ enum err dial_send(struct dial *d, struct slice bytes)
         d->wire = *tls_session_out(d->tls);
         *tls_session_out(d->tls) = empty;
     }
-    send_wire(d);
+    dial_send_wire(d);
     return OK;
 }
 
@@ -472,7 +472,7 @@ void dial_abandon(struct dial *d)
 
 /* --- TLS --- */
 
-static enum err tls_handshake(struct dial *d, uint64_t until_ms)
+static enum err dial_tls_handshake(struct dial *d, uint64_t until_ms)
 {
     for (;;) {
         enum tls_progress progress = tls_session_handshake(d->tls);
@@ -498,7 +498,7 @@ enum err dial_start_tls(struct dial *d, struct tls_client *client, const struct 
     buf_reset(&d->in);
     buf_reset(&d->raw);
     TRY(tls_session_new_client(client, peer, out_verdict, &d->raw, &d->tls));
-    enum err err = tls_handshake(d, dial_mono_ms(d) + timeout_ms);
+    enum err err = dial_tls_handshake(d, dial_mono_ms(d) + timeout_ms);
     if (err == OK) {
         return OK;
     }

@@ -4,7 +4,7 @@
 
 #define END_POLL_MS 10
 
-struct sleeper {
+struct fiber_job_sleeper {
     struct list node;
     struct loop_timer timer;
     struct fiber *fiber;
@@ -17,7 +17,7 @@ bool fiber_job_stopping(const struct fiber_job *j)
 
 /* --- sleeping --- */
 
-static enum err park_until(struct fiber_job *j, struct sleeper *s, const bool *flag, bool value)
+static enum err park_until(struct fiber_job *j, struct fiber_job_sleeper *s, const bool *flag, bool value)
 {
     list_push_back(&j->sleepers, &s->node);
     while (*flag != value && !fiber_job_stopping(j)) {
@@ -30,12 +30,12 @@ static enum err park_until(struct fiber_job *j, struct sleeper *s, const bool *f
 static void sleep_over(struct loop *loop, struct loop_timer *timer)
 {
     (void)loop;
-    fiber_wake(LIST_ENTRY(timer, struct sleeper, timer)->fiber);
+    fiber_wake(LIST_ENTRY(timer, struct fiber_job_sleeper, timer)->fiber);
 }
 
 enum err fiber_job_sleep(struct fiber_job *j, uint64_t ms)
 {
-    struct sleeper s = {.fiber = fiber_self()};
+    struct fiber_job_sleeper s = {.fiber = fiber_self()};
     loop_timer_init(&s.timer, sleep_over);
     loop_timer_arm(j->loop, &s.timer, ms);
     enum err e = park_until(j, &s, &s.timer.armed, false);
@@ -45,7 +45,7 @@ enum err fiber_job_sleep(struct fiber_job *j, uint64_t ms)
 
 enum err fiber_job_await(struct fiber_job *j)
 {
-    struct sleeper s = {.fiber = fiber_self()};
+    struct fiber_job_sleeper s = {.fiber = fiber_self()};
     TRY(park_until(j, &s, &j->woken, true));
     j->woken = false;
     return OK;
@@ -54,7 +54,7 @@ enum err fiber_job_await(struct fiber_job *j)
 static void sleepers_wake(struct fiber_job *j)
 {
     LIST_FOREACH (it, &j->sleepers) {
-        fiber_wake(LIST_ENTRY(it, struct sleeper, node)->fiber);
+        fiber_wake(LIST_ENTRY(it, struct fiber_job_sleeper, node)->fiber);
     }
 }
 

@@ -170,12 +170,9 @@ static enum err loop_thread_start(struct server *s, unsigned i, struct buf *why)
 /* Signals are the main thread's. */
 static enum err threads_start(struct server *s, struct buf *why)
 {
-    sigset_t all;
     sigset_t before;
     enum err e = OK;
-    (void)sigfillset(&all);        /* cannot fail with a valid pointer, nor can the next */
-    (void)sigdelset(&all, SIGSYS); /* a confined process handles it on each thread */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    thread_signals_block(&before);
     for (unsigned i = 0; e == OK && i < s->n_loops; i++) {
         e = loop_thread_start(s, i, why);
     }

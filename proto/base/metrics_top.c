@@ -4,7 +4,7 @@
 #include <pthread.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the list and of all that is in it */
-static struct metric_top *registry;
+static struct metric_top *metrics_top_registry;
 
 static void label_copy(char out[METRIC_TOP_NAME_BYTES], const char *text)
 {
@@ -35,8 +35,8 @@ void metric_top_set(struct metric_top *m, const struct metric_top_value *values,
     pthread_mutex_lock(&lock);
     if (!m->registered) {
         m->registered = true;
-        m->next = registry;
-        registry = m;
+        m->next = metrics_top_registry;
+        metrics_top_registry = m;
     }
     m->n = 0;
     for (size_t i = 0; i < n && i < METRIC_TOP_MAX; i++) {
@@ -48,7 +48,7 @@ void metric_top_set(struct metric_top *m, const struct metric_top_value *values,
 bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_NAME_BYTES], uint64_t *out_value)
 {
     pthread_mutex_lock(&lock);
-    const struct metric_top *m = registry;
+    const struct metric_top *m = metrics_top_registry;
     while (m != NULL && strcmp(m->head->name, name) != 0) {
         m = m->next;
     }
@@ -63,7 +63,7 @@ bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_N
 
 static enum err registry_render(struct buf *out)
 {
-    for (const struct metric_top *m = registry; m != NULL; m = m->next) {
+    for (const struct metric_top *m = metrics_top_registry; m != NULL; m = m->next) {
         if (m->n > 0) {
             TRY(metric_head_render(m->head, out));
         }

@@ -43,7 +43,7 @@ struct outage {
     uint64_t party;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_mutex_t outage_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct outage outages[OUTAGE_CAUSES];
 
 const char *outage_name(enum outage_cause cause)
@@ -61,7 +61,7 @@ static bool has_failed_within(const struct outage *o, uint64_t ms)
 static void failure_add(enum outage_cause cause, uint64_t party)
 {
     struct outage *o = &outages[cause];
-    (void)pthread_mutex_lock(&lock);
+    (void)pthread_mutex_lock(&outage_lock);
     const uint64_t now_ms = clock_mono_ms(clock_system());
     if (!has_failed_within(o, causes[cause].joined_ms)) {
         o->first_ms = now_ms;
@@ -72,7 +72,7 @@ static void failure_add(enum outage_cause cause, uint64_t party)
     o->latest_ms = now_ms;
     o->party = party;
     __atomic_store_n(&o->open, true, __ATOMIC_RELAXED);
-    (void)pthread_mutex_unlock(&lock);
+    (void)pthread_mutex_unlock(&outage_lock);
 }
 
 void outage_note(enum outage_cause cause)
@@ -101,12 +101,12 @@ void outages_publish(void)
 {
     struct metric_top_value values[OUTAGE_CAUSES] = {{NULL, 0}};
     size_t n = 0;
-    (void)pthread_mutex_lock(&lock);
+    (void)pthread_mutex_lock(&outage_lock);
     for (size_t i = 0; i < OUTAGE_CAUSES; i++) {
         if (has_failed_within(&outages[i], causes[i].shown_ms) && (i != OUTAGE_RESOLVER || outage_lasts(OUTAGE_DNS))) {
             values[n++] = (struct metric_top_value){causes[i].name, outages[i].length_ms / 1000 + 1};
         }
     }
-    (void)pthread_mutex_unlock(&lock);
+    (void)pthread_mutex_unlock(&outage_lock);
     metric_top_set(&metric_outages, values, n);
 }

@@ -67,7 +67,7 @@ struct rng *rng_system(void)
     return &kernel;
 }
 
-static uint64_t rotl(uint64_t x, unsigned k)
+static uint64_t rng_rotl(uint64_t x, unsigned k)
 {
     return x << k | x >> (64 - k);
 }
@@ -75,14 +75,14 @@ static uint64_t rotl(uint64_t x, unsigned k)
 /* xoshiro256** 1.0 (Blackman and Vigna). */
 static uint64_t xoshiro_next(uint64_t s[4])
 {
-    uint64_t result = rotl(s[1] * 5, 7) * 9;
+    uint64_t result = rng_rotl(s[1] * 5, 7) * 9;
     uint64_t t = s[1] << 17;
     s[2] ^= s[0];
     s[3] ^= s[1];
     s[1] ^= s[2];
     s[0] ^= s[3];
     s[2] ^= t;
-    s[3] = rotl(s[3], 45);
+    s[3] = rng_rotl(s[3], 45);
     return result;
 }
 

@@ -373,7 +373,7 @@ enum err msg_charset_finish(struct msg_charset *c, struct buf *out)
     return put_not_utf8(c, cut, out);
 }
 
-static enum err feed_all(struct msg_charset *c, struct slice in, struct buf *out)
+static enum err charset_feed_all(struct msg_charset *c, struct slice in, struct buf *out)
 {
     TRY(msg_charset_feed(c, in, out));
     return msg_charset_finish(c, out);
@@ -384,7 +384,7 @@ enum err msg_charset_to_utf8(const char *charset, struct slice in, struct buf *o
     struct msg_charset c;
     size_t before = out_utf8->len;
     TRY(msg_charset_open(&c, slice_str(charset)));
-    enum err e = feed_all(&c, in, out_utf8);
+    enum err e = charset_feed_all(&c, in, out_utf8);
     if (e != OK) {
         buf_truncate(out_utf8, before);
     }

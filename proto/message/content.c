@@ -166,8 +166,8 @@ static bool is_protocol_part(const struct msg_content *c)
 
 /* Whether a mail client shows a paper clip for the part: its disposition says attachment, or its type is not shown
  * in the text. */
-static bool is_attachment(const struct msg_content *c, const struct msg_fields *f, enum msg_family parent,
-                          struct msg_text *text)
+static bool content_is_attachment(const struct msg_content *c, const struct msg_fields *f, enum msg_family parent,
+                                  struct msg_text *text)
 {
     struct slice params;
     enum disposition d = disposition_of(f, &params);
@@ -216,7 +216,7 @@ void msg_content_read(struct msg_content *c, const struct msg_fields *f, enum ms
     c->is_text = slice_ieq_str(c->type, "text");
     c->is_html = c->is_text && slice_ieq_str(c->subtype, "html");
     read_charset(c, text);
-    c->is_attachment = is_attachment(c, f, parent, text);
+    c->is_attachment = content_is_attachment(c, f, parent, text);
 }
 
 static void write_field(struct msg_out *o, const struct msg_fields *f, enum msg_field id)

@@ -39,7 +39,7 @@ static void read_zone_name(struct slice word, struct date *d)
     }
 }
 
-static void read_word(struct msg_lex *l, struct date *d)
+static void date_read_word(struct msg_lex *l, struct date *d)
 {
     const uint8_t *from = l->p;
     while (l->p < l->end && ((*l->p | 32) >= 'a' && (*l->p | 32) <= 'z')) {
@@ -160,7 +160,7 @@ static void read_token(struct msg_lex *l, struct date *d)
     if (c >= '0' && c <= '9') {
         read_digits(l, d);
     } else if ((c | 32) >= 'a' && (c | 32) <= 'z') {
-        read_word(l, d);
+        date_read_word(l, d);
     } else {
         l->p++;
         /* Before the time a "-" divides, as in 21-Nov-2026. */

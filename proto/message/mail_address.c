@@ -103,7 +103,7 @@ bool mail_local_is_dot_string(struct slice local)
 }
 
 /* Quoted-string = DQUOTE *(qtextSMTP / "\" %d32-126) DQUOTE */
-static size_t quoted_bytes(struct slice text)
+static size_t mail_address_quoted_bytes(struct slice text)
 {
     bool escaped = false;
     for (size_t at = 1; at < text.n; at++) {
@@ -122,7 +122,7 @@ static size_t quoted_bytes(struct slice text)
 size_t mail_local_scan(struct slice text)
 {
     enum utf8_stop stop;
-    size_t n = slice_istarts_with(text, "\"") ? quoted_bytes(text) : plain_bytes(text);
+    size_t n = slice_istarts_with(text, "\"") ? mail_address_quoted_bytes(text) : plain_bytes(text);
     if (utf8_valid_bytes(slice_sub(text, 0, n), &stop) < n) {
         return 0;
     }
@@ -204,7 +204,7 @@ static const char *hosted_address_problem(struct mail_address a)
     if (!utf8 || folded.n == 0 || slice_find(folded, ' ') < folded.n) {
         return "the part before the @ has a space, is invisible, or is not UTF-8";
     }
-    if (quoted_bytes(folded) == folded.n && folded.p[0] == '"') {
+    if (mail_address_quoted_bytes(folded) == folded.n && folded.p[0] == '"') {
         return "write the part before the @ without quotes";
     }
     if (folded.p[0] != '"' && mail_address_is_srs(folded)) {

@@ -2,7 +2,7 @@
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 
-static bool is_listed(const struct msg_pick *p, struct slice name)
+static bool pick_is_listed(const struct msg_pick *p, struct slice name)
 {
     for (size_t i = 0; i < p->n_names; i++) {
         if (slice_ieq(name, p->names[i])) {
@@ -41,7 +41,7 @@ static void decide(struct msg_pick *p, struct slice head)
     for (size_t i = 0; i < name.n; i++) {
         field = field && name.p[i] > ' ' && name.p[i] != 127;
     }
-    p->take = (field && is_listed(p, name)) != p->not_listed;
+    p->take = (field && pick_is_listed(p, name)) != p->not_listed;
 }
 
 static enum err line_begin(struct msg_pick *p, const uint8_t **io_at, const uint8_t *end, msg_pick_fn put, void *ctx)

@@ -113,7 +113,7 @@ size_t msg_base64_finish(struct msg_base64 *d, uint8_t *to)
 
 /* Writes one byte of text; `to` + n is the end of what was written, which may shrink by the white space before a line
  * end. */
-static size_t put_text(struct msg_qp *d, uint8_t c, uint8_t *to, size_t n)
+static size_t transfer_put_text(struct msg_qp *d, uint8_t c, uint8_t *to, size_t n)
 {
     if (c == ' ' || c == '\t') {
         if (d->blanks_n <= MSG_QP_BLANKS_MAX) {
@@ -208,7 +208,7 @@ size_t msg_qp_feed(struct msg_qp *d, struct slice in, uint8_t *to)
             }
             n = give_up_escape(d, to, n);
         }
-        n = put_text(d, c, to, n);
+        n = transfer_put_text(d, c, to, n);
         if (c > ' ' && c != '=') {
             size_t more = words_bytes(slice_sub(in, i + 1, in.n));
             memcpy(to + n, in.p + i + 1, more);

@@ -332,7 +332,7 @@ enum err msg_tree_close(struct msg_tree *t, uint32_t index, uint32_t end, uint32
     return OK;
 }
 
-static struct slice span_of(const struct msg_tree *t, struct msg_span s)
+static struct slice tree_span_of(const struct msg_tree *t, struct msg_span s)
 {
     return slice_make(buf_slice(&t->text).p + s.off, s.n);
 }
@@ -353,12 +353,12 @@ static void write_open(const struct msg_tree *t, const struct msg_node *node, st
     if (kind == MSG_PART_MULTIPART) {
         return;
     }
-    msg_out_slice(o, span_of(t, node->head));
+    msg_out_slice(o, tree_span_of(t, node->head));
     msg_out_u8(o, ' ');
     msg_out_dec(o, node->body_bytes);
     if (kind == MSG_PART_MESSAGE) {
         msg_out_u8(o, ' ');
-        msg_out_slice(o, span_of(t, node->envelope));
+        msg_out_slice(o, tree_span_of(t, node->envelope));
         msg_out_u8(o, ' ');
     } else if (node->is_text && node->told == MSG_TOLD) {
         msg_out_u8(o, ' ');
@@ -371,13 +371,13 @@ static void write_close(const struct msg_tree *t, const struct msg_node *node, b
     enum msg_part_kind kind = kind_told(node);
     if (kind == MSG_PART_MULTIPART) {
         msg_out_u8(o, ' ');
-        msg_out_slice(o, span_of(t, node->head));
+        msg_out_slice(o, tree_span_of(t, node->head));
     } else if (kind == MSG_PART_MESSAGE) {
         msg_out_u8(o, ' ');
         msg_out_dec(o, node->body_lines);
     }
     if (extended) {
-        msg_out_slice(o, span_of(t, node->ext));
+        msg_out_slice(o, tree_span_of(t, node->ext));
     }
     msg_out_u8(o, ')');
 }

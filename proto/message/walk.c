@@ -29,7 +29,7 @@ struct msg_walk {
     uint8_t params[2][PARAM_BYTES_MAX]; /* scratch, big for a stack */
 };
 
-static void part_begin(struct msg_walk *w, uint32_t depth, enum msg_family parent)
+static void walk_part_begin(struct msg_walk *w, uint32_t depth, enum msg_family parent)
 {
     buf_reset(&w->header);
     w->in_header = true;
@@ -40,7 +40,7 @@ static void part_begin(struct msg_walk *w, uint32_t depth, enum msg_family paren
 
 static void message_begin(struct msg_walk *w, uint32_t depth)
 {
-    part_begin(w, depth, MSG_FAMILY_NONE);
+    walk_part_begin(w, depth, MSG_FAMILY_NONE);
     w->entity.is_message = true;
 }
 
@@ -73,7 +73,7 @@ size_t msg_walk_memory(const struct msg_walk *w)
 
 /* --- headers --- */
 
-static enum err header_end(struct msg_walk *w)
+static enum err walk_header_end(struct msg_walk *w)
 {
     struct msg_text scratch[] = {{.b = w->params[0], .cap = PARAM_BYTES_MAX},
                                  {.b = w->params[1], .cap = PARAM_BYTES_MAX}};
@@ -147,12 +147,12 @@ static enum err delimiter_take(struct msg_walk *w, const struct multipart *m, bo
 {
     size_t n_open = (size_t)(m - open_multiparts(w));
     if (w->in_header) {
-        TRY(header_end(w));
+        TRY(walk_header_end(w));
     }
     TRY(w->handler->delimiter(w->user, line));
     if (!closing) {
         n_open++;
-        part_begin(w, m->depth + 1, m->family);
+        walk_part_begin(w, m->depth + 1, m->family);
     }
     buf_truncate(&w->open, n_open * sizeof(*m));
     return OK;
@@ -170,7 +170,7 @@ static enum err line_end(struct msg_walk *w)
     }
     TRY(content_write(w, line));
     if (w->in_header && (slice_eq_str(line, "\r\n") || slice_eq_str(line, "\n"))) {
-        TRY(header_end(w));
+        TRY(walk_header_end(w));
         return body_begin(w);
     }
     return OK;
@@ -199,7 +199,7 @@ static enum err line_feed(struct msg_walk *w, struct slice piece)
 }
 
 /* The text at the front in which no line begins with "-". It passes in one piece. */
-static size_t plain_bytes(const struct msg_walk *w, struct slice in)
+static size_t walk_plain_bytes(const struct msg_walk *w, struct slice in)
 {
     if (w->in_header || w->line_bytes > 0) {
         return 0;
@@ -215,7 +215,7 @@ static size_t plain_bytes(const struct msg_walk *w, struct slice in)
 enum err msg_walk_feed(struct msg_walk *w, struct slice in)
 {
     while (in.n > 0) {
-        struct slice piece = slice_sub(in, 0, plain_bytes(w, in));
+        struct slice piece = slice_sub(in, 0, walk_plain_bytes(w, in));
         if (piece.n > 0) {
             TRY(plain_write(w, piece));
         } else {
@@ -231,7 +231,7 @@ enum err msg_walk_finish(struct msg_walk *w)
 {
     TRY(line_end(w)); /* the last line may lack its end and still be a delimiter */
     if (w->in_header) {
-        return header_end(w);
+        return walk_header_end(w);
     }
     return OK;
 }

@@ -25,7 +25,7 @@ struct run {
 };
 
 /* Every scan stops at the next "?", so that a flood of "=?" costs no more than its length. */
-static bool read_word(struct slice s, struct word *out)
+static bool read_encoded_word(struct slice s, struct word *out)
 {
     if (s.n < 8 || s.p[0] != '=' || s.p[1] != '?') {
         return false;
@@ -144,7 +144,7 @@ static size_t spaces_at(struct slice s)
 }
 
 /* Plain text up to the next "=?"; white space between two encoded words is dropped (RFC 2047, 6.2). */
-static size_t plain_bytes(struct slice s)
+static size_t word_plain_bytes(struct slice s)
 {
     size_t at = 1;
     while (at < s.n) {
@@ -166,8 +166,8 @@ struct slice msg_cut_header(struct slice value, size_t bytes_max)
     for (size_t at = 0; at < bytes_max && value.n > bytes_max;) {
         struct word w;
         const struct slice rest = slice_sub(value, at, value.n);
-        if (!read_word(rest, &w)) {
-            at += plain_bytes(rest);
+        if (!read_encoded_word(rest, &w)) {
+            at += word_plain_bytes(rest);
         } else if (w.bytes <= bytes_max - at) {
             at += w.bytes;
         } else {
@@ -181,12 +181,12 @@ static enum err decode_next(struct run *r, struct slice *io_s, struct buf *out)
 {
     struct word w;
     size_t gap = r->in_words ? spaces_at(*io_s) : 0;
-    if (read_word(slice_sub(*io_s, gap, io_s->n), &w)) {
+    if (read_encoded_word(slice_sub(*io_s, gap, io_s->n), &w)) {
         *io_s = slice_sub(*io_s, gap + w.bytes, io_s->n);
         return put_word(r, &w, out);
     }
     TRY(run_end(r, out));
-    size_t n = plain_bytes(*io_s);
+    size_t n = word_plain_bytes(*io_s);
     TRY(put_plain(slice_sub(*io_s, 0, n), out));
     *io_s = slice_sub(*io_s, n, io_s->n);
     return OK;

@@ -28,19 +28,20 @@ static void link_up(void *user)
     s->cfg.on_link(s->cfg.user, true);
 }
 
-static void link_frame(void *user, uint64_t tag, nng_msg *m)
+static void subscriber_link_frame(void *user, uint64_t tag, nng_msg *m)
 {
     (void)tag;
     hint_deliver(user, m);
 }
 
-static void link_down(void *user)
+static void subscriber_link_down(void *user)
 {
     struct rpc_subscriber *s = user;
     s->cfg.on_link(s->cfg.user, false);
 }
 
-static const struct rpc_redial_ops link_ops = {.on_up = link_up, .on_frame = link_frame, .on_down = link_down};
+static const struct rpc_redial_ops subscriber_link_ops = {
+    .on_up = link_up, .on_frame = subscriber_link_frame, .on_down = subscriber_link_down};
 
 /* --- life --- */
 
@@ -53,7 +54,7 @@ static enum err subscriber_connect(struct rpc_subscriber *s, struct buf *why)
         return OK;
     }
     struct rpc_redial_config rc = {
-        .kind = RPC_REDIAL_NNG_HINTS, .url = s->cfg.url, .ops = &link_ops, .user = s, .tls = s->cfg.tls};
+        .kind = RPC_REDIAL_NNG_HINTS, .url = s->cfg.url, .ops = &subscriber_link_ops, .user = s, .tls = s->cfg.tls};
     return rpc_redial_open(&rc, &s->redial, why);
 }
 

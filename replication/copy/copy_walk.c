@@ -8,7 +8,7 @@
 void copy_walk_bodies_from(uint64_t index, struct key_rest *out)
 {
     struct repl_key k = key_index(0, 'B', index);
-    key_rest_set(out, key_without_replica(key_slice(&k)));
+    key_rest_set(out, key_without_replica(repl_key_slice(&k)));
 }
 
 static bool is_chunk(struct slice rest)

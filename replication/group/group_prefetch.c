@@ -82,10 +82,10 @@ enum err repl_prefetch_proposal(struct proposal *p, uint32_t replica, struct kv_
     TRY(log_meta_get(dry_run, replica, &m));
     group_entry_of(p, m.log_last + 1, m.term, &entry);
     const struct repl_key in_log = key_index(replica, 'L', entry.head.index);
-    TRY(row_optional(kv_get(dry_run, key_slice(&in_log), &row), &found));
+    TRY(row_optional(kv_get(dry_run, repl_key_slice(&in_log), &row), &found));
     if (p->body.n > 0) {
         const struct repl_key body = key_index(replica, 'B', entry.head.index);
-        TRY(row_optional(kv_get(dry_run, key_slice(&body), &row), &found));
+        TRY(row_optional(kv_get(dry_run, repl_key_slice(&body), &row), &found));
     }
     return entry_dry_run(fsm, replica, dry_run, &entry.head);
 }

@@ -32,7 +32,7 @@ enum err group_stats_load(struct group *g, struct kv_txn *t)
     g->counted = g->counted && (g->next_stats.usage.has_digest || g->health.store == NULL);
     g->next_stats.usage.has_digest = g->health.store != NULL;
     group_stats_committed(g);
-    return row_optional(kv_get(t, key_slice(&backed_up), &row), &g->backed_up);
+    return row_optional(kv_get(t, repl_key_slice(&backed_up), &row), &g->backed_up);
 }
 
 enum err group_stats_wrote(struct group *g, const struct kv_write *w)
@@ -52,7 +52,7 @@ enum err group_stats_write(struct group *g, struct kv_txn *t)
 {
     struct repl_key backed_up = key_beside_meta(g->replica, 'k');
     if (g->next_stats.due && g->backed_up) {
-        TRY(kv_put(t, key_slice(&backed_up), slice_make("", 0)));
+        TRY(kv_put(t, repl_key_slice(&backed_up), slice_make("", 0)));
     }
     g->next_stats.due = false;
     if (!g->counted) {

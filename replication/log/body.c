@@ -56,13 +56,13 @@ enum err repl_body_kill(struct kv_txn *t, const uint8_t prefix[5], uint64_t inde
     struct repl_key k = key_body(get_be32(prefix), 'Q', index, ordinal);
     struct slice row;
     uint8_t time[BODY_DEAD_ROW_BYTES];
-    enum err e = kv_get(t, key_slice(&k), &row);
+    enum err e = kv_get(t, repl_key_slice(&k), &row);
     if (e != ERR_NOTFOUND) {
         return e; /* a body dies once: the first time counts */
     }
     kills++;
     put_le64(time, now_ms);
-    return kv_put(t, key_slice(&k), slice_make(time, sizeof(time)));
+    return kv_put(t, repl_key_slice(&k), slice_make(time, sizeof(time)));
 }
 
 uint64_t body_kills(void)

@@ -212,7 +212,7 @@ void damage_forget_body(struct damage_list *l, struct slice dead)
     const struct repl_key chunk =
         key_chunk(get_be32(dead.p), get_be64(dead.p + KEY_HEAD_BYTES), get_be16(dead.p + KEY_INDEX_BYTES), 0);
     pthread_mutex_lock(&l->lock);
-    struct damage *d = find_locked(l, key_slice(&chunk));
+    struct damage *d = find_locked(l, repl_key_slice(&chunk));
     pthread_mutex_unlock(&l->lock);
     if (d != NULL) {
         damage_remove(l, d);

@@ -73,7 +73,7 @@ static inline struct slice key_with_replica(uint32_t replica, struct slice rest,
     return slice_make(scratch, KEY_REPLICA_BYTES + rest.n);
 }
 
-static inline struct slice key_slice(const struct repl_key *k)
+static inline struct slice repl_key_slice(const struct repl_key *k)
 {
     return slice_make(k->b, k->n);
 }
@@ -135,7 +135,7 @@ static inline struct repl_key key_piece(uint32_t replica, uint64_t index, uint64
     return k;
 }
 
-static inline struct repl_key key_shard(uint32_t shard)
+static inline struct repl_key repl_key_shard(uint32_t shard)
 {
     struct repl_key k = key_head(0, 'R');
     put_be32(k.b + 5, shard);

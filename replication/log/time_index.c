@@ -15,7 +15,7 @@ enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time timest
     struct repl_key k = key_time(replica, timestamp.index);
     uint8_t row[8];
     put_le64(row, timestamp.wall_ms);
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struct log_time *out)
@@ -25,7 +25,7 @@ enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struc
     struct slice row;
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
-    TRY(kv_cursor_seek(c, key_slice(&from), &key, &row));
+    TRY(kv_cursor_seek(c, repl_key_slice(&from), &key, &row));
     if (key.n != from.n || memcmp(key.p, from.b, key.n - 8) != 0) {
         return ERR_NOTFOUND;
     }
@@ -45,7 +45,7 @@ enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t log_first)
             return OK;
         }
         struct repl_key k = key_time(replica, timestamp.index);
-        TRY(kv_del(t, key_slice(&k)));
+        TRY(kv_del(t, repl_key_slice(&k)));
         timestamp = next;
     }
     return OK;

@@ -212,14 +212,14 @@ enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m
     }
     put_le32(row + FIELDS_BYTES, u->digest);
     put_le32(row + n, crc32c(0, row, n));
-    return kv_put(t, key_slice(&k), slice_make(row, n + 4));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, n + 4));
 }
 
 enum err usage_drop(struct kv_txn *t, uint32_t replica)
 {
     struct repl_key k = usage_key(replica);
     bool found;
-    return row_optional(kv_del(t, key_slice(&k)), &found);
+    return row_optional(kv_del(t, repl_key_slice(&k)), &found);
 }
 
 bool usage_is_dropped_by(const struct kv_write *w)
@@ -228,14 +228,14 @@ bool usage_is_dropped_by(const struct kv_write *w)
         return false;
     }
     const struct repl_key k = usage_key(0);
-    return slice_eq(key_without_replica(w->key), key_without_replica(key_slice(&k)));
+    return slice_eq(key_without_replica(w->key), key_without_replica(repl_key_slice(&k)));
 }
 
 enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out)
 {
     struct repl_key k = usage_key(replica);
     struct slice row;
-    TRY(kv_get(t, key_slice(&k), &row));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
     const bool has_digest = row.n == FIELDS_BYTES + 8;
     if ((row.n != FIELDS_BYTES + 4 && !has_digest) || get_le32(row.p + row.n - 4) != crc32c(0, row.p, row.n - 4) ||
         get_le64(row.p) != m->applied || get_le64(row.p + 8) != m->log_last) {

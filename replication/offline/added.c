@@ -46,10 +46,10 @@ enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards)
         shards = counts ? shard.v : shards;
     }
     for (struct shard_id shard = {shards + 1}; shard.v <= SHARDS_MAX; shard.v++) {
-        const struct repl_key k = key_shard(shard.v);
+        const struct repl_key k = repl_key_shard(shard.v);
         TRY(row_optional(replicas_shard_get(t, shard, &replica), &found));
         if (found) {
-            TRY(kv_del(t, key_slice(&k)));
+            TRY(kv_del(t, repl_key_slice(&k)));
             TRY(replicas_garbage_put(t, replica));
         }
     }

@@ -190,7 +190,7 @@ static void end_replica(struct walk *w)
     }
     key_state_prefix(w->replica.number, prefix);
     if (!replica_is_loading(w, prefix)) {
-        problem(w, "pieces of staged bodies that nothing names", key_slice(&meta));
+        problem(w, "pieces of staged bodies that nothing names", repl_key_slice(&meta));
     }
 }
 
@@ -213,7 +213,7 @@ static enum err begin_replica(struct walk *w, uint32_t number, struct slice key)
     struct repl_key garbage = key_garbage(number);
     struct slice none;
     *r = fresh;
-    enum err e = kv_get(w->t, key_slice(&garbage), &none);
+    enum err e = kv_get(w->t, repl_key_slice(&garbage), &none);
     r->garbage = e == OK;
     if (e != ERR_NOTFOUND) {
         return e;
@@ -306,7 +306,7 @@ static enum err next_row(const struct walk *w, struct kv_cursor *c, struct slice
     }
     if (key->n >= KEY_HEAD_BYTES && key->p[4] == 'S' && get_be32(key->p) != 0) {
         struct repl_key after = key_head(get_be32(key->p), 'S' + 1);
-        return kv_cursor_seek(c, key_slice(&after), key, row);
+        return kv_cursor_seek(c, repl_key_slice(&after), key, row);
     }
     return kv_cursor_next(c, key, row);
 }

@@ -57,6 +57,7 @@ bool archive_object_parse(const char *key, struct archive_name *out)
 
 struct owner {
     bool exists;
+    bool is_readable;
     struct archive_claim claim; /* of no cluster if it cannot be read */
     uint64_t bucket;
 };
@@ -84,6 +85,7 @@ static enum err owner_get(struct bucket *b, struct owner *out, struct buf *why)
         checksum == claim_checksum(&claim)) {
         claim.promoted = rest.n > 0;
         out->claim = claim;
+        out->is_readable = true;
     }
     return OK;
 }
@@ -115,6 +117,12 @@ static bool owners_are_one(const struct archive_buckets *b, const struct owner *
 static enum err other_explain(size_t bucket, const struct owner *o, struct buf *why)
 {
     char id[33];
+    if (!o->is_readable) {
+        return EXPLAIN(why, ERR_AUTHZ,
+                       "the object `" OWNER_KEY "` in the bucket of %s is damaged: if no other cluster uses the "
+                       "bucket, run `pillarbox ctl archive claim --force`",
+                       archive_bucket_name(bucket));
+    }
     u128_hex(&o->claim.cluster, id);
     return EXPLAIN(why, ERR_AUTHZ, "the bucket of %s is claimed by another cluster, %s", archive_bucket_name(bucket),
                    id);

@@ -97,7 +97,7 @@ static enum err check_chunk(struct check_run *r, const struct key *prefix, struc
     return OK;
 }
 
-static enum err email_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+static enum err check_email_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct email_walk *w = ctx;
     (void)value;
@@ -132,7 +132,7 @@ enum err check_bodies_of(struct check_account *a)
     return check_walk(a->run, &prefix, a, body_of_row);
 }
 
-static enum err ref_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+static enum err check_email_ref_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
     struct counted *refs = rest.n == 8 ? counts_find(&a->emails, get_be64(rest.p), 0) : NULL;
@@ -189,9 +189,9 @@ enum err check_emails(struct check_account *a)
     SCOPED(walk_fini) struct email_walk w = {.a = a};
     TRY(email_reader_open(&w.reader, &a->run->store, a->id));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_EMAILS);
-    TRY(check_walk(a->run, &prefix, &w, email_row));
+    TRY(check_walk(a->run, &prefix, &w, check_email_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_EMAIL_REFS);
-    TRY(check_walk(a->run, &prefix, a, ref_row));
+    TRY(check_walk(a->run, &prefix, a, check_email_ref_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_THREADS);
     TRY(check_walk(a->run, &prefix, a, thread_row));
     check_counted(a);

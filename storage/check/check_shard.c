@@ -75,7 +75,7 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
     return check_handoff_piece(r, prefix, rest);
 }
 
-static enum err receipt_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+static enum err check_shard_receipt_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (!handoff_receipt_row_is_valid(rest, value)) {
         check_problem_row(ctx, prefix, rest, "a receipt of a handoff that cannot be read");
@@ -384,10 +384,16 @@ enum err check_shard_rows(struct check_run *r)
         enum shard_table table;
         enum err (*row)(void *ctx, const struct key *prefix, struct slice rest, struct slice value);
     } walks[] = {
-        {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},         {SHARD_STAGED, staged_row},
-        {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check},  {SHARD_MOVES, move_row_check},
-        {SHARD_PURGE, purge_row},      {SHARD_STAGED_MAIL, staged_mail_row}, {SHARD_CROSS_COPIES, cross_copies_row},
-        {SHARD_RECEIPTS, receipt_row},
+        {SHARD_HANDOFFS, handoff_row},
+        {SHARD_PENDING, handoff_row},
+        {SHARD_STAGED, staged_row},
+        {SHARD_COPIES, copy_row},
+        {SHARD_ARRIVALS, arrival_row_check},
+        {SHARD_MOVES, move_row_check},
+        {SHARD_PURGE, purge_row},
+        {SHARD_STAGED_MAIL, staged_mail_row},
+        {SHARD_CROSS_COPIES, cross_copies_row},
+        {SHARD_RECEIPTS, check_shard_receipt_row},
     };
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {
         struct key prefix;

@@ -24,7 +24,7 @@ struct lmdb_cursor {
     struct lmdb_leaf leaf;
 };
 
-static struct lmdb_cursor *cursor_of(struct kv_cursor *c)
+static struct lmdb_cursor *kv_lmdb_cursor_of(struct kv_cursor *c)
 {
     return (struct lmdb_cursor *)(void *)c;
 }
@@ -46,7 +46,7 @@ static enum err txn_error(struct lmdb_txn *t, const char *what, int rc)
     return e;
 }
 
-static MDB_val val_of(struct slice s)
+static MDB_val kv_lmdb_val_of(struct slice s)
 {
     MDB_val v = {.mv_size = s.n, .mv_data = (void *)(uintptr_t)s.p};
     return v;
@@ -68,7 +68,7 @@ static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *ou
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
     const struct lmdb_kv *kv = lmdb_kv_of(base->kv);
-    MDB_val k = val_of(key);
+    MDB_val k = kv_lmdb_val_of(key);
     MDB_val v;
     check_key(key);
     TRY(txn_error(t, "mdb_get", LMDB_CALL(mdb_get(t->txn, kv->dbi, &k, &v))));
@@ -103,8 +103,8 @@ static enum err lmdb_put(struct kv_txn *base, struct slice key, struct slice val
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
-    MDB_val k = val_of(key);
-    MDB_val v = val_of(value);
+    MDB_val k = kv_lmdb_val_of(key);
+    MDB_val v = kv_lmdb_val_of(value);
     check_key(key);
     TRY(change_begin(t, true));
     TRY(logged(t, wal_put(kv->wal, key, value)));
@@ -115,7 +115,7 @@ static enum err lmdb_reserve(struct kv_txn *base, struct slice key, size_t value
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
-    MDB_val k = val_of(key);
+    MDB_val k = kv_lmdb_val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
     TRY(change_begin(t, true));
@@ -130,7 +130,7 @@ static enum err lmdb_del(struct kv_txn *base, struct slice key)
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
-    MDB_val k = val_of(key);
+    MDB_val k = kv_lmdb_val_of(key);
     check_key(key);
     TRY(change_begin(t, true));
     TRY(logged(t, wal_del(kv->wal, key)));
@@ -158,14 +158,14 @@ static enum err lmdb_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 
 static void lmdb_cursor_close(struct kv_cursor *base)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     mdb_cursor_close(c->cursor);
     lmdb_txn_of(base->txn)->cursors_open--;
     mem_free(c);
 }
 
-static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op, struct slice *out_key,
-                            struct slice *out_value)
+static enum err kv_lmdb_cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op, struct slice *out_key,
+                                    struct slice *out_value)
 {
     MDB_val v;
     const struct lmdb_map *map = &lmdb_kv_of(c->base.txn->kv)->map;
@@ -187,13 +187,13 @@ static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op,
 static enum err lmdb_cursor_seek(struct kv_cursor *base, struct slice key, struct slice *out_key,
                                  struct slice *out_value)
 {
-    struct lmdb_cursor *c = cursor_of(base);
-    MDB_val k = val_of(key);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
+    MDB_val k = kv_lmdb_val_of(key);
     check_key(key);
     c->fetched = 0;
     c->steps = 0;
     c->leaf.nodes = 0;
-    enum err e = cursor_move(c, &k, MDB_SET_RANGE, out_key, out_value);
+    enum err e = kv_lmdb_cursor_move(c, &k, MDB_SET_RANGE, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND;
     return e;
 }
@@ -227,7 +227,7 @@ __attribute__((noinline)) static enum err cursor_step(struct lmdb_cursor *c, str
         return ERR_NOTFOUND;
     }
     TRY(leaf_end(c));
-    enum err e = cursor_move(c, &k, MDB_NEXT, out_key, out_value);
+    enum err e = kv_lmdb_cursor_move(c, &k, MDB_NEXT, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND;
     TRY(e);
     page_prefetch(c, out_key->p);
@@ -241,24 +241,24 @@ __attribute__((noinline)) static enum err cursor_step(struct lmdb_cursor *c, str
 
 static enum err lmdb_cursor_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     return lmdb_leaf_next(&c->leaf, out_key, out_value) ? OK : cursor_step(c, out_key, out_value);
 }
 
 static enum err lmdb_cursor_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     MDB_val k;
     c->steps = 0;
     TRY(leaf_end(c));
-    TRY(cursor_move(c, &k, c->past_end ? MDB_LAST : MDB_PREV, out_key, out_value));
+    TRY(kv_lmdb_cursor_move(c, &k, c->past_end ? MDB_LAST : MDB_PREV, out_key, out_value));
     c->past_end = false;
     return OK;
 }
 
 static enum err lmdb_cursor_del(struct kv_cursor *base)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     struct lmdb_txn *t = lmdb_txn_of(base->txn);
     struct lmdb_kv *kv = lmdb_kv_of(base->txn->kv);
     MDB_val k;
@@ -273,10 +273,10 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
 
 static enum err lmdb_cursor_reserve(struct kv_cursor *base, struct slice key, size_t value_n, uint8_t **out_p)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     struct lmdb_txn *t = lmdb_txn_of(base->txn);
     struct lmdb_kv *kv = lmdb_kv_of(base->txn->kv);
-    MDB_val k = val_of(key);
+    MDB_val k = kv_lmdb_val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
     TRY(change_begin(t, c->in_map));
@@ -317,7 +317,7 @@ static void values_fetch(MDB_cursor *cursor, MDB_val run, size_t pairs)
 
 static void lmdb_cursor_prefetch(struct kv_cursor *base, size_t pairs)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_cursor *c = kv_lmdb_cursor_of(base);
     MDB_cursor *second;
     MDB_val k;
     MDB_val v;

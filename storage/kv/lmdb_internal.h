@@ -99,6 +99,8 @@ static inline struct lmdb_txn *lmdb_txn_of(struct kv_txn *t)
 
 /* Logs and aborts: a commit that cannot be made durable must not be answered. The restart recovers from the disk. */
 __attribute__((noreturn, cold)) void lmdb_fatal(const char *what, const char *reason, int code);
+/* Stops the process like lmdb_fatal, and logs the error with its origin. */
+__attribute__((noreturn, cold)) void lmdb_fatal_error(const char *what, enum err e, int code);
 /* As lmdb_fatal, or for ERR_CORRUPT as kv_lmdb_stop_damaged. */
 __attribute__((noreturn, cold)) void lmdb_stop(const char *what, enum err e);
 /* LMDB's code as an error. A code after which the store cannot go on is fatal. */

@@ -245,7 +245,7 @@ static enum err record_commit(struct lmdb_kv *kv)
 {
     enum err e = wal_commit(kv->wal);
     if (e == ERR_IO) {
-        lmdb_fatal("wal_commit", err_text(e), errno);
+        lmdb_fatal_error("wal_commit", e, errno);
     }
     TRY(e);
     lmdb_delay(kv->flush_delay_ms);
@@ -266,7 +266,7 @@ static void record_void(struct lmdb_kv *kv)
 {
     enum err e = wal_void(kv->wal);
     if (e != OK) {
-        lmdb_fatal("wal_void", err_text(e), errno);
+        lmdb_fatal_error("wal_void", e, errno);
     }
 }
 

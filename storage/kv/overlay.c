@@ -40,7 +40,7 @@ static const struct overlay *overlay_of(const struct kv_txn *t)
     return (const struct overlay *)(const void *)t;
 }
 
-static struct overlay_cursor *cursor_of(struct kv_cursor *c)
+static struct overlay_cursor *overlay_cursor_of(struct kv_cursor *c)
 {
     return (struct overlay_cursor *)(void *)c;
 }
@@ -235,7 +235,7 @@ static enum err merge(struct overlay_cursor *c, enum way way, size_t at, struct 
 
 enum err overlay_seek(struct kv_cursor *cursor, struct slice key, struct slice *out_key, struct slice *out_value)
 {
-    struct overlay_cursor *c = cursor_of(cursor);
+    struct overlay_cursor *c = overlay_cursor_of(cursor);
     const struct overlay_change *changes = overlay_of(cursor->txn)->changes;
     changes_seek(c, key);
     if (c->upto > c->before && !changes[c->before].del) {
@@ -281,7 +281,7 @@ __attribute__((noinline)) static enum err step_forward(struct overlay_cursor *c,
 
 enum err overlay_next(struct kv_cursor *cursor, struct slice *out_key, struct slice *out_value)
 {
-    struct overlay_cursor *c = cursor_of(cursor);
+    struct overlay_cursor *c = overlay_cursor_of(cursor);
     const struct overlay *o = overlay_of(cursor->txn);
     if (c->side != BASE_AT || c->n != o->n) {
         return step_forward(c, out_key, out_value);
@@ -300,7 +300,7 @@ enum err overlay_prev(struct kv_cursor *cursor, struct slice *out_key, struct sl
 {
     struct slice key;
     struct slice value;
-    const enum err e = step(cursor_of(cursor), BACKWARD, out_key, out_value);
+    const enum err e = step(overlay_cursor_of(cursor), BACKWARD, out_key, out_value);
     if (e == ERR_NOTFOUND) {
         TRY(overlay_seek(cursor, key_before_all(), &key, &value));
     }
@@ -323,23 +323,23 @@ enum err overlay_cursor_open(struct kv_txn *t, struct kv_cursor **out)
 
 void overlay_cursor_close(struct kv_cursor *cursor)
 {
-    kv_cursor_close(cursor_of(cursor)->base);
+    kv_cursor_close(overlay_cursor_of(cursor)->base);
     mem_free(cursor);
 }
 
 void overlay_prefetch(struct kv_cursor *cursor, size_t pairs)
 {
-    if (cursor_of(cursor)->side == BASE_AT) {
-        kv_cursor_prefetch(cursor_of(cursor)->base, pairs);
+    if (overlay_cursor_of(cursor)->side == BASE_AT) {
+        kv_cursor_prefetch(overlay_cursor_of(cursor)->base, pairs);
     }
 }
 
 void overlay_within(struct kv_cursor *cursor, struct slice prefix)
 {
-    kv_cursor_within(cursor_of(cursor)->base, prefix);
+    kv_cursor_within(overlay_cursor_of(cursor)->base, prefix);
 }
 
 struct slice overlay_cursor_key(struct kv_cursor *cursor)
 {
-    return cursor_of(cursor)->key;
+    return overlay_cursor_of(cursor)->key;
 }

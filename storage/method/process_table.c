@@ -169,8 +169,8 @@ void process_table_note_unreported(struct process_table *t, uint64_t now_ms)
 
 /* --- reading --- */
 
-static enum err page_fill(const struct process_table *t, size_t i, uint64_t now_ms, struct arena *arena,
-                          Pb__ReadHealthResult *io)
+static enum err process_table_page_fill(const struct process_table *t, size_t i, uint64_t now_ms, struct arena *arena,
+                                        Pb__ReadHealthResult *io)
 {
     for (; i < t->n && io->n_processes < PAGE_REPORTS; i++) {
         const struct process *p = &t->at[i];
@@ -198,7 +198,7 @@ enum err process_table_page(struct process_table *t, uint32_t from, uint64_t now
     io->processes = arena_calloc(arena, PAGE_REPORTS, sizeof(Pb__Process *));
     TRY_ALLOC(io->processes);
     (void)pthread_mutex_lock(&t->lock);
-    enum err e = page_fill(t, from, now_ms, arena, io);
+    enum err e = process_table_page_fill(t, from, now_ms, arena, io);
     (void)pthread_mutex_unlock(&t->lock);
     return e;
 }

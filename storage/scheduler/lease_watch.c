@@ -123,7 +123,7 @@ static bool has_lapsed(struct scheduler *sched, const struct parcel_row *row, ui
     return relay_hosts_pod_is_dead(sched, row->holder) && silent_ms >= QUEUE_POD_LEASE_MS;
 }
 
-static enum err lease_check(struct round *r, const struct queue_index_entry *e)
+static enum err watch_lease_check(struct round *r, const struct queue_index_entry *e)
 {
     struct parcel p;
     bool live;
@@ -153,7 +153,7 @@ static enum err leases_check(struct round *r)
     TRY(queue_index_open(&index, r->store));
     TRY(queue_index_seek(&index, &first, &e));
     while (e.site == QUEUE_INDEX_SITE_LEASES && r->seen->len < r->seen->limit_bytes) {
-        TRY(lease_check(r, &e));
+        TRY(watch_lease_check(r, &e));
         TRY(queue_index_next(&index, &e));
     }
     return OK;

@@ -4,7 +4,7 @@
 #include "storage/search/search_internal.h"
 
 #define COST_RECORD 4
-#define COST_HEADER 32
+#define RUN_COST_HEADER 32
 #define HARD_MS_PER_MIB UINT64_C(50) /* four times what dense HTML takes */
 
 /* Evaluates level after level until the program is decided. */
@@ -26,7 +26,7 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
         TRY(search_scan(s, m));
         TRY(search_eval(s, m, SEARCH_END, out));
     }
-    return search_spend(s, m->header_loaded ? COST_HEADER : COST_RECORD);
+    return search_spend(s, m->header_loaded ? RUN_COST_HEADER : COST_RECORD);
 }
 
 static enum err match_message(struct search *s, struct email_reader *emails, uint32_t uid,

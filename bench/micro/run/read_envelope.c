@@ -2,7 +2,7 @@
 #include "bench/micro/read.h"
 #include "proto/mail/flags.h"
 
-static void *open_envelope(void)
+static void *read_open_envelope(void)
 {
     return read_open(FETCH_COL_ENVELOPE | FETCH_COL_WHOLE);
 }
@@ -11,7 +11,7 @@ MICRO(read_envelope) = {
     .name = "read_envelope",
     .op = "storage's first page (128 KiB) of FETCH 1:* (UID ENVELOPE)",
     .iterations = 5,
-    .open = open_envelope,
+    .open = read_open_envelope,
     .run = read_fetch,
     .close = read_close,
 };

@@ -1,7 +1,7 @@
 #include "bench/micro/micro.h"
 #include "bench/micro/turn.h"
 
-static void *open_mem(void)
+static void *turn_deliver_open_mem(void)
 {
     return turn_open(SHARD_KV_MEM);
 }
@@ -10,7 +10,7 @@ MICRO(turn_deliver_mem) = {
     .name = "turn_deliver_mem",
     .op = "a turn of 16 x DELIVER, store in memory",
     .iterations = 20,
-    .open = open_mem,
+    .open = turn_deliver_open_mem,
     .run = turn_deliver,
     .close = turn_close,
 };

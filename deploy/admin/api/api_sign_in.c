@@ -278,7 +278,7 @@ static const struct verb_def logout = {
 
 /* --- /v1/me/totp --- */
 
-static const struct verb_param password_params[] = {
+static const struct verb_param api_sign_in_password_params[] = {
     {"password", PARAM_SECRET, 0, "the caller's own"},
     {NULL},
 };
@@ -403,7 +403,7 @@ static enum err totp_restrict_run(struct verb *v)
 static const struct verb_def totp_add = {
     .name = "me totp add",
     .help = "make a secret for the caller's authenticator; it counts once a code has confirmed it",
-    .params = password_params,
+    .params = api_sign_in_password_params,
     .fields = totp_cells,
     .run = totp_add_run,
     .route = "POST /v1/me/totp",
@@ -426,7 +426,7 @@ static const struct verb_def totp_confirm = {
 static const struct verb_def totp_drop = {
     .name = "me totp remove",
     .help = "sign in with the password alone from now on",
-    .params = password_params,
+    .params = api_sign_in_password_params,
     .missing = "you have no authenticator",
     .run = totp_drop_run,
     .route = "POST /v1/me/totp/remove",
@@ -437,7 +437,7 @@ static const struct verb_def totp_drop = {
 static const struct verb_def totp_recovery = {
     .name = "me totp recovery-codes",
     .help = "make ten codes for signing in without the authenticator; earlier ones stop working",
-    .params = password_params,
+    .params = api_sign_in_password_params,
     .fields = recovery_cells,
     .missing = "you have no authenticator",
     .run = totp_recovery_run,

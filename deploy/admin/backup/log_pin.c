@@ -75,7 +75,7 @@ static enum err node_call(struct verb *v, struct log_pin *h, uint64_t node)
 }
 
 /* The node that passes the call on may have to connect first. */
-static enum err node_ask(struct verb *v, size_t i, void *user)
+static enum err log_pin_node_ask(struct verb *v, size_t i, void *user)
 {
     struct log_pin *h = user;
     const uint64_t until_ms = clock_mono_ms(clock_system()) + CALL_MS;
@@ -95,7 +95,7 @@ static enum err nodes_ask(struct log_pin *h)
     if (h->n_nodes == 0) {
         return OK;
     }
-    return verb_parallel(&h->verb, THREADS, h->n_nodes, node_ask, h);
+    return verb_parallel(&h->verb, THREADS, h->n_nodes, log_pin_node_ask, h);
 }
 
 static void pin_renew(void *arg)

@@ -20,7 +20,7 @@ static enum err side_read(const struct config *c, enum cluster_side side, struct
 }
 
 /* The peers' side is first, since only that one notices a certificate of the frontends' CA in a node's place. */
-static enum err files_read(void *user, const struct config *c, struct buf *why)
+static enum err cluster_certificates_files_read(void *user, const struct config *c, struct buf *why)
 {
     struct cluster_certificates *all = user;
     if (!all->node) {
@@ -30,7 +30,7 @@ static enum err files_read(void *user, const struct config *c, struct buf *why)
     return side_read(c, CLUSTER_SIDE_RPC, &all->to_callers, why);
 }
 
-static void expiry_review(void *user, struct expiry_warnings *warnings)
+static void cluster_certificates_expiry_review(void *user, struct expiry_warnings *warnings)
 {
     const struct cluster_certificates *all = user;
     expiry_review_cluster(all->node ? all->to_callers : all->to_nodes, warnings);
@@ -38,10 +38,11 @@ static void expiry_review(void *user, struct expiry_warnings *warnings)
 
 enum err cluster_certificates_open(struct cluster_certificates *all, const struct config *c, bool node, struct buf *why)
 {
-    static const struct certificate_source source = {"cluster.*", files_change_token, files_read, expiry_review};
+    static const struct certificate_source source = {"cluster.*", files_change_token, cluster_certificates_files_read,
+                                                     cluster_certificates_expiry_review};
     all->node = node;
     if (c->cluster_certificate[0] == '\0') {
-        return files_read(all, c, why); /* refuses the other keys without it */
+        return cluster_certificates_files_read(all, c, why); /* refuses the other keys without it */
     }
     return certificate_watch_start(&source, all, c, &all->watch, why);
 }

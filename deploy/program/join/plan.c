@@ -174,7 +174,7 @@ static struct join_step found_when_confirmed(struct join_plan *p, const struct j
     return step_of(JOIN_SURVEY, JOIN_REASON_NONE);
 }
 
-static struct join_step found(struct join_plan *p, const struct join_survey *s, size_t n_before)
+static struct join_step founding_step(struct join_plan *p, const struct join_survey *s, size_t n_before)
 {
     if (p->restores) {
         return step_of(JOIN_WAIT, JOIN_REASON_RESTORE);
@@ -361,7 +361,7 @@ struct join_step join_surveyed(struct join_plan *p, const struct join_survey *s)
     if (p->sees_cluster) {
         return join(p, s);
     }
-    return found(p, s, n_before);
+    return founding_step(p, s, n_before);
 }
 
 struct join_step join_called(struct join_plan *p, enum err result)

@@ -16,7 +16,7 @@ struct store_args {
 };
 
 /* store-modifier = "UNCHANGEDSINCE" SP mod-sequence-valzer (RFC 7162, 3.1.3) */
-static bool parse_modifiers(struct imap_cursor *c, struct store_args *a)
+static bool store_parse_modifiers(struct imap_cursor *c, struct store_args *a)
 {
     if (!imap_take_word(c, "UNCHANGEDSINCE")) {
         return imap_parse_fail(c, "Unknown STORE modifier");
@@ -52,7 +52,7 @@ static bool store_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp_set(c, &a->set) || !imap_parse_sp(c)) {
         return false;
     }
-    if (imap_take(c, '(') && !parse_modifiers(c, a)) {
+    if (imap_take(c, '(') && !store_parse_modifiers(c, a)) {
         return false;
     }
     cmd->condstore = a->has_unchanged_since;

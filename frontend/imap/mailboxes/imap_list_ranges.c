@@ -152,7 +152,7 @@ static enum err unescaped_add(struct ranges *r, struct range client)
     return begin_alike(client.start, slice_str(r->escaped_prefix)) ? r->add(r, client) : OK;
 }
 
-static enum err pattern_add(struct ranges *r, struct slice pattern)
+static enum err imap_list_ranges_pattern_add(struct ranges *r, struct slice pattern)
 {
     const size_t star = slice_find(pattern, '*');
     struct range client = {slice_sub(pattern, 0, size_min(star, slice_find(pattern, '%'))), ANY_DEPTH};
@@ -176,7 +176,7 @@ static enum err request_narrow(struct ranges *r, Pb__ReadMailboxes *io)
     buf_init(&r->list, RANGES_MAX * sizeof(void *));
     TRY(imap_list_patterns_make(r->l, r->arena, &patterns));
     for (size_t i = 0; i < patterns.n && !r->all; i++) {
-        TRY(pattern_add(r, patterns.list[i]));
+        TRY(imap_list_ranges_pattern_add(r, patterns.list[i]));
     }
     if (r->all) {
         return OK;

@@ -12,7 +12,7 @@ static bool share_dsn(const Pb__QueueWork *a, const Pb__QueueWork *b)
     return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email && same_reader;
 }
 
-static enum err deliver_dsn(struct relay_parcel *const *group, size_t n)
+static enum err relay_notify_deliver_dsn(struct relay_parcel *const *group, size_t n)
 {
     const struct relay_config *config = &group[0]->relay->config;
     const Pb__QueueWork *notices[RELAY_NOTICES_MAX];
@@ -60,10 +60,10 @@ void relay_notify(struct list *job)
             group[n++] = p;
         }
     }
-    enum err e = deliver_dsn(group, n);
+    enum err e = relay_notify_deliver_dsn(group, n);
     for (size_t i = 0; i < n; i++) {
         if ((e == ERR_STALE || e == ERR_LIMIT) && n > 1) { /* some are still ours, or they are too many for one */
-            end_notice(group[i], deliver_dsn(&group[i], 1));
+            end_notice(group[i], relay_notify_deliver_dsn(&group[i], 1));
         } else {
             end_notice(group[i], e);
         }

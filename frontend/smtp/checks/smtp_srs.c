@@ -4,7 +4,7 @@
 #include "frontend/smtp/session/smtp_session.h"
 #include "proto/message/mail_address.h"
 
-static const struct smtp_status good = {250, "2.0.0", ""};
+static const struct smtp_status srs_accepted = {250, "2.0.0", ""};
 static const struct smtp_status not_automatic = {
     550, "5.7.1",
     "a recipient is the return address of a forward (SRS), which takes only bounces and automatic replies"};
@@ -35,5 +35,5 @@ struct smtp_status smtp_srs_check(struct smtp_session *s, bool auto_submitted)
             return too_many;
         }
     }
-    return good;
+    return srs_accepted;
 }

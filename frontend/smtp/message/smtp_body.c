@@ -172,7 +172,7 @@ static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard,
     return OK;
 }
 
-static enum err upload_spooled(struct smtp_body *b)
+static enum err smtp_body_upload_spooled(struct smtp_body *b)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
@@ -189,7 +189,7 @@ enum err smtp_body_end_header(struct smtp_body *b)
     if (!b->spools || b->session->envelope.sent_bcc.n > 0 || smtp_sieve_wanted(b->session)) {
         return OK;
     }
-    TRY(upload_spooled(b));
+    TRY(smtp_body_upload_spooled(b));
     spooled_fini(&b->spool);
     spooled_init(&b->spool, b->session->cfg->spool);
     b->spools = false;
@@ -198,7 +198,7 @@ enum err smtp_body_end_header(struct smtp_body *b)
 
 static enum err body_finish(struct smtp_body *b)
 {
-    TRY(upload_spooled(b));
+    TRY(smtp_body_upload_spooled(b));
     TRY(msg_parser_finish(b->parser, &b->record));
     b->upload_failed = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each commit shard has its own reason */
     return OK;

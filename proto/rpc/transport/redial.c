@@ -246,7 +246,7 @@ static uint64_t redial_run(struct dial_job *job, struct rpc_poller *poller)
 
 /* --- life --- */
 
-static int url_set(struct rpc_redial *r, const char *url)
+static int redial_url_set(struct rpc_redial *r, const char *url)
 {
     r->url = mem_strdup(url);
     if (r->url == NULL) {
@@ -257,7 +257,7 @@ static int url_set(struct rpc_redial *r, const char *url)
 
 static int redial_start(struct rpc_redial *r, const char *url)
 {
-    int error = url_set(r, url);
+    int error = redial_url_set(r, url);
     if (error != 0) {
         return error;
     }

@@ -2,7 +2,7 @@
  * a new version, so that frontends read them again. ERR_NOTFOUND, ERR_LIMIT. */
 #include "storage/apply/account/account_op.h"
 
-struct plan {
+struct account_disable_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Credentials made;
@@ -12,7 +12,7 @@ struct plan {
 static enum err account_disable_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAccountDisable *req = request;
-    struct plan *p = plan;
+    struct account_disable_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(account_op_secret(ox, p->account, &p->secret));
     p->same = !p->secret.credentials->disabled == !req->disabled;
@@ -30,7 +30,7 @@ static enum err account_disable_prepare(struct op_context *ox, const void *reque
 
 static enum err account_disable_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct account_disable_plan *p = plan;
     (void)request;
     (void)result;
     if (p->same) {
@@ -42,7 +42,7 @@ static enum err account_disable_commit(struct op_context *ox, const void *reques
 STORAGE_OP(account_disable) = {
     .method = METHOD_ACCOUNT_DISABLE,
     .level = LEVEL_LOGINS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct account_disable_plan),
     .prepare = account_disable_prepare,
     .commit = account_disable_commit,
 };

@@ -5,7 +5,7 @@
 #include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/restorable.h"
 
-struct plan {
+struct account_remove_plan {
     struct op_account *account;
     bool keep;
 };
@@ -28,7 +28,7 @@ static enum err check_unchanged(struct op_context *ox, const Pb__OpAccountRemove
 static enum err account_remove_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAccountRemove *req = request;
-    struct plan *p = plan;
+    struct account_remove_plan *p = plan;
     if (ox->head.level < LEVEL_ACCOUNTS) {
         return op_own_account(ox, req->account, &p->account);
     }
@@ -47,7 +47,7 @@ static enum err account_remove_prepare(struct op_context *ox, const void *reques
 static enum err account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpAccountRemove *req = request;
-    const struct plan *p = plan;
+    const struct account_remove_plan *p = plan;
     struct restorable kept = {.account = p->account->id, .removed_ms = ox->head.entry_ms};
     struct purge_queued q = {.entry_ms = ox->head.entry_ms};
     (void)result;
@@ -62,7 +62,7 @@ static enum err account_remove_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(account_remove) = {
     .method = METHOD_ACCOUNT_REMOVE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct account_remove_plan),
     .prepare = account_remove_prepare,
     .commit = account_remove_commit,
 };

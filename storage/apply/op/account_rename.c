@@ -13,7 +13,7 @@
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 
-struct plan {
+struct account_rename_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Remote *remote; /* NULL: the account has none */
@@ -24,7 +24,7 @@ struct plan {
 static enum err account_rename_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAccountRename *req = request;
-    struct plan *p = plan;
+    struct account_rename_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(account_op_secret(ox, p->account, &p->secret));
     const char *name = req->name;
@@ -41,7 +41,7 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
 
 static enum err account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct account_rename_plan *p = plan;
     (void)request;
     (void)result;
     if (p->same) {
@@ -63,7 +63,7 @@ static enum err account_rename_commit(struct op_context *ox, const void *request
 STORAGE_OP(account_rename) = {
     .method = METHOD_ACCOUNT_RENAME,
     .level = LEVEL_ACCOUNTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct account_rename_plan),
     .prepare = account_rename_prepare,
     .commit = account_rename_commit,
 };

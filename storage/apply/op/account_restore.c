@@ -9,7 +9,7 @@
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/restorable.h"
 
-struct plan {
+struct account_restore_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Remote *remote; /* NULL: it stays as it is */
@@ -18,7 +18,7 @@ struct plan {
 static enum err account_restore_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAccountRestore *req = request;
-    struct plan *p = plan;
+    struct account_restore_plan *p = plan;
     struct purge_queued q;
     bool same = true;
     TRY(account_op_restorable(ox, req->account, &p->account));
@@ -39,7 +39,7 @@ static enum err account_restore_prepare(struct op_context *ox, const void *reque
 
 static enum err account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct account_restore_plan *p = plan;
     (void)request;
     (void)result;
     (void)op_modseq(ox, p->account);
@@ -56,7 +56,7 @@ static enum err account_restore_commit(struct op_context *ox, const void *reques
 STORAGE_OP(account_restore) = {
     .method = METHOD_ACCOUNT_RESTORE, /* not `grows`: a full disk is about to drop what this saves */
     .level = LEVEL_ACCOUNTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct account_restore_plan),
     .prepare = account_restore_prepare,
     .commit = account_restore_commit,
 };

@@ -6,7 +6,7 @@
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/alias_origin.h"
 
-struct plan {
+struct alias_set_plan {
     struct dir_name name;
     struct dir_targets targets;
     struct dir_ledger ledger;
@@ -40,7 +40,7 @@ static enum err check_targets(const struct op_context *ox, const Pb__OpAliasSet 
     return OK;
 }
 
-static enum err check_name(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
+static enum err check_name(struct op_context *ox, const Pb__OpAliasSet *req, struct alias_set_plan *p)
 {
     bool exists = false;
     struct dir_account taken;
@@ -92,7 +92,7 @@ static enum err check_expected(struct op_context *ox, const Pb__OpAliasSet *req,
     return OK;
 }
 
-static enum err check_origin(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
+static enum err check_origin(struct op_context *ox, const Pb__OpAliasSet *req, struct alias_set_plan *p)
 {
     Pb__AliasOrigin stored;
     p->origin = PB__ALIAS_ORIGIN__ORIGIN_OTHER;
@@ -111,7 +111,7 @@ static enum err check_origin(struct op_context *ox, const Pb__OpAliasSet *req, s
 }
 
 /* A user's forward does not count as an alias. */
-static enum err alias_set_count(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
+static enum err alias_set_count(struct op_context *ox, const Pb__OpAliasSet *req, struct alias_set_plan *p)
 {
     struct dir_account user;
     bool taken;
@@ -134,7 +134,7 @@ static enum err alias_set_count(struct op_context *ox, const Pb__OpAliasSet *req
 static enum err alias_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAliasSet *req = request;
-    struct plan *p = plan;
+    struct alias_set_plan *p = plan;
     TRY(check_targets(ox, req, &p->targets));
     TRY(check_name(ox, req, p));
     TRY(check_forwarder(ox, req, &p->name));
@@ -148,7 +148,7 @@ static enum err alias_set_prepare(struct op_context *ox, const void *request, vo
 static enum err alias_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpAliasSet *req = request;
-    const struct plan *p = plan;
+    const struct alias_set_plan *p = plan;
     (void)result;
     ox->changed = true;
     TRY(dir_ledger_store(&p->ledger));
@@ -163,7 +163,7 @@ static enum err alias_set_commit(struct op_context *ox, const void *request, voi
 STORAGE_OP(alias_set) = {
     .method = METHOD_ALIAS_SET,
     .grows = true,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct alias_set_plan),
     .prepare = alias_set_prepare,
     .commit = alias_set_commit,
 };

@@ -4,7 +4,7 @@
 #include "proto/mail/login.h"
 #include "storage/apply/account/account_op.h"
 
-struct plan {
+struct app_password_set_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Credentials made;
@@ -12,7 +12,8 @@ struct plan {
     Pb__AppPassword *list[APP_PASSWORDS_MAX];
 };
 
-static enum err app_password_add(const struct op_context *ox, const Pb__AppPassword *given, struct plan *p)
+static enum err app_password_add(const struct op_context *ox, const Pb__AppPassword *given,
+                                 struct app_password_set_plan *p)
 {
     if (!login_label_valid(slice_str(given->name)) || given->digest.len != APP_PASSWORD_DIGEST_BYTES ||
         given->protocols == 0 || given->expires_s < 0) {
@@ -30,7 +31,7 @@ static enum err app_password_add(const struct op_context *ox, const Pb__AppPassw
 static enum err app_password_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAppPasswordSet *req = request;
-    struct plan *p = plan;
+    struct app_password_set_plan *p = plan;
     if (req->password == NULL) {
         return ERR_INVAL;
     }
@@ -61,7 +62,7 @@ static enum err app_password_set_prepare(struct op_context *ox, const void *requ
 
 static enum err app_password_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct app_password_set_plan *p = plan;
     (void)request;
     (void)result;
     return account_op_secret_put(ox, p->account, &p->secret);
@@ -70,7 +71,7 @@ static enum err app_password_set_commit(struct op_context *ox, const void *reque
 STORAGE_OP(app_password_set) = {
     .method = METHOD_APP_PASSWORD_SET,
     .level = LEVEL_APP_PASSWORDS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct app_password_set_plan),
     .prepare = app_password_set_prepare,
     .commit = app_password_set_commit,
 };

@@ -2,7 +2,7 @@
  * version, so no remembered login counts any more. ERR_NOTFOUND, ERR_LIMIT. */
 #include "storage/apply/account/account_op.h"
 
-struct plan {
+struct app_passwords_only_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Credentials made;
@@ -12,7 +12,7 @@ struct plan {
 static enum err app_passwords_only_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAppPasswordsOnly *req = request;
-    struct plan *p = plan;
+    struct app_passwords_only_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(account_op_secret(ox, p->account, &p->secret));
     p->made = *p->secret.credentials;
@@ -27,7 +27,7 @@ static enum err app_passwords_only_prepare(struct op_context *ox, const void *re
 
 static enum err app_passwords_only_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct app_passwords_only_plan *p = plan;
     (void)request;
     (void)result;
     if (p->same) {
@@ -39,7 +39,7 @@ static enum err app_passwords_only_commit(struct op_context *ox, const void *req
 STORAGE_OP(app_passwords_only) = {
     .method = METHOD_APP_PASSWORDS_ONLY,
     .level = LEVEL_SECOND_FACTOR,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct app_passwords_only_plan),
     .prepare = app_passwords_only_prepare,
     .commit = app_passwords_only_commit,
 };

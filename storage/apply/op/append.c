@@ -21,7 +21,7 @@ struct message {
     uint16_t *keywords; /* for each of req->keywords its place in the plan's; NULL: it gets none */
 };
 
-struct plan {
+struct append_plan {
     struct op_mailbox *mailbox;
     struct message *messages; /* the staged ones, then the request's own */
     size_t n;
@@ -39,7 +39,7 @@ static uint32_t line_end_bytes(const struct op_context *ox, const Pb__OpAppend *
     return ox->head.level >= LEVEL_LINE_ENDS ? req->line_end_bytes : 0;
 }
 
-static enum err plan_staged(struct op_context *ox, uint64_t index, struct plan *p, struct message *out)
+static enum err plan_staged(struct op_context *ox, uint64_t index, struct append_plan *p, struct message *out)
 {
     struct stage_row row;
     ProtobufCMessage *stored;
@@ -78,7 +78,7 @@ static bool is_repeated(const uint64_t *staged, size_t at)
     return false;
 }
 
-static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, size_t n_staged, struct plan *p)
+static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, size_t n_staged, struct append_plan *p)
 {
     if (n_staged >= OP_APPEND_MESSAGES_MAX) {
         return ERR_LIMIT;
@@ -115,7 +115,7 @@ static enum err replace_allowed(const struct op_context *ox, const struct op_mai
     return OK;
 }
 
-static enum err plan_replaced(struct op_context *ox, const Pb__OpAppend *req, struct plan *p)
+static enum err plan_replaced(struct op_context *ox, const Pb__OpAppend *req, struct append_plan *p)
 {
     struct uidset *uid = op_set(ox);
     enum err e = op_mailbox(ox, p->mailbox->account, req->replace_mailbox, &p->replaced_in);
@@ -132,7 +132,7 @@ static enum err plan_replaced(struct op_context *ox, const Pb__OpAppend *req, st
     return OK;
 }
 
-static enum err check_quota(const struct plan *p)
+static enum err check_quota(const struct append_plan *p)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < p->n; i++) {
@@ -168,7 +168,7 @@ static enum err names_add(struct op_context *ox, struct message *m, struct slice
     return OK;
 }
 
-static enum err plan_keywords(struct op_context *ox, struct plan *p)
+static enum err plan_keywords(struct op_context *ox, struct append_plan *p)
 {
     size_t total = 0;
     size_t n = 0;
@@ -189,7 +189,7 @@ static enum err plan_keywords(struct op_context *ox, struct plan *p)
 static enum err append_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAppend *req = request;
-    struct plan *p = plan;
+    struct append_plan *p = plan;
     struct op_account *a;
     bool known = ox->head.level >= LEVEL_APPEND; /* programs of lower levels ignore these fields */
     bool replaces = known && req->replace_mailbox != 0;
@@ -213,7 +213,8 @@ static enum err append_prepare(struct op_context *ox, const void *request, void 
     return plan_keywords(ox, p);
 }
 
-static enum err commit_stage(struct op_context *ox, const Pb__OpAppend *req, const struct plan *p, struct buf *result)
+static enum err commit_stage(struct op_context *ox, const Pb__OpAppend *req, const struct append_plan *p,
+                             struct buf *result)
 {
     Pb__OpAppendResult answer = PB__OP_APPEND_RESULT__INIT;
     SCOPED_BUF(request, SIZE_MAX / 2);
@@ -230,7 +231,7 @@ static enum err commit_stage(struct op_context *ox, const Pb__OpAppend *req, con
     return pb_pack(&answer.base, result);
 }
 
-static enum err commit_message(struct op_context *ox, const struct plan *p, struct message *m, uint32_t *out_uid,
+static enum err commit_message(struct op_context *ox, const struct append_plan *p, struct message *m, uint32_t *out_uid,
                                uint8_t out_emailid[16])
 {
     const Pb__OpAppend *req = m->req;
@@ -252,7 +253,7 @@ static enum err commit_message(struct op_context *ox, const struct plan *p, stru
 
 static enum err append_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct append_plan *p = plan;
     uint8_t emailid[16];
     Pb__OpAppendResult answer = PB__OP_APPEND_RESULT__INIT;
     if (p->stages) {
@@ -287,7 +288,7 @@ STORAGE_OP(append) = {
     .takes_body = true,
     .level_of = append_level,
     .access = {.needs = {{.name = "mailbox", .all = RIGHT_INSERT}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct append_plan),
     .prepare = append_prepare,
     .commit = append_commit,
 };

@@ -4,7 +4,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/archive_location.h"
 
-struct plan {
+struct archive_email_plan {
     struct email_row email;
     struct op_body body;
     bool is_done; /* the request is a repeat */
@@ -30,7 +30,7 @@ static enum err location_check(const struct op_context *ox, const Pb__ArchiveLoc
 
 /* old: the email's location, or NULL. */
 static enum err new_body_check(struct op_context *ox, const Pb__OpArchiveEmail *req, const Pb__ArchiveLocation *old,
-                               struct plan *p)
+                               struct archive_email_plan *p)
 {
     const Pb__ArchiveLocation *l = req->location;
     uint32_t local_bytes = p->email.body_bytes;
@@ -52,7 +52,7 @@ static enum err archive_email_prepare(struct op_context *ox, const void *request
 {
     const Pb__OpArchiveEmail *req = request;
     const struct account_id a = {req->account};
-    struct plan *p = plan;
+    struct archive_email_plan *p = plan;
     Pb__ArchiveLocation *old = NULL;
     ox->unrecorded = true;
     TRY(archive_account_check(&ox->store, a));
@@ -71,7 +71,7 @@ static enum err archive_email_prepare(struct op_context *ox, const void *request
 static enum err archive_email_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArchiveEmail *req = request;
-    struct plan *p = plan;
+    struct archive_email_plan *p = plan;
     (void)result;
     if (p->is_done) {
         return op_body_decline(ox, 0, req->body);
@@ -96,7 +96,7 @@ STORAGE_OP(archive_email) = {
     .method = METHOD_ARCHIVE_EMAIL,
     .takes_body = true,
     .level = LEVEL_ARCHIVE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct archive_email_plan),
     .prepare = archive_email_prepare,
     .commit = archive_email_commit,
 };

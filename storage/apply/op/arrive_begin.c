@@ -12,13 +12,13 @@ enum arrival_step {
     GIVES_UP, /* deletes the copy of another move */
 };
 
-struct plan {
+struct arrive_begin_plan {
     enum arrival_step step;
     struct op_account *account; /* NULL: there is none */
     struct arrival_row row;
 };
 
-static enum err check_there(struct op_context *ox, const Pb__OpArriveBegin *req, struct plan *p)
+static enum err check_there(struct op_context *ox, const Pb__OpArriveBegin *req, struct arrive_begin_plan *p)
 {
     bool gone = false;
     switch (p->account->row.state) {
@@ -53,7 +53,7 @@ static enum err check_there(struct op_context *ox, const Pb__OpArriveBegin *req,
 static enum err arrive_begin_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveBegin *req = request;
-    struct plan *p = plan;
+    struct arrive_begin_plan *p = plan;
     ox->unrecorded = true; /* no record is needed: done twice it has the same effect */
     if (req->account == 0 || req->account != ox->head.account.v || req->id.len != MOVE_ID_BYTES ||
         req->from == ox->head.shard.v || ox->head.shard.v == 0) {
@@ -96,7 +96,7 @@ static enum err account_new(struct op_context *ox, const Pb__OpArriveBegin *req,
     return OK;
 }
 
-static enum err begin_arrival(struct op_context *ox, const Pb__OpArriveBegin *req, struct plan *p)
+static enum err begin_arrival(struct op_context *ox, const Pb__OpArriveBegin *req, struct arrive_begin_plan *p)
 {
     p->row = (struct arrival_row){.version = ROW_VERSION, .from = req->from, .started_ms = ox->head.entry_ms};
     memcpy(p->row.id, req->id.data, MOVE_ID_BYTES);
@@ -108,7 +108,7 @@ static enum err begin_arrival(struct op_context *ox, const Pb__OpArriveBegin *re
     return arrival_put(&ox->store, p->account->id, &p->row);
 }
 
-static enum err give_up(struct op_context *ox, struct plan *p)
+static enum err give_up(struct op_context *ox, struct arrive_begin_plan *p)
 {
     struct purge_queued q = {.entry_ms = ox->head.entry_ms};
     p->account->row.state = ACCOUNT_CANCELLED; /* `inbox` is its source already */
@@ -120,7 +120,7 @@ static enum err give_up(struct op_context *ox, struct plan *p)
 static enum err arrive_begin_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveBegin *req = request;
-    struct plan *p = plan;
+    struct arrive_begin_plan *p = plan;
     Pb__OpArriveBeginResult answer = PB__OP_ARRIVE_BEGIN_RESULT__INIT;
     if (p->step == GIVES_UP) {
         ox->changed = true;
@@ -143,7 +143,7 @@ STORAGE_OP(arrive_begin) = {
     .gate = OP_GATE_OPEN,
     .grows = true,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct arrive_begin_plan),
     .prepare = arrive_begin_prepare,
     .commit = arrive_begin_commit,
 };

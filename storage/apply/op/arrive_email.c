@@ -6,7 +6,7 @@
 #include "storage/apply/context/op_internal.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct arrive_email_plan {
     struct op_account *account;
     struct arrival_row arrival;
     struct email_row row;
@@ -15,7 +15,7 @@ struct plan {
 };
 
 /* The email's location follows with the account's other rows. */
-static enum err stub_check(struct op_context *ox, const Pb__OpArriveEmail *req, struct plan *p)
+static enum err stub_check(struct op_context *ox, const Pb__OpArriveEmail *req, struct arrive_email_plan *p)
 {
     p->mail =
         (struct op_mail){.body.ref = email_body(&p->row), .packed = p->row.packed, .record = pb_slice(req->record)};
@@ -30,7 +30,7 @@ static enum err stub_check(struct op_context *ox, const Pb__OpArriveEmail *req, 
 static enum err arrive_email_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveEmail *req = request;
-    struct plan *p = plan;
+    struct arrive_email_plan *p = plan;
     TRY(op_arrival(ox, req->account, req->id, &p->account, &p->arrival));
     p->there = req->email <= p->arrival.last_email;
     if (p->there) {
@@ -53,7 +53,7 @@ static enum err arrive_email_prepare(struct op_context *ox, const void *request,
 static enum err arrive_email_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveEmail *req = request;
-    struct plan *p = plan;
+    struct arrive_email_plan *p = plan;
     (void)result;
     if (p->there) {
         return OK;
@@ -89,7 +89,7 @@ STORAGE_OP(arrive_email) = {
     .grows = true,
     .takes_body = true,
     .level_of = arrive_email_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct arrive_email_plan),
     .prepare = arrive_email_prepare,
     .commit = arrive_email_commit,
 };

@@ -7,14 +7,14 @@
 #include "storage/apply/queue/queue_work.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct arrive_end_plan {
     bool over;
     struct op_account *account;
     struct arrival_row arrival;
     struct account_row row; /* READY */
 };
 
-static enum err check_ready(const Pb__OpArriveEnd *req, struct plan *p)
+static enum err check_ready(const Pb__OpArriveEnd *req, struct arrive_end_plan *p)
 {
     if (req->row.len != sizeof(p->row)) {
         return ERR_INVAL;
@@ -33,7 +33,7 @@ static enum err check_ready(const Pb__OpArriveEnd *req, struct plan *p)
 static enum err arrive_end_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveEnd *req = request;
-    struct plan *p = plan;
+    struct arrive_end_plan *p = plan;
     enum err e = op_arrival(ox, req->account, req->id, &p->account, &p->arrival);
     if (e == ERR_STALE && req->how != PB__OP_ARRIVE_END__HOW__READY) {
         p->over = true;
@@ -77,7 +77,7 @@ static void take_row(struct account_row *own, const struct account_row *from)
 static enum err arrive_end_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveEnd *req = request;
-    struct plan *p = plan;
+    struct arrive_end_plan *p = plan;
     struct purge_queued q = {.entry_ms = ox->head.entry_ms};
     (void)result;
     if (p->over) {
@@ -109,7 +109,7 @@ STORAGE_OP(arrive_end) = {
     .method = METHOD_ARRIVE_END,
     .gate = OP_GATE_OPEN,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct arrive_end_plan),
     .prepare = arrive_end_prepare,
     .commit = arrive_end_commit,
 };

@@ -8,7 +8,7 @@
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct arrive_rows_plan {
     struct op_account *account;
     struct arrival_row arrival;
     bool there;
@@ -83,7 +83,7 @@ static enum err check_page(struct op_context *ox, struct slice after, struct sli
 static enum err arrive_rows_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveRows *req = request;
-    struct plan *p = plan;
+    struct arrive_rows_plan *p = plan;
     struct slice last;
     TRY(op_arrival(ox, req->account, req->id, &p->account, &p->arrival));
     TRY(check_page(ox, pb_slice(req->after), pb_slice(req->rows), &last));
@@ -108,7 +108,7 @@ static enum err take_kept(struct op_context *ox, struct account_id a, const stru
     return kept_totals_add(&ox->store, a, &one);
 }
 
-static enum err arrive_rows_take(struct op_context *ox, struct plan *p, const struct moving_row *row)
+static enum err arrive_rows_take(struct op_context *ox, struct arrive_rows_plan *p, const struct moving_row *row)
 {
     struct key k;
     moving_row_key(&k, &ox->store, p->account->id, row->key);
@@ -133,7 +133,7 @@ static enum err arrive_rows_take(struct op_context *ox, struct plan *p, const st
 static enum err arrive_rows_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveRows *req = request;
-    struct plan *p = plan;
+    struct arrive_rows_plan *p = plan;
     struct slice page = pb_slice(req->rows);
     struct queue_work queue;
     (void)result;
@@ -157,7 +157,7 @@ STORAGE_OP(arrive_rows) = {
     .gate = OP_GATE_OPEN,
     .grows = true,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct arrive_rows_plan),
     .prepare = arrive_rows_prepare,
     .commit = arrive_rows_commit,
 };

@@ -6,7 +6,7 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/referrers.h"
 
-struct plan {
+struct cluster_set_plan {
     struct dir_cluster cluster; /* as it will be */
     bool changed;
     bool begins_index;
@@ -15,7 +15,7 @@ struct plan {
 static enum err cluster_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpClusterSet *req = request;
-    struct plan *p = plan;
+    struct cluster_set_plan *p = plan;
     TRY(dir_cluster_get(&ox->store, ox->arena, &p->cluster));
     uint32_t level = req->level != 0 ? req->level : p->cluster.level;
     uint32_t replicas = req->replicas != 0 ? req->replicas : p->cluster.replicas;
@@ -42,7 +42,7 @@ static enum err index_begin(const struct store *s)
 
 static enum err cluster_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct cluster_set_plan *p = plan;
     (void)request;
     (void)result;
     ox->changed = p->changed;
@@ -58,7 +58,7 @@ static enum err cluster_set_commit(struct op_context *ox, const void *request, v
 STORAGE_OP(cluster_set) = {
     .method = METHOD_CLUSTER_SET,
     .level = LEVEL_CLUSTER,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cluster_set_plan),
     .prepare = cluster_set_prepare,
     .commit = cluster_set_commit,
 };

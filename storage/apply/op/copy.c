@@ -6,13 +6,13 @@
 #include "storage/apply/copy/copy_record.h"
 #include "storage/apply/copy/copying.h"
 
-struct plan {
+struct copy_plan {
     struct op_account *account;
     struct op_copying copying;
     struct copy_step step;
 };
 
-static enum err undo_prepare(struct op_context *ox, const Pb__OpCopy *req, const struct plan *p)
+static enum err undo_prepare(struct op_context *ox, const Pb__OpCopy *req, const struct copy_plan *p)
 {
     struct uidset *originals;
     if (p->step.id == NULL) {
@@ -28,7 +28,7 @@ static enum err undo_prepare(struct op_context *ox, const Pb__OpCopy *req, const
 static enum err copy_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCopy *req = request;
-    struct plan *p = plan;
+    struct copy_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(copy_step_load(ox, p->account->id, req->copy_id, &p->step));
     if (req->undo) {
@@ -39,7 +39,7 @@ static enum err copy_prepare(struct op_context *ox, const void *request, void *p
     return copy_step_check(&p->step, p->copying.to);
 }
 
-static enum err copy_undo(struct op_context *ox, struct plan *p, struct buf *result)
+static enum err copy_undo(struct op_context *ox, struct copy_plan *p, struct buf *result)
 {
     Pb__OpCopyResult answer = PB__OP_COPY_RESULT__INIT;
     struct uidset *removed = op_set(ox);
@@ -55,7 +55,7 @@ static enum err copy_undo(struct op_context *ox, struct plan *p, struct buf *res
 static enum err copy_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpCopy *req = request;
-    struct plan *p = plan;
+    struct copy_plan *p = plan;
     uint32_t first = 0;
     if (req->undo) {
         return copy_undo(ox, p, result);
@@ -73,7 +73,7 @@ STORAGE_OP(copy) = {
                          {.name = "to", .all = RIGHT_INSERT}},
                .unless = "undo"}, /* only the session that began the copy knows its id */
     .grows = true,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct copy_plan),
     .prepare = copy_prepare,
     .commit = copy_commit,
 };

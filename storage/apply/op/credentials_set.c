@@ -2,14 +2,15 @@
  * A new password (if_version 0) also ends the user's sessions. ERR_NOTFOUND, ERR_STALE (a condition), ERR_LIMIT. */
 #include "storage/apply/account/account_op.h"
 
-struct plan {
+struct credentials_set_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Credentials made;
 };
 
 /* Fields that are no verifiers keep their values, or follow from the request. */
-static void credentials_set_merge(const struct op_context *ox, const Pb__OpCredentialsSet *req, struct plan *p)
+static void credentials_set_merge(const struct op_context *ox, const Pb__OpCredentialsSet *req,
+                                  struct credentials_set_plan *p)
 {
     const Pb__Credentials *old = p->secret.credentials;
     p->secret.credentials = req->credentials;
@@ -51,7 +52,7 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
 static enum err credentials_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCredentialsSet *req = request;
-    struct plan *p = plan;
+    struct credentials_set_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     if (req->if_version != 0 && req->if_version != p->account->row.secret_version) {
         return ERR_STALE;
@@ -67,7 +68,7 @@ static enum err credentials_set_prepare(struct op_context *ox, const void *reque
 
 static enum err credentials_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct credentials_set_plan *p = plan;
     (void)request;
     (void)result;
     return account_op_secret_put(ox, p->account, &p->secret);
@@ -75,7 +76,7 @@ static enum err credentials_set_commit(struct op_context *ox, const void *reques
 
 STORAGE_OP(credentials_set) = {
     .method = METHOD_CREDENTIALS_SET,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct credentials_set_plan),
     .prepare = credentials_set_prepare,
     .commit = credentials_set_commit,
 };

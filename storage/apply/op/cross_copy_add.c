@@ -5,13 +5,13 @@
 #include "storage/apply/copy/copy_record.h"
 #include "storage/apply/copy/cross_receipt.h"
 
-struct plan {
+struct cross_copy_add_plan {
     struct receipt_work work;
     struct op_mail mail;
     bool stores;
 };
 
-static enum err check_room(struct op_context *ox, const struct plan *p)
+static enum err check_room(struct op_context *ox, const struct cross_copy_add_plan *p)
 {
     const Pb__CrossCopyReceipt *row = p->work.row;
     struct op_mailbox *to;
@@ -26,7 +26,7 @@ static enum err check_room(struct op_context *ox, const struct plan *p)
 static enum err cross_copy_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCrossCopyAdd *req = request;
-    struct plan *p = plan;
+    struct cross_copy_add_plan *p = plan;
     struct key k;
     struct slice there;
     TRY(receipt_work_begin(ox, req->account, req->id, &p->work));
@@ -44,7 +44,7 @@ static enum err cross_copy_add_prepare(struct op_context *ox, const void *reques
     return OK;
 }
 
-static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req, struct plan *p)
+static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req, struct cross_copy_add_plan *p)
 {
     Pb__CrossCopyReceipt *row = p->work.row;
     uint8_t emailid[16];
@@ -62,7 +62,7 @@ static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req
 static enum err cross_copy_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpCrossCopyAdd *req = request;
-    struct plan *p = plan;
+    struct cross_copy_add_plan *p = plan;
     if (p->stores) {
         TRY(email_store(ox, req, p));
     } else {
@@ -76,7 +76,7 @@ STORAGE_OP(cross_copy_add) = {
     .grows = true,
     .takes_body = true,
     .level = LEVEL_CROSS_COPY,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cross_copy_add_plan),
     .prepare = cross_copy_add_prepare,
     .commit = cross_copy_add_commit,
 };

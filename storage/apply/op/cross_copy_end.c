@@ -7,7 +7,7 @@
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/copy/cross_receipt.h"
 
-struct plan {
+struct cross_copy_end_plan {
     struct receipt_work work;
     struct op_copying copying;
     struct copy_step step;
@@ -69,7 +69,7 @@ static enum err rows_make(struct op_context *ox, const Pb__OpCrossCopyEnd *req, 
     return OK;
 }
 
-static enum err commit_check(struct op_context *ox, const Pb__OpCrossCopyEnd *req, struct plan *p)
+static enum err commit_check(struct op_context *ox, const Pb__OpCrossCopyEnd *req, struct cross_copy_end_plan *p)
 {
     const Pb__CrossCopyReceipt *row = p->work.row;
     const struct keyword_table table = {.names = req->keywords, .n = req->n_keywords};
@@ -94,7 +94,7 @@ static enum err commit_check(struct op_context *ox, const Pb__OpCrossCopyEnd *re
 static enum err cross_copy_end_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCrossCopyEnd *req = request;
-    struct plan *p = plan;
+    struct cross_copy_end_plan *p = plan;
     TRY(receipt_work_begin(ox, req->account, req->id, &p->work));
     if (!receipt_is_undecided(&p->work)) {
         return OK;
@@ -107,7 +107,7 @@ static enum err cross_copy_end_prepare(struct op_context *ox, const void *reques
 }
 
 /* The emails that are left belong to messages that were expunged from the source after they had been added. */
-static enum err messages_store(struct op_context *ox, struct plan *p, uint32_t *out_first)
+static enum err messages_store(struct op_context *ox, struct cross_copy_end_plan *p, uint32_t *out_first)
 {
     const struct op_rows *rows = &p->copying.rows;
     for (size_t i = 0; i < rows->n; i++) {
@@ -130,7 +130,7 @@ static Pb__EntryPosition entry_position(const struct op_context *ox)
     return at;
 }
 
-static enum err commit_and_answer(struct op_context *ox, struct plan *p, struct buf *result)
+static enum err commit_and_answer(struct op_context *ox, struct cross_copy_end_plan *p, struct buf *result)
 {
     Pb__OpCrossCopyEndResult decision = PB__OP_CROSS_COPY_END_RESULT__INIT;
     Pb__OpCopyResult copied = PB__OP_COPY_RESULT__INIT;
@@ -150,7 +150,7 @@ static enum err commit_and_answer(struct op_context *ox, struct plan *p, struct 
 }
 
 /* A backup in which the source has forgotten the cross copy needs this entry, or the receipt would stay for ever. */
-static enum err release_and_answer(struct op_context *ox, const struct plan *p, struct buf *result)
+static enum err release_and_answer(struct op_context *ox, const struct cross_copy_end_plan *p, struct buf *result)
 {
     Pb__OpCrossCopyEndResult released = PB__OP_CROSS_COPY_END_RESULT__INIT;
     Pb__EntryPosition at = entry_position(ox);
@@ -164,7 +164,7 @@ static enum err release_and_answer(struct op_context *ox, const struct plan *p, 
 static enum err cross_copy_end_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpCrossCopyEnd *req = request;
-    struct plan *p = plan;
+    struct cross_copy_end_plan *p = plan;
     if (p->work.row != NULL) {
         TRY(cross_cause_put(ox, req->after));
     }
@@ -180,7 +180,7 @@ static enum err cross_copy_end_commit(struct op_context *ox, const void *request
 STORAGE_OP(cross_copy_end) = {
     .method = METHOD_CROSS_COPY_END, /* does not grow: the emails are there, and the source waits for a decision */
     .level = LEVEL_CROSS_COPY,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cross_copy_end_plan),
     .prepare = cross_copy_end_prepare,
     .commit = cross_copy_end_commit,
 };

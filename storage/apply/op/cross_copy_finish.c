@@ -4,7 +4,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/copy/cross_cause.h"
 
-struct plan {
+struct cross_copy_finish_plan {
     struct cross_key name;
     Pb__CrossCopy *row; /* NULL: there is nothing to do */
     struct op_mailbox *from;
@@ -18,7 +18,7 @@ static bool is_decision(const Pb__OpCrossCopyEndResult *r)
 }
 
 /* Also in a removed account that is kept, which may be brought back. */
-static enum err plan_expunge(struct op_context *ox, ProtobufCBinaryData moved, struct plan *p)
+static enum err plan_expunge(struct op_context *ox, ProtobufCBinaryData moved, struct cross_copy_finish_plan *p)
 {
     struct op_account *a;
     struct uidset *uids;
@@ -38,7 +38,7 @@ static enum err cross_copy_finish_prepare(struct op_context *ox, const void *req
 {
     const Pb__OpCrossCopyFinish *req = request;
     const Pb__OpCrossCopyEndResult *decision = req->decision;
-    struct plan *p = plan;
+    struct cross_copy_finish_plan *p = plan;
     Pb__CrossCopy *row;
     ox->unrecorded = true;
     TRY(cross_key_of(req->account, req->id, &p->name));
@@ -63,7 +63,7 @@ static enum err cross_copy_finish_prepare(struct op_context *ox, const void *req
 static enum err cross_copy_finish_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpCrossCopyEndResult *decision = ((const Pb__OpCrossCopyFinish *)request)->decision;
-    struct plan *p = plan;
+    struct cross_copy_finish_plan *p = plan;
     if (p->row == NULL) {
         return OK;
     }
@@ -88,7 +88,7 @@ static enum err cross_copy_finish_commit(struct op_context *ox, const void *requ
 STORAGE_OP(cross_copy_finish) = {
     .method = METHOD_CROSS_COPY_FINISH,
     .level = LEVEL_CROSS_COPY,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cross_copy_finish_plan),
     .prepare = cross_copy_finish_prepare,
     .commit = cross_copy_finish_commit,
 };

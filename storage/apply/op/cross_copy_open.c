@@ -3,7 +3,7 @@
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/copy/cross_receipt.h"
 
-struct plan {
+struct cross_copy_open_plan {
     struct cross_key name;
     struct op_mailbox *to;
 };
@@ -11,7 +11,7 @@ struct plan {
 static enum err cross_copy_open_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCrossCopyOpen *req = request;
-    struct plan *p = plan;
+    struct cross_copy_open_plan *p = plan;
     struct op_account *a;
     TRY(cross_key_of(req->account, req->id, &p->name));
     if (req->copy_id.len != 0 && req->copy_id.len != sizeof(struct u128)) {
@@ -26,7 +26,7 @@ static enum err cross_copy_open_prepare(struct op_context *ox, const void *reque
 static enum err cross_copy_open_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpCrossCopyOpen *req = request;
-    const struct plan *p = plan;
+    const struct cross_copy_open_plan *p = plan;
     Pb__CrossCopyReceipt row = PB__CROSS_COPY_RECEIPT__INIT;
     (void)result;
     row.mailbox = p->to->id;
@@ -45,7 +45,7 @@ STORAGE_OP(cross_copy_open) = {
     .grows = true,
     .level = LEVEL_CROSS_COPY,
     .access = {.needs = {{.name = "to", .all = RIGHT_INSERT}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cross_copy_open_plan),
     .prepare = cross_copy_open_prepare,
     .commit = cross_copy_open_commit,
 };

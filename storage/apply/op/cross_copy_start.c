@@ -4,7 +4,7 @@
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/copy/cross_copy.h"
 
-struct plan {
+struct cross_copy_start_plan {
     struct cross_key name;
     struct op_rows rows;
 };
@@ -28,7 +28,7 @@ static enum err source_find(struct op_context *ox, const Pb__OpCrossCopyStart *r
 static enum err cross_copy_start_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCrossCopyStart *req = request;
-    struct plan *p = plan;
+    struct cross_copy_start_plan *p = plan;
     struct op_mailbox *from;
     struct uidset *uids;
     TRY(cross_key_of(req->account, req->id, &p->name));
@@ -47,7 +47,7 @@ static enum err cross_copy_start_prepare(struct op_context *ox, const void *requ
 
 static enum err cross_copy_start_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct cross_copy_start_plan *p = plan;
     Pb__OpCrossCopyStart start = *(const Pb__OpCrossCopyStart *)request;
     Pb__CrossCopy row = PB__CROSS_COPY__INIT;
     struct uidset *uids;
@@ -65,7 +65,7 @@ STORAGE_OP(cross_copy_start) = {
     .method = METHOD_CROSS_COPY_START, /* does not grow: a MOVE frees space */
     .level = LEVEL_CROSS_COPY,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .missing = ERR_STALE}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct cross_copy_start_plan),
     .prepare = cross_copy_start_prepare,
     .commit = cross_copy_start_commit,
 };

@@ -2,7 +2,7 @@
  * ERR_QUOTA. */
 #include "storage/apply/directory/dir_op.h"
 
-struct plan {
+struct dir_account_add_plan {
     struct dir_name name;
     struct dir_op_assigner assigner;
     struct dir_ledger ledger;
@@ -11,7 +11,7 @@ struct plan {
 static enum err dir_account_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountAdd *req = request;
-    struct plan *p = plan;
+    struct dir_account_add_plan *p = plan;
     TRY(dir_op_assigner_init(ox, req->shard, req->shards, &p->assigner));
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_op_check_free(ox, &p->name));
@@ -23,7 +23,7 @@ static enum err dir_account_add_prepare(struct op_context *ox, const void *reque
 static enum err dir_account_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountAdd *req = request;
-    struct plan *p = plan;
+    struct dir_account_add_plan *p = plan;
     Pb__OpDirAccountAddResult answer = PB__OP_DIR_ACCOUNT_ADD_RESULT__INIT;
     struct dir_account a;
     TRY(dir_op_assign(ox, &p->assigner, &p->name, &a));
@@ -37,7 +37,7 @@ static enum err dir_account_add_commit(struct op_context *ox, const void *reques
 STORAGE_OP(dir_account_add) = {
     .method = METHOD_DIR_ACCOUNT_ADD,
     .grows = true,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_add_plan),
     .prepare = dir_account_add_prepare,
     .commit = dir_account_add_commit,
 };

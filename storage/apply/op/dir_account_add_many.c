@@ -6,7 +6,7 @@
 #define NAMES_MAX 500
 #define IMPORT_ID_BYTES_MAX 512
 
-struct plan {
+struct dir_account_add_many_plan {
     struct dir_name *names;
     struct dir_op_assigner assigner;
     struct dir_ledger ledger;
@@ -30,7 +30,7 @@ static bool replaces_aliases(const struct op_context *ox, const Pb__OpDirAccount
     return ox->head.level >= LEVEL_PRUNE && req->replaces_aliases;
 }
 
-static bool was_counted(const struct plan *p, size_t i)
+static bool was_counted(const struct dir_account_add_many_plan *p, size_t i)
 {
     const struct dir_name *n = &p->names[i];
     if (!dir_ledger_has(&p->ledger, n->domain)) {
@@ -44,7 +44,8 @@ static bool was_counted(const struct plan *p, size_t i)
     return false;
 }
 
-static enum err check_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i, struct plan *p)
+static enum err check_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i,
+                          struct dir_account_add_many_plan *p)
 {
     struct dir_account taken;
     bool replaced = false;
@@ -75,7 +76,7 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
     if (req->n_names > NAMES_MAX) {
         return ERR_LIMIT;
     }
-    struct plan *p = plan;
+    struct dir_account_add_many_plan *p = plan;
     p->names = arena_calloc(ox->arena, req->n_names + 1, sizeof(*p->names));
     TRY_ALLOC(p->names);
     TRY(dir_op_assigner_init(ox, 0, req->shards, &p->assigner));
@@ -87,8 +88,8 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
 }
 
 /* If a name stands in the list twice, the second one finds the account of the first. */
-static enum err add_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i, struct plan *p,
-                        struct dir_account *out)
+static enum err add_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i,
+                        struct dir_account_add_many_plan *p, struct dir_account *out)
 {
     const struct dir_name *n = &p->names[i];
     enum err e = dir_account_get(&ox->store, n, out);
@@ -124,7 +125,7 @@ static enum err import_id_adopt(struct op_context *ox, const struct dir_name *n,
 static enum err dir_account_add_many_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountAddMany *req = request;
-    struct plan *p = plan;
+    struct dir_account_add_many_plan *p = plan;
     Pb__OpDirAccountAddManyResult answer = PB__OP_DIR_ACCOUNT_ADD_MANY_RESULT__INIT;
     Pb__OpDirAccountAddResult *rows = arena_calloc(ox->arena, req->n_names + 1, sizeof(*rows));
     answer.accounts = arena_calloc(ox->arena, req->n_names + 1, sizeof(*answer.accounts));
@@ -152,7 +153,7 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
 STORAGE_OP(dir_account_add_many) = {
     .method = METHOD_DIR_ACCOUNT_ADD_MANY,
     .grows = true,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_add_many_plan),
     .prepare = dir_account_add_many_prepare,
     .commit = dir_account_add_many_commit,
 };

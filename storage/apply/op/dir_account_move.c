@@ -3,7 +3,7 @@
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/renamed.h"
 
-struct plan {
+struct dir_account_move_plan {
     struct dir_name name;
     struct dir_account account;
     struct dir_counts counts;
@@ -13,7 +13,7 @@ struct plan {
 static enum err dir_account_move_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountMove *req = request;
-    struct plan *p = plan;
+    struct dir_account_move_plan *p = plan;
     if (req->to == 0 || req->to > op_shards_max(ox) || req->from == 0) {
         return ERR_INVAL;
     }
@@ -28,7 +28,7 @@ static enum err dir_account_move_prepare(struct op_context *ox, const void *requ
 static enum err dir_account_move_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountMove *req = request;
-    struct plan *p = plan;
+    struct dir_account_move_plan *p = plan;
     struct dir_counts *c = &p->counts;
     (void)result;
     if (!p->moves) {
@@ -45,7 +45,7 @@ static enum err dir_account_move_commit(struct op_context *ox, const void *reque
 STORAGE_OP(dir_account_move) = {
     .method = METHOD_DIR_ACCOUNT_MOVE,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_move_plan),
     .prepare = dir_account_move_prepare,
     .commit = dir_account_move_commit,
 };

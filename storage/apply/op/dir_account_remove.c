@@ -4,7 +4,7 @@
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
 
-struct plan {
+struct dir_account_remove_plan {
     struct dir_name name;
     struct dir_account account;
     struct dir_counts counts;
@@ -12,7 +12,7 @@ struct plan {
     struct dir_targets forward; /* that stays as an alias */
 };
 
-static enum err forward_keep(struct op_context *ox, struct plan *p)
+static enum err forward_keep(struct op_context *ox, struct dir_account_remove_plan *p)
 {
     TRY(store_optional(dir_alias_get(&ox->store, &p->name, ox->arena, &p->forward)));
     if (p->forward.n == 0) {
@@ -25,7 +25,7 @@ static enum err forward_keep(struct op_context *ox, struct plan *p)
 static enum err dir_account_remove_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountRemove *req = request;
-    struct plan *p = plan;
+    struct dir_account_remove_plan *p = plan;
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_account_get(&ox->store, &p->name, &p->account));
     const uint64_t meant = ox->head.account.v;
@@ -43,7 +43,7 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
 static enum err dir_account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountRemove *req = request;
-    struct plan *p = plan;
+    struct dir_account_remove_plan *p = plan;
     (void)result;
     ox->changed = true;
     if (req->name_only && ox->head.level >= LEVEL_TENANTS) {
@@ -59,7 +59,7 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
 
 STORAGE_OP(dir_account_remove) = {
     .method = METHOD_DIR_ACCOUNT_REMOVE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_remove_plan),
     .prepare = dir_account_remove_prepare,
     .commit = dir_account_remove_commit,
 };

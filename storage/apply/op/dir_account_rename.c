@@ -12,7 +12,7 @@
 #include "storage/directory/settings.h"
 #include "storage/directory/token_state.h"
 
-struct plan {
+struct dir_account_rename_plan {
     struct dir_name from;
     struct dir_name to;
     char *from_text;
@@ -24,7 +24,8 @@ struct plan {
     uint64_t quota_bytes;
 };
 
-static enum err check_new_name(struct op_context *ox, const Pb__OpDirAccountRename *req, struct plan *p)
+static enum err check_new_name(struct op_context *ox, const Pb__OpDirAccountRename *req,
+                               struct dir_account_rename_plan *p)
 {
     const bool replaces = req->replaces_alias && ox->head.level >= LEVEL_PRUNE;
     struct dir_account taken;
@@ -45,7 +46,8 @@ static enum err check_new_name(struct op_context *ox, const Pb__OpDirAccountRena
 }
 
 /* The caller has looked at the domains' owners before, and they may have changed since. */
-static enum err check_domains(struct op_context *ox, const Pb__OpDirAccountRename *req, const struct plan *p)
+static enum err check_domains(struct op_context *ox, const Pb__OpDirAccountRename *req,
+                              const struct dir_account_rename_plan *p)
 {
     struct dir_domain from;
     struct dir_domain to;
@@ -66,7 +68,8 @@ static enum err check_domains(struct op_context *ox, const Pb__OpDirAccountRenam
     return OK;
 }
 
-static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename *req, struct plan *p)
+static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename *req,
+                             struct dir_account_rename_plan *p)
 {
     p->quota_bytes = req->quota_bytes;
     p->ledger.waived = (unsigned)(req->alias_goes != 0) << DIR_ALIASES;
@@ -80,7 +83,7 @@ static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename
 static enum err dir_account_rename_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountRename *req = request;
-    struct plan *p = plan;
+    struct dir_account_rename_plan *p = plan;
     TRY(dir_op_name(ox, req->from, &p->from));
     TRY(dir_op_name(ox, req->to, &p->to));
     p->from_text = dir_name_text(ox->arena, &p->from);
@@ -103,7 +106,7 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
     return rename_count(ox, req, p);
 }
 
-static enum err move_settings(struct op_context *ox, const struct plan *p)
+static enum err move_settings(struct op_context *ox, const struct dir_account_rename_plan *p)
 {
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
         Pb__Setting *setting = NULL;
@@ -122,7 +125,7 @@ static enum err move_settings(struct op_context *ox, const struct plan *p)
 static enum err dir_account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountRename *req = request;
-    const struct plan *p = plan;
+    const struct dir_account_rename_plan *p = plan;
     struct dir_targets pointer = {.list = {slice_str(p->to_text)}, .n = 1};
     (void)result;
     ox->changed = true;
@@ -155,7 +158,7 @@ STORAGE_OP(dir_account_rename) = {
     .method = METHOD_DIR_ACCOUNT_RENAME,
     .grows = true,
     .level = LEVEL_ACCOUNTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_rename_plan),
     .prepare = dir_account_rename_prepare,
     .commit = dir_account_rename_commit,
 };

@@ -6,7 +6,7 @@
 #include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
 
-struct plan {
+struct dir_account_restore_plan {
     struct dir_name name;
     struct dir_counts counts;
     bool named;
@@ -14,7 +14,8 @@ struct plan {
     struct dir_ledger ledger;
 };
 
-static enum err restore_count(struct op_context *ox, const Pb__OpDirAccountRestore *req, struct plan *p)
+static enum err restore_count(struct op_context *ox, const Pb__OpDirAccountRestore *req,
+                              struct dir_account_restore_plan *p)
 {
     p->ledger = dir_op_ledger(ox);
     TRY(store_optional(dir_renamed_get(&ox->store, (struct account_id){req->account}, ox->arena, &p->earlier)));
@@ -41,7 +42,7 @@ static enum err check_owner(struct op_context *ox, const Pb__DomainOwner *owner,
 static enum err dir_account_restore_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountRestore *req = request;
-    struct plan *p = plan;
+    struct dir_account_restore_plan *p = plan;
     struct dir_account there = {.account = {0}};
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(check_owner(ox, req->owner, p->name.domain));
@@ -59,7 +60,7 @@ static enum err dir_account_restore_prepare(struct op_context *ox, const void *r
     return restore_count(ox, req, p);
 }
 
-static enum err earlier_name_del(struct op_context *ox, struct plan *p)
+static enum err earlier_name_del(struct op_context *ox, struct dir_account_restore_plan *p)
 {
     struct dir_account named;
     if (p->earlier.domain.n == 0) {
@@ -75,7 +76,7 @@ static enum err earlier_name_del(struct op_context *ox, struct plan *p)
 static enum err dir_account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDirAccountRestore *req = request;
-    struct plan *p = plan;
+    struct dir_account_restore_plan *p = plan;
     struct dir_account a = {.account = {req->account}, .shard = {req->shard}};
     (void)result;
     ox->changed = true;
@@ -94,7 +95,7 @@ static enum err dir_account_restore_commit(struct op_context *ox, const void *re
 STORAGE_OP(dir_account_restore) = {
     .method = METHOD_DIR_ACCOUNT_RESTORE,
     .level = LEVEL_ACCOUNTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct dir_account_restore_plan),
     .prepare = dir_account_restore_prepare,
     .commit = dir_account_restore_commit,
 };

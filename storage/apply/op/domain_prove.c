@@ -9,7 +9,7 @@
 
 static const struct dir_usage one_domain = {.of[DIR_DOMAINS] = 1};
 
-struct plan {
+struct domain_prove_plan {
     struct slice name;
     struct dir_domain row;
     struct dir_ledger ledger;
@@ -31,7 +31,7 @@ static enum err claimant_check(struct op_context *ox, uint64_t id)
 
 /* The owner's limit does not count, since the domain aside takes the place of the other. A provider may have removed it
  * since the yielding began. */
-static enum err aside_plan(struct op_context *ox, struct plan *p)
+static enum err aside_plan(struct op_context *ox, struct domain_prove_plan *p)
 {
     struct dir_domain there;
     p->aside = dir_aside_name(ox->arena, p->name, p->row.proof.aside);
@@ -49,7 +49,7 @@ static enum err aside_plan(struct op_context *ox, struct plan *p)
     return OK;
 }
 
-static enum err yielding_plan(struct op_context *ox, const Pb__OpDomainProve *req, struct plan *p)
+static enum err yielding_plan(struct op_context *ox, const Pb__OpDomainProve *req, struct domain_prove_plan *p)
 {
     if (req->aside == 0 || req->claimant == p->row.tenant) {
         return ERR_INVAL;
@@ -67,7 +67,7 @@ static enum err yielding_plan(struct op_context *ox, const Pb__OpDomainProve *re
 static enum err domain_prove_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDomainProve *req = request;
-    struct plan *p = plan;
+    struct domain_prove_plan *p = plan;
     TRY(dir_domain_parse(ox->arena, slice_str(req->name), &p->name));
     TRY(dir_domain_get(&ox->store, p->name, &p->row));
     if (p->row.generation != req->generation) {
@@ -83,7 +83,8 @@ static enum err domain_prove_prepare(struct op_context *ox, const void *request,
     return yielding_plan(ox, req, p);
 }
 
-static enum err aside_add(struct op_context *ox, const struct plan *p, uint64_t claimant, uint64_t generation)
+static enum err aside_add(struct op_context *ox, const struct domain_prove_plan *p, uint64_t claimant,
+                          uint64_t generation)
 {
     struct dir_domain row = {.tenant = p->row.tenant,
                              .generation = generation,
@@ -100,7 +101,7 @@ static enum err aside_add(struct op_context *ox, const struct plan *p, uint64_t 
 
 /* The owner could keep the domain from ever being empty. So its requests that are under way end, and so do the tokens
  * for the domain and an unfinished rename. Later requests find the domain outside their scope. */
-static enum err yielding_begin(struct op_context *ox, struct plan *p, uint64_t claimant, uint64_t serial)
+static enum err yielding_begin(struct op_context *ox, struct domain_prove_plan *p, uint64_t claimant, uint64_t serial)
 {
     p->row.proof = (struct dir_proof){
         .state = PB__DOMAIN_STATE__DOMAIN_YIELDING, .claimant = claimant, .aside = p->row.proof.aside};
@@ -110,7 +111,8 @@ static enum err yielding_begin(struct op_context *ox, struct plan *p, uint64_t c
     return dir_domain_put(&ox->store, p->name, &p->row);
 }
 
-static enum err yielding_commit(struct op_context *ox, uint64_t claimant, struct plan *p, struct buf *result)
+static enum err yielding_commit(struct op_context *ox, uint64_t claimant, struct domain_prove_plan *p,
+                                struct buf *result)
 {
     Pb__OpDomainProveResult answer = PB__OP_DOMAIN_PROVE_RESULT__INIT;
     struct dir_serials serials;
@@ -131,7 +133,7 @@ static enum err yielding_commit(struct op_context *ox, uint64_t claimant, struct
 static enum err domain_prove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDomainProve *req = request;
-    struct plan *p = plan;
+    struct domain_prove_plan *p = plan;
     if (req->claimant != 0) {
         return yielding_commit(ox, req->claimant, p, result);
     }
@@ -148,7 +150,7 @@ STORAGE_OP(domain_prove) = {
     .method = METHOD_DOMAIN_PROVE,
     .grows = true,
     .level = LEVEL_PENDING_DOMAINS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct domain_prove_plan),
     .prepare = domain_prove_prepare,
     .commit = domain_prove_commit,
 };

@@ -4,7 +4,7 @@
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/tenants.h"
 
-struct plan {
+struct domain_rename_set_plan {
     struct slice from;
     struct slice to;
     bool ends;
@@ -28,7 +28,7 @@ static enum err side_check(struct op_context *ox, struct slice domain, uint64_t 
 static enum err domain_rename_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDomainRenameSet *req = request;
-    struct plan *p = plan;
+    struct domain_rename_set_plan *p = plan;
     struct dir_domain_rename begun;
     TRY(dir_domain_parse(ox->arena, slice_str(req->from), &p->from));
     TRY(dir_domain_parse(ox->arena, slice_str(req->to), &p->to));
@@ -47,7 +47,7 @@ static enum err domain_rename_set_prepare(struct op_context *ox, const void *req
 static enum err domain_rename_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDomainRenameSet *req = request;
-    const struct plan *p = plan;
+    const struct domain_rename_set_plan *p = plan;
     const struct dir_domain_rename rename = {p->to, !req->merges && req->from_tenant == req->to_tenant};
     (void)result;
     if (req->finished && !p->ends) {
@@ -63,7 +63,7 @@ static enum err domain_rename_set_commit(struct op_context *ox, const void *requ
 STORAGE_OP(domain_rename_set) = {
     .method = METHOD_DOMAIN_RENAME_SET,
     .level = LEVEL_DOMAIN_RENAME,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct domain_rename_set_plan),
     .prepare = domain_rename_set_prepare,
     .commit = domain_rename_set_commit,
 };

@@ -3,7 +3,7 @@
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/account/rows.h"
 
-struct plan {
+struct expunge_plan {
     struct op_mailbox *mailbox;
     struct op_rows rows;
 };
@@ -13,7 +13,7 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
     const Pb__OpExpunge *req = request;
     struct op_account *a;
     struct uidset *uids;
-    struct plan *p = plan;
+    struct expunge_plan *p = plan;
     if (req->pop3_term != 0 && !ox->precheck &&
         (req->pop3_term != ox->pos.term || (req->pop3_shard != 0 && req->pop3_shard != ox->head.shard.v))) {
         return ERR_STALE;
@@ -34,7 +34,7 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
 
 static enum err expunge_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct expunge_plan *p = plan;
     Pb__OpExpungeResult answer = PB__OP_EXPUNGE_RESULT__INIT;
     struct uidset *uids;
     (void)request;
@@ -51,7 +51,7 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
 STORAGE_OP(expunge) = {
     .method = METHOD_EXPUNGE,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ | RIGHT_EXPUNGE}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct expunge_plan),
     .prepare = expunge_prepare,
     .commit = expunge_commit,
 };

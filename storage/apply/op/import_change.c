@@ -3,7 +3,7 @@
 #include "storage/apply/account/import_op.h"
 #include "storage/mailbox/size_estimate.h"
 
-struct plan {
+struct import_change_plan {
     struct import_target target;
 };
 
@@ -30,7 +30,7 @@ static enum err changes_check(const Pb__OpImportChange *req)
 static enum err import_change_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpImportChange *req = request;
-    struct plan *p = plan;
+    struct import_change_plan *p = plan;
     TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
     TRY(import_op_mailbox(ox, req->mailbox, &p->target));
     return changes_check(req);
@@ -97,7 +97,7 @@ static enum err change_message(struct changing *x, const Pb__ImportedChange *c)
 static enum err import_change_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpImportChange *req = request;
-    struct op_mailbox *m = ((const struct plan *)plan)->target.mailbox;
+    struct op_mailbox *m = ((const struct import_change_plan *)plan)->target.mailbox;
     struct changing x = {ox, m, import_op_work(ox, m), PB__OP_IMPORT_CHANGE_RESULT__INIT};
     for (size_t i = 0; i < req->n_changes; i++) {
         TRY(change_message(&x, req->changes[i]));
@@ -109,7 +109,7 @@ static enum err import_change_commit(struct op_context *ox, const void *request,
 STORAGE_OP(import_change) = {
     .method = METHOD_IMPORT_CHANGE, /* does not grow: it may be what frees space */
     .level = LEVEL_MIGRATION,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct import_change_plan),
     .prepare = import_change_prepare,
     .commit = import_change_commit,
 };

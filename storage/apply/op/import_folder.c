@@ -7,7 +7,7 @@
 #include "storage/apply/account/import_op.h"
 #include "storage/apply/context/op_internal.h"
 
-struct plan {
+struct import_folder_plan {
     struct import_target target; /* its mailbox is the one that has the name, or NULL */
     struct slice name;
     struct folder_place place;
@@ -22,7 +22,7 @@ struct plan {
     void *other_plan;
 };
 
-static enum err find_named(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err find_named(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     TRY(name_canonical(ox->arena, slice_str(req->name), &p->name));
     TRY(name_split(p->name, &p->place.path));
@@ -39,7 +39,7 @@ static bool has_copy(const Pb__OpImportFolder *req, const struct import_target *
            t->mailbox->row.uidvalidity == req->uidvalidity;
 }
 
-static enum err plan_put(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err plan_put(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     if (req->uidvalidity == 0 || req->uidnext == 0 || req->special_use > SPECIAL_USE_TRASH ||
         req->base_modseq >= IMPORT_BASE_MAX) {
@@ -53,7 +53,7 @@ static enum err plan_put(struct op_context *ox, const Pb__OpImportFolder *req, s
     return folder_room(ox, p->target.account, p->place.path.n - p->place.depth);
 }
 
-static enum err plan_change_token(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err plan_change_token(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     if (req->change_token.len > IMPORT_CHANGE_TOKEN_BYTES_MAX) {
         return ERR_LIMIT;
@@ -65,13 +65,13 @@ static enum err plan_change_token(struct op_context *ox, const Pb__OpImportFolde
     return OK;
 }
 
-static enum err plan_other(struct op_context *ox, enum method method, struct plan *p)
+static enum err plan_other(struct op_context *ox, enum method method, struct import_folder_plan *p)
 {
     p->other = storage_op_find(method);
     return op_prepare(ox, p->other, &p->other_request, &p->other_plan);
 }
 
-static enum err plan_remove(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err plan_remove(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     Pb__OpMailboxDelete *op = &p->other_request.remove;
     TRY(find_named(ox, req, p));
@@ -87,7 +87,7 @@ static enum err plan_remove(struct op_context *ox, const Pb__OpImportFolder *req
     return plan_other(ox, METHOD_MAILBOX_DELETE, p);
 }
 
-static enum err plan_subscription(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err plan_subscription(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     Pb__OpMailboxSubscribe *op = &p->other_request.subscribe;
     pb__op_mailbox_subscribe__init(op);
@@ -100,7 +100,7 @@ static enum err plan_subscription(struct op_context *ox, const Pb__OpImportFolde
 static enum err import_folder_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpImportFolder *req = request;
-    struct plan *p = plan;
+    struct import_folder_plan *p = plan;
     TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
     switch ((int)req->action) {
     case PB__OP_IMPORT_FOLDER__ACTION__PUT:
@@ -132,7 +132,7 @@ static enum err add_noselect_parents(struct op_context *ox, struct op_account *a
 }
 
 /* An earlier period has left a row of this folder if the user has deleted its mailbox. */
-static enum err forget_earlier(struct op_context *ox, const Pb__OpImportFolder *req, const struct plan *p)
+static enum err forget_earlier(struct op_context *ox, const Pb__OpImportFolder *req, const struct import_folder_plan *p)
 {
     struct imported_folder f;
     SCOPED_BUF(row, IMPORTED_ROW_BYTES_MAX);
@@ -145,7 +145,7 @@ static enum err forget_earlier(struct op_context *ox, const Pb__OpImportFolder *
 
 /* The mailbox takes the entry's MODSEQ, which is above all that the account has shown. It copies no rights, and one
  * that replaces another finds the rights and annotations at its node. */
-static enum err mailbox_make(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p)
+static enum err mailbox_make(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p)
 {
     struct import_target *t = &p->target;
     struct account_row *acct = &t->account->row;
@@ -169,7 +169,8 @@ static enum err mailbox_make(struct op_context *ox, const Pb__OpImportFolder *re
     return OK;
 }
 
-static enum err commit_put(struct op_context *ox, const Pb__OpImportFolder *req, struct plan *p, struct buf *result)
+static enum err commit_put(struct op_context *ox, const Pb__OpImportFolder *req, struct import_folder_plan *p,
+                           struct buf *result)
 {
     Pb__OpImportFolderResult answer = PB__OP_IMPORT_FOLDER_RESULT__INIT;
     if (p->makes) {
@@ -190,7 +191,7 @@ static enum err commit_put(struct op_context *ox, const Pb__OpImportFolder *req,
 static enum err import_folder_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpImportFolder *req = request;
-    struct plan *p = plan;
+    struct import_folder_plan *p = plan;
     if (p->other != NULL) {
         return p->other->commit(ox, &p->other_request, p->other_plan, result);
     }
@@ -204,7 +205,7 @@ STORAGE_OP(import_folder) = {
     .method = METHOD_IMPORT_FOLDER,
     .grows = true,
     .level = LEVEL_MIGRATION,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct import_folder_plan),
     .prepare = import_folder_prepare,
     .commit = import_folder_commit,
 };

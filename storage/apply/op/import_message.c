@@ -9,7 +9,7 @@
 #include "storage/apply/account/special_folder.h"
 #include "storage/mailbox/imported_file.h"
 
-struct plan {
+struct import_message_plan {
     struct special_folder special; /* for late mail of a special folder that is missing here; else zero */
     struct import_target target;
     bool exists;
@@ -18,7 +18,7 @@ struct plan {
     struct imported_folder late; /* its mailbox is 0 if it has no row yet */
 };
 
-static enum err plan_imported(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
+static enum err plan_imported(struct op_context *ox, const Pb__OpImportMessage *req, struct import_message_plan *p)
 {
     struct message_row row;
     TRY(import_op_account(ox, req->account, req->freeze_id, &p->target));
@@ -34,7 +34,7 @@ static enum err plan_imported(struct op_context *ox, const Pb__OpImportMessage *
 
 /* --- late mail --- */
 
-static enum err late_folder(struct op_context *ox, const Pb__Late *late, struct plan *p)
+static enum err late_folder(struct op_context *ox, const Pb__Late *late, struct import_message_plan *p)
 {
     struct imported_folder f = {.id = {.uidvalidity = late->uidvalidity}, .mark = 1};
     struct slice name;
@@ -45,7 +45,7 @@ static enum err late_folder(struct op_context *ox, const Pb__Late *late, struct 
     return OK;
 }
 
-static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct plan *p)
+static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct import_message_plan *p)
 {
     struct import_target *t = &p->target;
     enum err e = op_mailbox(ox, t->account, p->late.id.mailbox, &t->mailbox);
@@ -67,7 +67,7 @@ static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct
 }
 
 /* Whether it has come before: by its file's entry if it has one, and otherwise by the folder's mark. */
-static enum err late_message_find(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
+static enum err late_message_find(struct op_context *ox, const Pb__OpImportMessage *req, struct import_message_plan *p)
 {
     const struct slice file = pb_slice(req->late->file);
     if (file.n == 0) {
@@ -83,7 +83,7 @@ static enum err late_message_find(struct op_context *ox, const Pb__OpImportMessa
     return imported_file_has(&ox->store, p->target.account->id, file.p, &p->exists);
 }
 
-static enum err plan_late(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
+static enum err plan_late(struct op_context *ox, const Pb__OpImportMessage *req, struct import_message_plan *p)
 {
     TRY(import_op_switched(ox, req->account, &p->target));
     if (req->late->uidvalidity == 0 || req->uid == UINT32_MAX) {
@@ -100,7 +100,7 @@ static enum err plan_late(struct op_context *ox, const Pb__OpImportMessage *req,
     return late_mailbox(ox, req->late, p);
 }
 
-static enum err add_late(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p,
+static enum err add_late(struct op_context *ox, const Pb__OpImportMessage *req, struct import_message_plan *p,
                          const struct message_row *row, const struct flagset *flags)
 {
     struct op_account *a = p->target.account;
@@ -122,7 +122,7 @@ static enum err add_late(struct op_context *ox, const Pb__OpImportMessage *req, 
 static enum err import_message_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpImportMessage *req = request;
-    struct plan *p = plan;
+    struct import_message_plan *p = plan;
     const bool by_file = req->late != NULL && req->late->file.len > 0;
     if ((req->uid == 0 && !by_file) || req->line_end_bytes > 2) {
         return ERR_INVAL;
@@ -138,8 +138,8 @@ static enum err import_message_prepare(struct op_context *ox, const void *reques
     return op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->mail);
 }
 
-static enum err add_imported(struct op_context *ox, uint32_t uid, const struct plan *p, const struct message_row *row,
-                             const struct flagset *flags)
+static enum err add_imported(struct op_context *ox, uint32_t uid, const struct import_message_plan *p,
+                             const struct message_row *row, const struct flagset *flags)
 {
     struct op_mailbox *m = p->target.mailbox;
     struct mailbox_work w = import_op_work(ox, m);
@@ -150,7 +150,7 @@ static enum err add_imported(struct op_context *ox, uint32_t uid, const struct p
     return import_op_change_token_set(ox, m, slice_str(""));
 }
 
-static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p,
+static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *req, struct import_message_plan *p,
                               uint32_t *io_left_out)
 {
     struct flagset flags;
@@ -177,7 +177,7 @@ static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *
 static enum err import_message_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpImportMessage *req = request;
-    struct plan *p = plan;
+    struct import_message_plan *p = plan;
     Pb__OpImportMessageResult answer = PB__OP_IMPORT_MESSAGE_RESULT__INIT;
     answer.existed = p->exists;
     if (p->exists) {
@@ -193,7 +193,7 @@ STORAGE_OP(import_message) = {
     .grows = true,
     .takes_body = true,
     .level = LEVEL_MIGRATION,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct import_message_plan),
     .prepare = import_message_prepare,
     .commit = import_message_commit,
 };

@@ -9,7 +9,7 @@
 #include "storage/apply/delivery/sending.h"
 #include "storage/mailbox/cut.h"
 
-struct plan {
+struct late_mail_plan {
     struct op_account *account;
     struct u128 key;
     bool exists;
@@ -22,7 +22,7 @@ struct plan {
 /* --- a copy --- */
 
 /* Both sites may have given a folder's id to another folder. */
-static enum err same_mailbox_find(struct op_context *ox, const Pb__LateCopy *late, struct plan *p)
+static enum err same_mailbox_find(struct op_context *ox, const Pb__LateCopy *late, struct late_mail_plan *p)
 {
     struct op_mailbox *m;
     TRY(op_mailbox(ox, p->account, late->mailbox, &m));
@@ -41,7 +41,7 @@ static enum err new_mailbox_check(struct op_context *ox, const char *name, const
     return folder_room(ox, a, place.path.n - place.depth);
 }
 
-static enum err mailbox_choose(struct op_context *ox, const Pb__LateCopy *late, struct plan *p)
+static enum err mailbox_choose(struct op_context *ox, const Pb__LateCopy *late, struct late_mail_plan *p)
 {
     const Pb__OutcomeCopy *copy = late->copy;
     struct special_folder special;
@@ -65,7 +65,7 @@ static enum err mailbox_choose(struct op_context *ox, const Pb__LateCopy *late, 
     return store_required(op_mailbox(ox, p->account, p->account->row.inbox, &p->mailbox));
 }
 
-static enum err copy_plan(struct op_context *ox, const Pb__LateCopy *late, struct plan *p)
+static enum err copy_plan(struct op_context *ox, const Pb__LateCopy *late, struct late_mail_plan *p)
 {
     if (late->copy == NULL || late->copy->special_use > SPECIAL_USE_TRASH) {
         return ERR_INVAL;
@@ -79,7 +79,7 @@ static enum err copy_plan(struct op_context *ox, const Pb__LateCopy *late, struc
 }
 
 /* The folder may have been private at the old site, so a new one starts without rights. */
-static enum err mailbox_open(struct op_context *ox, const char *name, struct plan *p)
+static enum err mailbox_open(struct op_context *ox, const char *name, struct late_mail_plan *p)
 {
     const bool is_special = p->special.use != SPECIAL_USE_NONE;
     if (p->mailbox == NULL) {
@@ -92,7 +92,7 @@ static enum err mailbox_open(struct op_context *ox, const char *name, struct pla
     return special_folder_open(ox, p->account, &p->special);
 }
 
-static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, struct plan *p)
+static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, struct late_mail_plan *p)
 {
     const Pb__OutcomeCopy *copy = req->copy->copy;
     struct message_row row = {.internal_s = req->copy->internal_s,
@@ -113,12 +113,12 @@ static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, str
 /* --- outgoing mail --- */
 
 /* Replicas of the old site may have a message's recipients in different parcels, so each has a key of its own. */
-static struct u128 recipient_key(const struct plan *p, const Pb__QueueRcpt *r)
+static struct u128 recipient_key(const struct late_mail_plan *p, const Pb__QueueRcpt *r)
 {
     return cut_digest_extend(p->key, slice_str(r->address));
 }
 
-static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, struct plan *p)
+static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, struct late_mail_plan *p)
 {
     Pb__QueueParcel *parcel = arena_dup(ox->arena, from, sizeof(*from));
     TRY_ALLOC(parcel);
@@ -139,7 +139,7 @@ static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, 
     return OK;
 }
 
-static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, struct plan *p)
+static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, struct late_mail_plan *p)
 {
     TRY(sending_check_mail(mail, p->mail.body.ref.bytes));
     if (mail->hold[0] == '\0' || mail->n_parcels > QUEUE_SEND_PARCELS_MAX) {
@@ -156,7 +156,7 @@ static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, stru
     return OK;
 }
 
-static enum err mail_queue(struct op_context *ox, struct plan *p)
+static enum err mail_queue(struct op_context *ox, struct late_mail_plan *p)
 {
     Pb__QueueMail *mail = &p->queued;
     for (size_t i = 0; i < mail->n_parcels; i++) {
@@ -192,7 +192,7 @@ static enum err scheduled_check(struct op_context *ox, const Pb__OpLateMail *req
 static enum err late_mail_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpLateMail *req = request;
-    struct plan *p = plan;
+    struct late_mail_plan *p = plan;
     if ((req->copy != NULL) + (req->mail != NULL) + (req->scheduled != NULL) != 1 || ox->head.shard.v == 0 ||
         req->key.len != sizeof(p->key.b) || req->line_end_bytes > 2) {
         return ERR_INVAL;
@@ -217,7 +217,7 @@ static enum err late_mail_prepare(struct op_context *ox, const void *request, vo
     return scheduled_check(ox, req);
 }
 
-static enum err late_mail_take(struct op_context *ox, const Pb__OpLateMail *req, struct plan *p)
+static enum err late_mail_take(struct op_context *ox, const Pb__OpLateMail *req, struct late_mail_plan *p)
 {
     if (p->exists) {
         return op_body_decline(ox, req->account, req->body);
@@ -235,7 +235,7 @@ static enum err late_mail_take(struct op_context *ox, const Pb__OpLateMail *req,
 
 static enum err late_mail_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct late_mail_plan *p = plan;
     Pb__OpLateMailResult answer = PB__OP_LATE_MAIL_RESULT__INIT;
     TRY(late_mail_take(ox, request, p));
     answer.existed = p->exists;
@@ -247,7 +247,7 @@ STORAGE_OP(late_mail) = {
     .grows = true,
     .takes_body = true,
     .level = LEVEL_FAILOVER,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct late_mail_plan),
     .prepare = late_mail_prepare,
     .commit = late_mail_commit,
 };

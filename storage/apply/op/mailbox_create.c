@@ -3,13 +3,13 @@
 #include "storage/apply/account/folder_op.h"
 #include "storage/apply/account/remote_op.h"
 
-struct plan {
+struct mailbox_create_plan {
     struct op_account *account;
     struct folder_place place;
 };
 
 /* A guest hears that a folder exists only where it could make one. */
-static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *req, const struct plan *p)
+static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *req, const struct mailbox_create_plan *p)
 {
     const struct folder_place *place = &p->place;
     const bool has_node = place->depth == place->path.n;
@@ -34,7 +34,7 @@ static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *re
 static enum err mailbox_create_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxCreate *req = request;
-    struct plan *p = plan;
+    struct mailbox_create_plan *p = plan;
     if (req->special_use > SPECIAL_USE_TRASH) {
         return ERR_INVAL;
     }
@@ -50,7 +50,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
 static enum err mailbox_create_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpMailboxCreate *req = request;
-    const struct plan *p = plan;
+    const struct mailbox_create_plan *p = plan;
     struct op_mailbox *m;
     Pb__OpMailboxCreateResult answer = PB__OP_MAILBOX_CREATE_RESULT__INIT;
     TRY(folder_make_at(ox, p->account, &p->place, req->special_use, &m));
@@ -67,7 +67,7 @@ STORAGE_OP(mailbox_create) = {
     .grows = true,
     .level = LEVEL_SHARES,
     .level_field = 4, /* no_rights */
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct mailbox_create_plan),
     .prepare = mailbox_create_prepare,
     .commit = mailbox_create_commit,
 };

@@ -6,7 +6,7 @@
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/rights.h"
 
-struct plan {
+struct mailbox_delete_plan {
     struct op_account *account;
     struct slice name;
     struct name_path path;
@@ -16,7 +16,7 @@ struct plan {
     struct op_mailbox *mailbox; /* NULL: \NoSelect */
 };
 
-static enum err mailbox_delete_check(struct op_context *ox, struct plan *p)
+static enum err mailbox_delete_check(struct op_context *ox, struct mailbox_delete_plan *p)
 {
     if (name_is_inbox(&p->path)) {
         return ERR_PERM;
@@ -35,7 +35,7 @@ static enum err mailbox_delete_check(struct op_context *ox, struct plan *p)
 static enum err mailbox_delete_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxDelete *req = request;
-    struct plan *p = plan;
+    struct mailbox_delete_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(remote_op_guard_folders(ox, p->account));
     TRY(op_name_spell(ox, p->account, slice_str(req->name), &p->name));
@@ -45,7 +45,7 @@ static enum err mailbox_delete_prepare(struct op_context *ox, const void *reques
 
 static enum err mailbox_delete_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct mailbox_delete_plan *p = plan;
     struct slice name = p->path.part[p->path.n - 1];
     (void)request;
     (void)result;
@@ -70,7 +70,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
 STORAGE_OP(mailbox_delete) = {
     .method = METHOD_MAILBOX_DELETE,
     .access = {.needs = {{.name = "name", .all = RIGHT_DELETE}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct mailbox_delete_plan),
     .prepare = mailbox_delete_prepare,
     .commit = mailbox_delete_commit,
 };

@@ -11,7 +11,7 @@
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/rights.h"
 
-struct plan {
+struct mailbox_rename_plan {
     struct op_account *account;
     struct name_path from;
     struct name_path to;
@@ -23,7 +23,7 @@ struct plan {
 };
 
 /* ERR_LIMIT when a name below the node would have too many components. */
-static enum err check_depth(struct op_context *ox, const struct plan *p)
+static enum err check_depth(struct op_context *ox, const struct mailbox_rename_plan *p)
 {
     struct tree_item item;
     enum err e;
@@ -38,7 +38,7 @@ static enum err check_depth(struct op_context *ox, const struct plan *p)
 }
 
 /* The new name may not lie below the old one, and no child may get too deep. */
-static enum err check_subtree(struct op_context *ox, const struct plan *p)
+static enum err check_subtree(struct op_context *ox, const struct mailbox_rename_plan *p)
 {
     bool inside = false;
     TRY(tree_is_below(&ox->store, p->account->id, p->to_at.node, p->node.node, &inside));
@@ -51,7 +51,7 @@ static enum err check_subtree(struct op_context *ox, const struct plan *p)
     return OK;
 }
 
-static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
+static enum err mailbox_rename_check(struct op_context *ox, struct mailbox_rename_plan *p)
 {
     uint32_t to_parent;
     uint32_t nearest;
@@ -81,7 +81,7 @@ static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
 
 /* A folder can be renamed to another spelling of its own name. So where the new name leads to the folder itself, its
  * last component counts as it was given. */
-static enum err find_new_name(struct op_context *ox, const char *to, struct plan *p)
+static enum err find_new_name(struct op_context *ox, const char *to, struct mailbox_rename_plan *p)
 {
     struct name_path given;
     TRY(op_name(ox, p->account, to, &p->to));
@@ -99,7 +99,7 @@ static enum err find_new_name(struct op_context *ox, const char *to, struct plan
 static enum err mailbox_rename_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxRename *req = request;
-    struct plan *p = plan;
+    struct mailbox_rename_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(remote_op_guard_folders(ox, p->account));
     TRY(op_name(ox, p->account, req->from, &p->from));
@@ -107,13 +107,13 @@ static enum err mailbox_rename_prepare(struct op_context *ox, const void *reques
     return mailbox_rename_check(ox, p);
 }
 
-static enum err rename_node(struct op_context *ox, struct plan *p, uint32_t parent)
+static enum err rename_node(struct op_context *ox, struct mailbox_rename_plan *p, uint32_t parent)
 {
     TRY(tree_del(&ox->store, p->account->id, p->parent, p->from.part[p->from.n - 1], p->node.node));
     return tree_put(&ox->store, p->account->id, parent, p->to.part[p->to.n - 1], p->node);
 }
 
-static enum err rename_inbox(struct op_context *ox, struct plan *p, uint32_t parent)
+static enum err rename_inbox(struct op_context *ox, struct mailbox_rename_plan *p, uint32_t parent)
 {
     struct op_mailbox *fresh;
     struct op_account *a = p->account;
@@ -131,7 +131,7 @@ static enum err rename_inbox(struct op_context *ox, struct plan *p, uint32_t par
 
 /* --- imported mailboxes that share a UIDVALIDITY --- */
 
-static enum err renew_if_renamed(struct op_context *ox, const struct plan *p, struct imported_id id)
+static enum err renew_if_renamed(struct op_context *ox, const struct mailbox_rename_plan *p, struct imported_id id)
 {
     struct op_account *a = p->account;
     struct mailbox_row row;
@@ -153,7 +153,7 @@ static enum err renew_if_renamed(struct op_context *ox, const struct plan *p, st
 
 /* One of them could get a name that another has had, and clients would take its UIDs for the other's. So each gets a
  * UIDVALIDITY of its own when its name changes. Those of a remote account have to keep the source's. */
-static enum err renew_shared(struct op_context *ox, const struct plan *p)
+static enum err renew_shared(struct op_context *ox, const struct mailbox_rename_plan *p)
 {
     struct op_account *a = p->account;
     struct imported_id before = {.uidvalidity = 0};
@@ -180,7 +180,7 @@ static enum err renew_shared(struct op_context *ox, const struct plan *p)
 
 static enum err mailbox_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct mailbox_rename_plan *p = plan;
     uint32_t parent = p->to_at.node;
     (void)request;
     (void)result;
@@ -201,7 +201,7 @@ STORAGE_OP(mailbox_rename) = {
     .method = METHOD_MAILBOX_RENAME,
     .access = {.needs = {{.name = "from", .all = RIGHT_DELETE}}},
     .grows = true,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct mailbox_rename_plan),
     .prepare = mailbox_rename_prepare,
     .commit = mailbox_rename_commit,
 };

@@ -5,7 +5,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/subscription.h"
 
-struct plan {
+struct mailbox_subscribe_plan {
     struct op_account *account;
     struct slice name;
     bool already;
@@ -30,7 +30,8 @@ static enum err subscription_name(struct op_context *ox, struct slice name, stru
 }
 
 /* A subscription is spelled as its mailbox. But one that is stored in another spelling is found by its octets. */
-static enum err find_subscription(struct op_context *ox, struct slice name, struct plan *p, bool *out_has)
+static enum err find_subscription(struct op_context *ox, struct slice name, struct mailbox_subscribe_plan *p,
+                                  bool *out_has)
 {
     struct slice spelled;
     TRY(subscription_name(ox, name, &p->name));
@@ -47,7 +48,7 @@ static enum err mailbox_subscribe_prepare(struct op_context *ox, const void *req
 {
     const Pb__OpMailboxSubscribe *req = request;
     bool has = false;
-    struct plan *p = plan;
+    struct mailbox_subscribe_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(find_subscription(ox, slice_str(req->name), p, &has));
     p->already = has == (req->subscribed != 0);
@@ -64,7 +65,7 @@ static enum err mailbox_subscribe_prepare(struct op_context *ox, const void *req
 static enum err mailbox_subscribe_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpMailboxSubscribe *req = request;
-    struct plan *p = plan;
+    struct mailbox_subscribe_plan *p = plan;
     (void)result;
     if (p->already) {
         return OK;
@@ -80,7 +81,7 @@ static enum err mailbox_subscribe_commit(struct op_context *ox, const void *requ
 
 STORAGE_OP(mailbox_subscribe) = {
     .method = METHOD_MAILBOX_SUBSCRIBE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct mailbox_subscribe_plan),
     .prepare = mailbox_subscribe_prepare,
     .commit = mailbox_subscribe_commit,
 };

@@ -6,7 +6,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/annotation.h"
 
-struct plan {
+struct metadata_set_plan {
     struct op_account *account;
     struct op_mailbox *mailbox; /* whose MODSEQ rises; may be NULL */
     struct annotation_place at;
@@ -15,7 +15,7 @@ struct plan {
     bool overruled[METADATA_NAMES_MAX]; /* a later change has the same name */
 };
 
-static enum err changes_check(const Pb__OpMetadataSet *req, struct plan *p)
+static enum err metadata_set_changes_check(const Pb__OpMetadataSet *req, struct metadata_set_plan *p)
 {
     size_t bytes = 0;
     if (req->n_changes > METADATA_NAMES_MAX) {
@@ -48,7 +48,7 @@ static enum err guest_changes_check(const Pb__OpMetadataSet *req)
     return OK;
 }
 
-static void use_change(struct plan *p, int entries, int bytes)
+static void use_change(struct metadata_set_plan *p, int entries, int bytes)
 {
     p->totals.entries += (uint32_t)entries;
     p->folder.entries += (uint32_t)entries;
@@ -56,7 +56,7 @@ static void use_change(struct plan *p, int entries, int bytes)
     p->folder.bytes += (uint32_t)bytes;
 }
 
-static enum err change_count(struct plan *p, const Pb__MetadataChange *c)
+static enum err change_count(struct metadata_set_plan *p, const Pb__MetadataChange *c)
 {
     struct slice name = slice_str(c->name);
     SCOPED_BUF(old, METADATA_VALUE_BYTES_MAX);
@@ -70,7 +70,7 @@ static enum err change_count(struct plan *p, const Pb__MetadataChange *c)
     return store_optional(e);
 }
 
-static enum err changes_fit(const Pb__OpMetadataSet *req, struct plan *p)
+static enum err changes_fit(const Pb__OpMetadataSet *req, struct metadata_set_plan *p)
 {
     TRY(annotation_totals_get(p->at.store, p->at.account, &p->totals));
     TRY(annotation_folder_use(p->at, &p->folder));
@@ -89,7 +89,7 @@ static enum err changes_fit(const Pb__OpMetadataSet *req, struct plan *p)
 }
 
 /* A server with QRESYNC must raise the mailbox's MODSEQ (RFC 7162, 3.2). */
-static enum err find_mailbox(struct op_context *ox, struct slice name, struct plan *p)
+static enum err find_mailbox(struct op_context *ox, struct slice name, struct metadata_set_plan *p)
 {
     struct name_path path;
     struct tree_entry entry;
@@ -105,13 +105,13 @@ static enum err find_mailbox(struct op_context *ox, struct slice name, struct pl
 static enum err metadata_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMetadataSet *req = request;
-    struct plan *p = plan;
+    struct metadata_set_plan *p = plan;
     struct slice mailbox;
     TRY(op_own_account(ox, req->account, &p->account));
     p->at = (struct annotation_place){.store = &ox->store, .account = p->account->id};
     TRY(op_name_spell(ox, p->account, slice_str(req->mailbox), &mailbox));
     TRY(annotation_place_find(&p->at, mailbox));
-    TRY(changes_check(req, p));
+    TRY(metadata_set_changes_check(req, p));
     if (ox->guest != NULL) {
         TRY(guest_changes_check(req));
     }
@@ -124,7 +124,7 @@ static enum err metadata_set_prepare(struct op_context *ox, const void *request,
 static enum err metadata_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpMetadataSet *req = request;
-    struct plan *p = plan;
+    struct metadata_set_plan *p = plan;
     char *names[METADATA_NAMES_MAX];
     (void)result;
     ox->changed = true;
@@ -150,7 +150,7 @@ STORAGE_OP(metadata_set) = {
     .access = {.needs = {{.name = "mailbox", .all = RIGHT_LOOKUP | RIGHT_WRITE}}},
     .grows = true,
     .level = LEVEL_METADATA,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct metadata_set_plan),
     .prepare = metadata_set_prepare,
     .commit = metadata_set_commit,
 };

@@ -4,12 +4,12 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct move_start_plan {
     struct op_account *account;
     bool moving;
 };
 
-static enum err check_other(struct op_context *ox, const Pb__OpMoveStart *req, struct plan *p)
+static enum err check_other(struct op_context *ox, const Pb__OpMoveStart *req, struct move_start_plan *p)
 {
     struct move_row row;
     uint32_t n = 0;
@@ -32,7 +32,7 @@ static enum err check_other(struct op_context *ox, const Pb__OpMoveStart *req, s
 static enum err move_start_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMoveStart *req = request;
-    struct plan *p = plan;
+    struct move_start_plan *p = plan;
     if (req->to == 0 || req->to > op_shards_max(ox) || req->to == ox->head.shard.v || ox->head.shard.v == 0) {
         return ERR_INVAL;
     }
@@ -43,7 +43,7 @@ static enum err move_start_prepare(struct op_context *ox, const void *request, v
 static enum err move_start_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpMoveStart *req = request;
-    const struct plan *p = plan;
+    const struct move_start_plan *p = plan;
     (void)result;
     if (p->moving) {
         return OK;
@@ -63,7 +63,7 @@ STORAGE_OP(move_start) = {
     .method = METHOD_MOVE_START,
     .grows = true,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct move_start_plan),
     .prepare = move_start_prepare,
     .commit = move_start_commit,
 };

@@ -9,7 +9,7 @@
 #include "storage/apply/queue/queue_work.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct move_step_plan {
     bool there;                 /* the move is in that state already */
     struct op_account *account; /* NULL: the account is gone, and the move can only be aborted */
     struct move_row row;
@@ -43,7 +43,7 @@ static enum err check_purged(struct op_context *ox, struct account_id a)
     return OK;
 }
 
-static enum err check_account(struct op_context *ox, const Pb__OpMoveStep *req, const struct plan *p)
+static enum err check_account(struct op_context *ox, const Pb__OpMoveStep *req, const struct move_step_plan *p)
 {
     uint32_t state = p->account == NULL ? ACCOUNT_REMOVED : p->account->row.state;
     if (req->state == MOVE_SEALED) {
@@ -67,7 +67,7 @@ static enum err check_account(struct op_context *ox, const Pb__OpMoveStep *req, 
 static enum err move_step_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMoveStep *req = request;
-    struct plan *p = plan;
+    struct move_step_plan *p = plan;
     ox->unrecorded = true; /* no record is needed: the state accepts each step only once */
     if (req->account == 0 || req->account != ox->head.account.v || req->id.len != MOVE_ID_BYTES) {
         return ERR_INVAL;
@@ -93,7 +93,7 @@ static enum err move_step_prepare(struct op_context *ox, const void *request, vo
 }
 
 /* The rows of an account that moved are purged when the move is over: by then the account lives at the destination. */
-static enum err purge_moved(struct op_context *ox, const struct plan *p)
+static enum err purge_moved(struct op_context *ox, const struct move_step_plan *p)
 {
     struct purge_queued q = {.entry_ms = p->row.state_ms};
     if (p->row.state != MOVE_SEALED || p->account->row.state != ACCOUNT_MOVED) {
@@ -103,7 +103,7 @@ static enum err purge_moved(struct op_context *ox, const struct plan *p)
 }
 
 /* Changes the account with the move. */
-static enum err change_account(struct op_context *ox, const struct plan *p, uint32_t to)
+static enum err change_account(struct op_context *ox, const struct move_step_plan *p, uint32_t to)
 {
     struct op_account *a = p->account;
     if (a == NULL) {
@@ -135,7 +135,7 @@ static enum err change_account(struct op_context *ox, const struct plan *p, uint
 static enum err move_step_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpMoveStep *req = request;
-    struct plan *p = plan;
+    struct move_step_plan *p = plan;
     (void)result;
     if (p->there) {
         return OK;
@@ -154,7 +154,7 @@ STORAGE_OP(move_step) = {
     .method = METHOD_MOVE_STEP,
     .gate = OP_GATE_OPEN,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct move_step_plan),
     .prepare = move_step_prepare,
     .commit = move_step_commit,
 };

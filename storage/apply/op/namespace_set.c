@@ -5,7 +5,7 @@
 #include "storage/apply/account/account_op.h"
 #include "storage/mailbox/tree.h"
 
-struct plan {
+struct namespace_set_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Credentials made;
@@ -33,7 +33,7 @@ static enum err namespace_set_prepare(struct op_context *ox, const void *request
 {
     const Pb__OpNamespaceSet *req = request;
     const struct folder_namespace wanted = namespace_of(req->folder_namespace);
-    struct plan *p = plan;
+    struct namespace_set_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(account_op_secret(ox, p->account, &p->secret));
     p->same = namespace_equal(wanted, namespace_of(p->secret.credentials->folder_namespace));
@@ -49,7 +49,7 @@ static enum err namespace_set_prepare(struct op_context *ox, const void *request
 
 static enum err namespace_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct namespace_set_plan *p = plan;
     (void)request;
     (void)result;
     if (p->same) {
@@ -61,7 +61,7 @@ static enum err namespace_set_commit(struct op_context *ox, const void *request,
 STORAGE_OP(namespace_set) = {
     .method = METHOD_NAMESPACE_SET,
     .level = LEVEL_NAMESPACES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct namespace_set_plan),
     .prepare = namespace_set_prepare,
     .commit = namespace_set_commit,
 };

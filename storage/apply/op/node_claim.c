@@ -5,7 +5,7 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 
-struct plan {
+struct node_claim_plan {
     Pb__NodeRow *row; /* as it will be */
     bool changed;
 };
@@ -30,7 +30,7 @@ static enum err check_level(struct op_context *ox, const Pb__OpNodeClaim *req)
     return OK;
 }
 
-static enum err node_claim_take(const Pb__OpNodeClaim *req, struct plan *p)
+static enum err node_claim_take(const Pb__OpNodeClaim *req, struct node_claim_plan *p)
 {
     Pb__NodeRow *row = p->row;
     if (row->claim.len == 0) {
@@ -48,7 +48,7 @@ static enum err node_claim_prepare(struct op_context *ox, const void *request, v
 {
     const Pb__OpNodeClaim *req = request;
     struct dir_nodes table;
-    struct plan *p = plan;
+    struct node_claim_plan *p = plan;
     TRY(node_claim_check(req));
     TRY(check_level(ox, req));
     TRY(dir_nodes_get(&ox->store, ox->arena, &table));
@@ -61,7 +61,7 @@ static enum err node_claim_prepare(struct op_context *ox, const void *request, v
 
 static enum err node_claim_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct node_claim_plan *p = plan;
     Pb__OpNodeClaimResult answer = PB__OP_NODE_CLAIM_RESULT__INIT;
     (void)request;
     ox->changed = p->changed;
@@ -74,7 +74,7 @@ static enum err node_claim_commit(struct op_context *ox, const void *request, vo
 
 STORAGE_OP(node_claim) = {
     .method = METHOD_NODE_CLAIM,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct node_claim_plan),
     .prepare = node_claim_prepare,
     .commit = node_claim_commit,
 };

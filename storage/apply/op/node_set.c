@@ -11,7 +11,7 @@
 
 static char none[] = "";
 
-struct plan {
+struct node_set_plan {
     struct dir_nodes table;
     Pb__NodeRow *row; /* as it will be */
     Pb__NodeRow *replaced;
@@ -27,7 +27,7 @@ static enum err check_addresses(const Pb__OpNodeSet *req)
 }
 
 /* A new row, live. */
-static enum err node_set_make(struct op_context *ox, const Pb__OpNodeSet *req, uint64_t id, struct plan *p)
+static enum err node_set_make(struct op_context *ox, const Pb__OpNodeSet *req, uint64_t id, struct node_set_plan *p)
 {
     if (req->peer[0] == '\0') {
         return ERR_INVAL;
@@ -47,7 +47,7 @@ static enum err node_set_make(struct op_context *ox, const Pb__OpNodeSet *req, u
     return OK;
 }
 
-static enum err plan_new(struct op_context *ox, const Pb__OpNodeSet *req, struct plan *p)
+static enum err plan_new(struct op_context *ox, const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     Pb__NodeRow *taken = dir_nodes_find_peer(&p->table, req->peer);
     if (req->remove) {
@@ -63,7 +63,7 @@ static enum err plan_new(struct op_context *ox, const Pb__OpNodeSet *req, struct
     return node_set_make(ox, req, dir_nodes_next_id(&p->table).v, p);
 }
 
-static enum err plan_founder(struct op_context *ox, const Pb__OpNodeSet *req, struct plan *p)
+static enum err plan_founder(struct op_context *ox, const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     if (req->remove || req->replace) {
         return ERR_NOTFOUND;
@@ -76,14 +76,14 @@ static enum err plan_founder(struct op_context *ox, const Pb__OpNodeSet *req, st
     return OK;
 }
 
-static void node_set_mark(Pb__NodeMark how, protobuf_c_boolean *field, struct plan *p)
+static void node_set_mark(Pb__NodeMark how, protobuf_c_boolean *field, struct node_set_plan *p)
 {
     bool on = how == PB__NODE_MARK__MARK_KEEP ? *field : how == PB__NODE_MARK__MARK_ON;
     p->changed |= on != *field;
     *field = on;
 }
 
-static enum err drain_set(const Pb__OpNodeSet *req, struct plan *p)
+static enum err drain_set(const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     bool was = p->row->draining;
     if (req->drain == PB__NODE_MARK__MARK_ON && !was && !dir_nodes_has_other(&p->table, p->row)) {
@@ -93,7 +93,7 @@ static enum err drain_set(const Pb__OpNodeSet *req, struct plan *p)
     return OK;
 }
 
-static enum err location_set(struct op_context *ox, const Pb__NodeLocation *to, struct plan *p)
+static enum err location_set(struct op_context *ox, const Pb__NodeLocation *to, struct node_set_plan *p)
 {
     const Pb__NodeLocation *was = p->row->location;
     TRY(dir_node_address_check(to->zone));
@@ -111,7 +111,7 @@ static enum err location_set(struct op_context *ox, const Pb__NodeLocation *to, 
     return OK;
 }
 
-static enum err plan_location(struct op_context *ox, const Pb__OpNodeSet *req, struct plan *p)
+static enum err plan_location(struct op_context *ox, const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     if (ox->head.level < LEVEL_LOCATION) {
         return OK;
@@ -126,7 +126,7 @@ static enum err plan_location(struct op_context *ox, const Pb__OpNodeSet *req, s
     return location_set(ox, req->location, p);
 }
 
-static enum err plan_change(const Pb__OpNodeSet *req, struct plan *p)
+static enum err plan_change(const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     const Pb__NodeRow *other = dir_nodes_find_peer(&p->table, req->peer);
     if (p->row->removed) {
@@ -153,7 +153,7 @@ static enum err plan_change(const Pb__OpNodeSet *req, struct plan *p)
     return drain_set(req, p);
 }
 
-static enum err node_set_plan(struct op_context *ox, const Pb__OpNodeSet *req, struct plan *p)
+static enum err node_set_plan(struct op_context *ox, const Pb__OpNodeSet *req, struct node_set_plan *p)
 {
     TRY(check_addresses(req));
     TRY(dir_nodes_get(&ox->store, ox->arena, &p->table));
@@ -172,7 +172,7 @@ static enum err node_set_plan(struct op_context *ox, const Pb__OpNodeSet *req, s
 
 static enum err node_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
-    struct plan *p = plan;
+    struct node_set_plan *p = plan;
     TRY(node_set_plan(ox, request, p));
     return plan_location(ox, request, p);
 }
@@ -191,7 +191,7 @@ static enum err remove_row(struct op_context *ox, Pb__NodeRow *row)
     return dir_node_put(&ox->store, row);
 }
 
-static enum err put_new(struct op_context *ox, struct plan *p)
+static enum err put_new(struct op_context *ox, struct node_set_plan *p)
 {
     const Pb__NodeRow *surplus = dir_nodes_surplus(&p->table, ox->head.level);
     if (surplus != NULL) {
@@ -206,7 +206,7 @@ static enum err put_new(struct op_context *ox, struct plan *p)
 static enum err node_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpNodeSet *req = request;
-    struct plan *p = plan;
+    struct node_set_plan *p = plan;
     Pb__OpNodeSetResult answer = PB__OP_NODE_SET_RESULT__INIT;
     ox->changed = p->changed;
     if (p->changed && req->remove) {
@@ -230,7 +230,7 @@ static uint8_t node_set_level(struct slice request)
 STORAGE_OP(node_set) = {
     .method = METHOD_NODE_SET,
     .level_of = node_set_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct node_set_plan),
     .prepare = node_set_prepare,
     .commit = node_set_commit,
 };

@@ -3,7 +3,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/directory/plans.h"
 
-struct plan {
+struct placement_set_plan {
     struct dir_cluster cluster; /* as it will be */
 };
 
@@ -15,7 +15,7 @@ static bool changes_settings(const Pb__OpPlacementSet *req)
 static enum err placement_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpPlacementSet *req = request;
-    struct plan *p = plan;
+    struct placement_set_plan *p = plan;
     if (req->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX || (unsigned)req->stop > PB__NODE_MARK__MARK_OFF) {
         return ERR_INVAL;
     }
@@ -40,7 +40,7 @@ static enum err placement_set_prepare(struct op_context *ox, const void *request
 static enum err placement_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpPlacementSet *req = request;
-    const struct plan *p = plan;
+    const struct placement_set_plan *p = plan;
     (void)result;
     ox->changed = req->n_plans > 0 || changes_settings(req);
     for (size_t i = 0; i < req->n_plans; i++) {
@@ -55,7 +55,7 @@ static enum err placement_set_commit(struct op_context *ox, const void *request,
 STORAGE_OP(placement_set) = {
     .method = METHOD_PLACEMENT_SET,
     .level = LEVEL_PLANS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct placement_set_plan),
     .prepare = placement_set_prepare,
     .commit = placement_set_commit,
 };

@@ -88,7 +88,7 @@ static const struct command commands[] = {
                                           "5.0.0"},
 };
 
-struct plan {
+struct queue_change_plan {
     const struct command *command;
     char *reason;
     struct slice recipient;
@@ -98,7 +98,7 @@ struct plan {
 static enum err queue_change_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpQueueChange *req = request;
-    struct plan *p = plan;
+    struct queue_change_plan *p = plan;
     if ((size_t)req->how >= sizeof(commands) / sizeof(commands[0])) {
         return ERR_INVAL;
     }
@@ -152,7 +152,7 @@ static enum err single_out(struct queue_parcel *p, struct slice address)
 }
 
 /* An error that is not the store's: the parcel stays as it is. */
-static enum err change_one(struct queue_work *q, const struct plan *plan, const Pb__QueueRef *ref,
+static enum err change_one(struct queue_work *q, const struct queue_change_plan *plan, const Pb__QueueRef *ref,
                            Pb__OpQueueChangeResult *answer)
 {
     struct op_account *a;
@@ -180,7 +180,7 @@ static enum err change_one(struct queue_work *q, const struct plan *plan, const 
 static enum err queue_change_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpQueueChange *req = request;
-    const struct plan *p = plan;
+    const struct queue_change_plan *p = plan;
     Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
     struct queue_work q;
     TRY(queue_work_begin(&q, ox));
@@ -206,7 +206,7 @@ static uint8_t queue_change_level(struct slice request)
 STORAGE_OP(queue_change) = {
     .method = METHOD_QUEUE_CHANGE,
     .level_of = queue_change_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct queue_change_plan),
     .prepare = queue_change_prepare,
     .commit = queue_change_commit,
 };

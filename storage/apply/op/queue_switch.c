@@ -6,7 +6,7 @@
 #include "storage/mailbox/secret.h"
 #include "storage/queue/hold.h"
 
-struct plan {
+struct queue_switch_plan {
     struct op_account *account;
     struct hold hold;
     char *reason;
@@ -15,7 +15,7 @@ struct plan {
 static enum err queue_switch_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpQueueSwitch *req = request;
-    struct plan *p = plan;
+    struct queue_switch_plan *p = plan;
     if (req->account == 0) {
         TRY(op_account_any(ox, 0, &p->account));
     } else {
@@ -26,7 +26,7 @@ static enum err queue_switch_prepare(struct op_context *ox, const void *request,
     return queue_text(ox, reason, QUEUE_REPLY_BYTES_MAX, &p->reason);
 }
 
-static enum err trace_account(struct op_context *ox, const struct plan *p, Pb__TraceEvent__Kind kind)
+static enum err trace_account(struct op_context *ox, const struct queue_switch_plan *p, Pb__TraceEvent__Kind kind)
 {
     struct secret secret;
     struct trace event = {.kind = kind, .ms = ox->head.entry_ms, .reason = p->reason};
@@ -37,7 +37,7 @@ static enum err trace_account(struct op_context *ox, const struct plan *p, Pb__T
     return trace_append(&ox->store, &ox->trace_end, &event);
 }
 
-static enum err switch_off(struct op_context *ox, const struct plan *p)
+static enum err switch_off(struct op_context *ox, const struct queue_switch_plan *p)
 {
     uint64_t since_ms = p->hold.on ? p->hold.since_ms : ox->head.entry_ms;
     TRY(hold_put(&ox->store, p->account->id, since_ms, slice_str(p->reason)));
@@ -51,7 +51,7 @@ static enum err switch_off(struct op_context *ox, const struct plan *p)
     return trace_account(ox, p, PB__TRACE_EVENT__KIND__ACCOUNT_HELD);
 }
 
-static enum err switch_on(struct op_context *ox, const struct plan *p)
+static enum err switch_on(struct op_context *ox, const struct queue_switch_plan *p)
 {
     TRY(hold_del(&ox->store, p->account->id));
     if (p->account->id.v == 0) {
@@ -64,7 +64,7 @@ static enum err switch_on(struct op_context *ox, const struct plan *p)
 static enum err queue_switch_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpQueueSwitch *req = request;
-    const struct plan *p = plan;
+    const struct queue_switch_plan *p = plan;
     (void)result;
     if (!req->stop && !p->hold.on) {
         return OK;
@@ -80,7 +80,7 @@ static enum err queue_switch_commit(struct op_context *ox, const void *request, 
 STORAGE_OP(queue_switch) = {
     .method = METHOD_QUEUE_SWITCH,
     .level = LEVEL_QUEUE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct queue_switch_plan),
     .prepare = queue_switch_prepare,
     .commit = queue_switch_commit,
 };

@@ -4,7 +4,7 @@
 
 #define RESERVATIONS_MAX 500
 
-struct plan {
+struct quota_reserve_plan {
     struct {
         struct dir_name name;
         uint64_t bytes;
@@ -14,7 +14,8 @@ struct plan {
 };
 
 /* Whether the user has a reservation, or gets one by this request. */
-static enum err is_reserved(struct op_context *ox, const struct plan *p, const struct dir_name *name, bool *out)
+static enum err is_reserved(struct op_context *ox, const struct quota_reserve_plan *p, const struct dir_name *name,
+                            bool *out)
 {
     uint64_t bytes;
     enum err e = dir_quota_get(&ox->store, name, &bytes);
@@ -25,7 +26,8 @@ static enum err is_reserved(struct op_context *ox, const struct plan *p, const s
     return store_optional(e);
 }
 
-static enum err reservation_plan(struct op_context *ox, const Pb__OpQuotaReserve *req, size_t i, struct plan *p)
+static enum err reservation_plan(struct op_context *ox, const Pb__OpQuotaReserve *req, size_t i,
+                                 struct quota_reserve_plan *p)
 {
     struct dir_name name;
     struct dir_account user;
@@ -51,7 +53,7 @@ static enum err reservation_plan(struct op_context *ox, const Pb__OpQuotaReserve
 static enum err quota_reserve_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpQuotaReserve *req = request;
-    struct plan *p = plan;
+    struct quota_reserve_plan *p = plan;
     p->ledger = dir_op_ledger(ox);
     if (req->n_users > RESERVATIONS_MAX) {
         return ERR_LIMIT;
@@ -71,7 +73,7 @@ static enum err quota_reserve_prepare(struct op_context *ox, const void *request
 
 static enum err quota_reserve_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct quota_reserve_plan *p = plan;
     (void)request;
     (void)result;
     for (size_t i = 0; i < p->n; i++) {
@@ -84,7 +86,7 @@ static enum err quota_reserve_commit(struct op_context *ox, const void *request,
 STORAGE_OP(quota_reserve) = {
     .method = METHOD_QUOTA_RESERVE,
     .level = LEVEL_TENANTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct quota_reserve_plan),
     .prepare = quota_reserve_prepare,
     .commit = quota_reserve_commit,
 };

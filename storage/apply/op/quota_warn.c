@@ -2,14 +2,14 @@
  * (apply/queue/warning.h). ERR_NOTFOUND. */
 #include "storage/apply/context/op.h"
 
-struct plan {
+struct quota_warn_plan {
     struct op_account *account;
 };
 
 static enum err quota_warn_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpQuotaWarn *req = request;
-    struct plan *p = plan;
+    struct quota_warn_plan *p = plan;
     return op_own_account(ox, req->account, &p->account);
 }
 
@@ -18,7 +18,7 @@ static enum err quota_warn_commit(struct op_context *ox, const void *request, vo
     (void)ox;
     (void)request;
     (void)result;
-    ((struct plan *)plan)->account->addressed = true;
+    ((struct quota_warn_plan *)plan)->account->addressed = true;
     return OK;
 }
 
@@ -26,7 +26,7 @@ STORAGE_OP(quota_warn) = {
     .method = METHOD_QUOTA_WARN,
     .grant = {.mx = true},
     .level = LEVEL_QUOTA,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct quota_warn_plan),
     .prepare = quota_warn_prepare,
     .commit = quota_warn_commit,
 };

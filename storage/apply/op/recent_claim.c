@@ -2,7 +2,7 @@
  * watermark to UIDNEXT and answers both. */
 #include "storage/apply/context/op.h"
 
-struct plan {
+struct recent_claim_plan {
     struct op_mailbox *mailbox;
 };
 
@@ -10,14 +10,14 @@ static enum err recent_claim_prepare(struct op_context *ox, const void *request,
 {
     const Pb__OpRecentClaim *req = request;
     struct op_account *a;
-    struct plan *p = plan;
+    struct recent_claim_plan *p = plan;
     TRY(op_own_account(ox, req->account, &a));
     return op_mailbox(ox, a, req->mailbox, &p->mailbox);
 }
 
 static enum err recent_claim_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct op_mailbox *m = ((const struct plan *)plan)->mailbox;
+    struct op_mailbox *m = ((const struct recent_claim_plan *)plan)->mailbox;
     Pb__OpRecentClaimResult answer = PB__OP_RECENT_CLAIM_RESULT__INIT;
     (void)request;
     answer.recent_uid = m->row.recent_uid;
@@ -34,7 +34,7 @@ static enum err recent_claim_commit(struct op_context *ox, const void *request, 
 STORAGE_OP(recent_claim) = {
     .method = METHOD_RECENT_CLAIM,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .any = RIGHTS_READ_WRITE}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct recent_claim_plan),
     .prepare = recent_claim_prepare,
     .commit = recent_claim_commit,
 };

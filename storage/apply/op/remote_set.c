@@ -10,7 +10,7 @@
 #include "storage/apply/delivery/source_mail.h"
 #include "storage/queue/source_queue.h"
 
-struct plan {
+struct remote_set_plan {
     struct op_account *account;
     Pb__Remote *remote; /* as it is to be */
     bool changes;
@@ -20,7 +20,7 @@ struct plan {
     uint32_t deliveries;
 };
 
-static void plan_freeze_end(struct plan *p)
+static void plan_freeze_end(struct remote_set_plan *p)
 {
     p->changes = p->changes || p->remote->freeze_end_ms != 0;
     p->ends_sessions = p->ends_sessions || p->remote->frozen;
@@ -34,7 +34,7 @@ static bool is_remote_with(const Pb__Remote *r, const char *source)
 }
 
 /* A new period begins, so the import replaces all mailboxes. */
-static enum err plan_source(struct plan *p, char *source)
+static enum err plan_source(struct remote_set_plan *p, char *source)
 {
     TRY(remote_op_check_source(source));
     if (is_remote_with(p->remote, source)) {
@@ -47,7 +47,7 @@ static enum err plan_source(struct plan *p, char *source)
     return OK;
 }
 
-static enum err plan_note_run(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_note_run(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     enum utf8_stop stop;
     struct slice error = slice_sub(slice_str(req->run_error), 0, REMOTE_ERROR_BYTES_MAX);
@@ -62,7 +62,7 @@ static enum err plan_note_run(const struct op_context *ox, const Pb__OpRemoteSet
     return OK;
 }
 
-static enum err plan_set_source(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_set_source(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     (void)ox;
     if (p->account->row.next_email > 1 && !is_remote_with(p->remote, req->source)) {
@@ -71,7 +71,7 @@ static enum err plan_set_source(const struct op_context *ox, const Pb__OpRemoteS
     return plan_source(p, req->source);
 }
 
-static enum err plan_renew(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_renew(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     if (!remote_op_freeze_is_valid(ox, p->remote, req->freeze_id)) {
         return ERR_STALE;
@@ -81,7 +81,7 @@ static enum err plan_renew(const struct op_context *ox, const Pb__OpRemoteSet *r
     return OK;
 }
 
-static enum err plan_freeze(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_freeze(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     Pb__Remote *r = p->remote;
     if (req->freeze_id == 0) {
@@ -104,7 +104,7 @@ static enum err plan_freeze(const struct op_context *ox, const Pb__OpRemoteSet *
     return OK;
 }
 
-static enum err plan_release(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_release(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     (void)ox;
     if (req->freeze_id == 0 || req->freeze_id == p->remote->freeze_id) {
@@ -113,7 +113,7 @@ static enum err plan_release(const struct op_context *ox, const Pb__OpRemoteSet 
     return OK;
 }
 
-static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     if (!p->remote->remote) {
         return ERR_PERM;
@@ -131,7 +131,7 @@ static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteS
 }
 
 /* The source goes on from the MODSEQ of an export, and its files do not tell the next import how far it has come. */
-static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
+static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *req, struct remote_set_plan *p)
 {
     (void)ox;
     if (!p->remote->remote) {
@@ -144,7 +144,8 @@ static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *re
     return plan_source(p, req->source);
 }
 
-static enum err (*const actions[])(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p) = {
+static enum err (*const actions[])(const struct op_context *ox, const Pb__OpRemoteSet *req,
+                                   struct remote_set_plan *p) = {
     [PB__OP_REMOTE_SET__ACTION__NOTE_RUN] = plan_note_run, [PB__OP_REMOTE_SET__ACTION__SET_SOURCE] = plan_set_source,
     [PB__OP_REMOTE_SET__ACTION__FREEZE] = plan_freeze,     [PB__OP_REMOTE_SET__ACTION__RENEW] = plan_renew,
     [PB__OP_REMOTE_SET__ACTION__RELEASE] = plan_release,   [PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL] = plan_make_local,
@@ -154,7 +155,7 @@ static enum err (*const actions[])(const struct op_context *ox, const Pb__OpRemo
 static enum err remote_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpRemoteSet *req = request;
-    struct plan *p = plan;
+    struct remote_set_plan *p = plan;
     if (ox->head.level < LEVEL_MIGRATION) {
         return ERR_UNSUPPORTED;
     }
@@ -197,7 +198,7 @@ static enum err special_folders_complete(struct op_context *ox, const Pb__OpRemo
 
 static enum err remote_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct remote_set_plan *p = plan;
     Pb__OpRemoteSetResult answer = PB__OP_REMOTE_SET_RESULT__INIT;
     const Pb__OpRemoteSet__Action action = ((const Pb__OpRemoteSet *)request)->action;
     if (p->changes) {
@@ -224,7 +225,7 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
 STORAGE_OP(remote_set) = {
     .method = METHOD_REMOTE_SET, /* not `grows`: a freeze must be able to end on a full disk */
     .level = LEVEL_MIGRATION,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct remote_set_plan),
     .prepare = remote_set_prepare,
     .commit = remote_set_commit,
 };

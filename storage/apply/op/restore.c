@@ -20,7 +20,7 @@
 #define AHEAD_ACCOUNTS 50
 #define FIELD_FAILOVER 12
 
-struct plan {
+struct restore_plan {
     struct restoring_row row;
     struct failover_row failover;
     bool empty;           /* STATUS, BEGIN, FOLLOW */
@@ -28,7 +28,7 @@ struct plan {
     struct slice entries; /* ENTRIES */
 };
 
-static struct failover_work failover_of(struct op_context *ox, const Pb__OpRestore *req, struct plan *p)
+static struct failover_work failover_of(struct op_context *ox, const Pb__OpRestore *req, struct restore_plan *p)
 {
     return (struct failover_work){.ox = ox, .req = req, .restoring = &p->row, .row = &p->failover, .empty = p->empty};
 }
@@ -52,7 +52,7 @@ static enum err empty_check(struct op_context *ox, bool *out)
     return OK;
 }
 
-static enum err begin_directory_check(const Pb__OpRestore *req, struct plan *p)
+static enum err begin_directory_check(const Pb__OpRestore *req, struct restore_plan *p)
 {
     if (p->row.phase != RESTORING_NONE && p->row.backup == req->backup) {
         return OK;
@@ -70,7 +70,7 @@ static enum err begin_directory_check(const Pb__OpRestore *req, struct plan *p)
 
 /* The directory gives out a further attempt only while it is closed or empty. So a shard that an earlier attempt has
  * filled, or even opened, has not served since. */
-static enum err begin_check(struct op_context *ox, const Pb__OpRestore *req, struct plan *p)
+static enum err begin_check(struct op_context *ox, const Pb__OpRestore *req, struct restore_plan *p)
 {
     if (req->index > REPL_NUMBER_MAX / 2 || (ox->head.shard.v == 0) != (req->attempt == 0)) {
         return ERR_INVAL;
@@ -103,7 +103,7 @@ static enum err valid_if(bool valid)
     return OK;
 }
 
-static enum err input_check(struct op_context *ox, const Pb__OpRestore *req, struct plan *p)
+static enum err input_check(struct op_context *ox, const Pb__OpRestore *req, struct restore_plan *p)
 {
     if (req->offset < p->row.offset && input_bytes(req) <= p->row.offset - req->offset) {
         p->due = false;
@@ -144,7 +144,7 @@ static enum restoring_phase phase_of(const Pb__OpRestore *req)
     return RESTORING_NONE;
 }
 
-static enum err step_check(struct op_context *ox, const Pb__OpRestore *req, struct plan *p)
+static enum err step_check(struct op_context *ox, const Pb__OpRestore *req, struct restore_plan *p)
 {
     const enum restoring_phase phase = phase_of(req);
     if (req->attempt != p->row.attempt) {
@@ -178,7 +178,7 @@ static enum err step_check(struct op_context *ox, const Pb__OpRestore *req, stru
 static enum err restore_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpRestore *req = request;
-    struct plan *p = plan;
+    struct restore_plan *p = plan;
     ox->unrecorded = true; /* no record is needed: the row accepts each step only once */
     if (ox->head.level < LEVEL_RESTORE || ox->head.account.v != 0) {
         return ERR_INVAL;
@@ -287,7 +287,7 @@ static enum err promotion_ahead(const struct failover_work *w)
     return handoff_fences_drop(&w->ox->store);
 }
 
-static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struct plan *p, uint64_t *out_index,
+static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struct restore_plan *p, uint64_t *out_index,
                           struct buf *out_data)
 {
     struct restoring_row *row = &p->row;
@@ -332,7 +332,7 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
 
 static enum err restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct restore_plan *p = plan;
     Pb__OpRestoreResult answer = PB__OP_RESTORE_RESULT__INIT;
     struct queue_totals queue = {.messages = 0};
     SCOPED_BUF(data, SIZE_MAX / 2);
@@ -376,7 +376,7 @@ STORAGE_OP(restore) = {
     .method = METHOD_RESTORE,
     .grows = true,
     .level_of = restore_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct restore_plan),
     .prepare = restore_prepare,
     .commit = restore_commit,
 };

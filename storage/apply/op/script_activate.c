@@ -2,7 +2,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
-struct plan {
+struct script_activate_plan {
     struct op_account *account;
     uint64_t version;
 };
@@ -10,7 +10,7 @@ struct plan {
 static enum err script_activate_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpScriptActivate *req = request;
-    struct plan *p = plan;
+    struct script_activate_plan *p = plan;
     struct scripts all;
     const struct script *script;
     TRY(op_own_account(ox, req->account, &p->account));
@@ -25,7 +25,7 @@ static enum err script_activate_prepare(struct op_context *ox, const void *reque
 
 static enum err script_activate_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct script_activate_plan *p = plan;
     (void)request;
     (void)result;
     ox->changed = true;
@@ -35,7 +35,7 @@ static enum err script_activate_commit(struct op_context *ox, const void *reques
 STORAGE_OP(script_activate) = {
     .method = METHOD_SCRIPT_ACTIVATE,
     .level = LEVEL_SIEVE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct script_activate_plan),
     .prepare = script_activate_prepare,
     .commit = script_activate_commit,
 };

@@ -10,7 +10,7 @@
 #define DRAFT_KEEP_MS (10 * 60 * 1000)
 #define FIELD_COMPARE 8
 
-struct plan {
+struct script_put_plan {
     bool compares;
     struct op_account *account;
     struct scripts all;
@@ -19,7 +19,7 @@ struct plan {
     uint64_t evicted;  /* a draft that makes room; 0: none has to */
 };
 
-static enum err check_script_quotas(struct plan *p)
+static enum err check_script_quotas(struct script_put_plan *p)
 {
     uint32_t count = 1;
     uint64_t text_bytes = p->script.text_bytes;
@@ -69,7 +69,7 @@ static const struct script *script_of_version(const struct scripts *all, uint64_
     return NULL;
 }
 
-static enum err draft_begin(struct op_context *ox, const Pb__OpScriptPut *req, struct plan *p)
+static enum err draft_begin(struct op_context *ox, const Pb__OpScriptPut *req, struct script_put_plan *p)
 {
     TRY(script_name_check(req->name));
     if (req->text_bytes > SCRIPT_TEXT_BYTES_MAX || req->program_bytes > SCRIPT_PROGRAM_BYTES_MAX) {
@@ -89,7 +89,7 @@ static enum err draft_begin(struct op_context *ox, const Pb__OpScriptPut *req, s
     return OK;
 }
 
-static enum err draft_resume(const Pb__OpScriptPut *req, struct plan *p)
+static enum err draft_resume(const Pb__OpScriptPut *req, struct script_put_plan *p)
 {
     const struct script *draft = script_of_version(&p->all, req->version);
     if (draft == NULL || !script_is_draft(draft)) {
@@ -102,7 +102,7 @@ static enum err draft_resume(const Pb__OpScriptPut *req, struct plan *p)
 static enum err script_put_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpScriptPut *req = request;
-    struct plan *p = plan;
+    struct script_put_plan *p = plan;
     const struct script *same_name;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(scripts_load(&ox->store, p->account->id, ox->arena, &p->all));
@@ -127,7 +127,7 @@ static enum err script_put_prepare(struct op_context *ox, const void *request, v
     return check_script_quotas(p);
 }
 
-static enum err drafts_drop(struct op_context *ox, const struct plan *p)
+static enum err drafts_drop(struct op_context *ox, const struct script_put_plan *p)
 {
     for (size_t i = 0; i < p->all.n; i++) {
         const struct script *s = &p->all.list[i];
@@ -139,7 +139,7 @@ static enum err drafts_drop(struct op_context *ox, const struct plan *p)
     return OK;
 }
 
-static enum err same_name_replace(struct op_context *ox, const struct plan *p)
+static enum err same_name_replace(struct op_context *ox, const struct script_put_plan *p)
 {
     if (p->replaced == p->all.active) {
         TRY(script_active_put(&ox->store, p->account->id, p->script.version));
@@ -150,7 +150,7 @@ static enum err same_name_replace(struct op_context *ox, const struct plan *p)
 static enum err script_put_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpScriptPut *req = request;
-    struct plan *p = plan;
+    struct script_put_plan *p = plan;
     Pb__OpScriptPutResult answer = PB__OP_SCRIPT_PUT_RESULT__INIT;
     ox->changed = true;
     TRY(drafts_drop(ox, p));
@@ -174,7 +174,7 @@ STORAGE_OP(script_put) = {
     .method = METHOD_SCRIPT_PUT,
     .grows = true,
     .level_of = script_put_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct script_put_plan),
     .prepare = script_put_prepare,
     .commit = script_put_commit,
 };

@@ -2,7 +2,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/mailbox/script.h"
 
-struct plan {
+struct script_rename_plan {
     struct op_account *account;
     struct script script;
 };
@@ -10,7 +10,7 @@ struct plan {
 static enum err script_rename_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpScriptRename *req = request;
-    struct plan *p = plan;
+    struct script_rename_plan *p = plan;
     struct scripts all;
     const struct script *script;
     TRY(op_own_account(ox, req->account, &p->account));
@@ -27,7 +27,7 @@ static enum err script_rename_prepare(struct op_context *ox, const void *request
 
 static enum err script_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const struct plan *p = plan;
+    const struct script_rename_plan *p = plan;
     (void)request;
     (void)result;
     ox->changed = true;
@@ -37,7 +37,7 @@ static enum err script_rename_commit(struct op_context *ox, const void *request,
 STORAGE_OP(script_rename) = {
     .method = METHOD_SCRIPT_RENAME,
     .level = LEVEL_SIEVE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct script_rename_plan),
     .prepare = script_rename_prepare,
     .commit = script_rename_commit,
 };

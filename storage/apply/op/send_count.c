@@ -12,14 +12,14 @@ struct total {
     struct send_counter counter; /* as it will be */
 };
 
-struct plan {
+struct send_count_plan {
     struct total totals[2];
     size_t n;
     char exceeded[QUEUE_REPLY_BYTES_MAX]; /* not empty: nothing is counted */
 };
 
 static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, struct slice name,
-                           const Pb__QueueLimits *limits, struct plan *p)
+                           const Pb__QueueLimits *limits, struct send_count_plan *p)
 {
     struct total *t = &p->totals[p->n++];
     struct send_excess excess;
@@ -46,7 +46,7 @@ static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, st
     }
 }
 
-static enum err plan_domain(struct op_context *ox, const Pb__OpSendCount *req, struct plan *p)
+static enum err plan_domain(struct op_context *ox, const Pb__OpSendCount *req, struct send_count_plan *p)
 {
     struct slice domain;
     bool exists;
@@ -72,7 +72,7 @@ static enum err send_count_prepare(struct op_context *ox, const void *request, v
 
 static enum err send_count_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct send_count_plan *p = plan;
     Pb__OpSendCountResult answer = PB__OP_SEND_COUNT_RESULT__INIT;
     (void)request;
     for (size_t i = 0; i < p->n && p->exceeded[0] == '\0'; i++) {
@@ -88,7 +88,7 @@ STORAGE_OP(send_count) = {
     .method = METHOD_SEND_COUNT,
     .grant = {.relay = true},
     .level = LEVEL_QUEUE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct send_count_plan),
     .prepare = send_count_prepare,
     .commit = send_count_commit,
 };

@@ -10,7 +10,7 @@
 
 #define EXPIRY_LOOKS 8
 
-struct plan {
+struct setting_set_plan {
     Pb__Setting setting;
     const char *expired[EXPIRY_LOOKS]; /* names of the same kind, which are removed */
     uint32_t n_expired;
@@ -30,7 +30,7 @@ static int64_t expiry_s(const Pb__Setting *setting)
 
 /* Nobody removes other domains' MTA-STS policies, the senders of SRS or the rates of links, so each new one takes its
  * expired neighbours away. */
-static enum err find_expired(struct op_context *ox, struct plan *p)
+static enum err find_expired(struct op_context *ox, struct setting_set_plan *p)
 {
     Pb__Setting *next = &p->setting;
     for (int i = 0; i < EXPIRY_LOOKS; i++) {
@@ -46,7 +46,7 @@ static enum err find_expired(struct op_context *ox, struct plan *p)
 }
 
 /* Jobs expire in the order of their last writes. So each write takes the oldest away, whoever has owned them. */
-static enum err find_expired_jobs(struct op_context *ox, struct plan *p)
+static enum err find_expired_jobs(struct op_context *ox, struct setting_set_plan *p)
 {
     uint64_t version = 0;
     for (int i = 0; i < EXPIRY_LOOKS; i++) {
@@ -62,7 +62,8 @@ static enum err find_expired_jobs(struct op_context *ox, struct plan *p)
     return OK;
 }
 
-static enum err check_room(struct op_context *ox, const struct dir_setting_kind *kind, struct plan *p)
+static enum err setting_set_check_room(struct op_context *ox, const struct dir_setting_kind *kind,
+                                       struct setting_set_plan *p)
 {
     uint32_t count;
     if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER ||
@@ -78,7 +79,7 @@ static enum err check_room(struct op_context *ox, const struct dir_setting_kind 
 
 /* version: of the stored setting, 0 without one. */
 static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req, const struct dir_setting_kind *kind,
-                             uint64_t version, struct plan *p)
+                             uint64_t version, struct setting_set_plan *p)
 {
     if (req->compare && req->setting->version != version) {
         return ERR_STALE;
@@ -102,7 +103,7 @@ static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req,
         return store_optional(find_expired_jobs(ox, p));
     }
     if (version == 0) {
-        return check_room(ox, kind, p);
+        return setting_set_check_room(ox, kind, p);
     }
     return OK;
 }
@@ -110,7 +111,7 @@ static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req,
 static enum err setting_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpSettingSet *req = request;
-    struct plan *p = plan;
+    struct setting_set_plan *p = plan;
     struct dir_setting_name name;
     Pb__Setting none = PB__SETTING__INIT;
     Pb__Setting *stored = &none;
@@ -139,7 +140,7 @@ static enum err setting_set_prepare(struct op_context *ox, const void *request, 
 static enum err setting_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpSettingSet *req = request;
-    const struct plan *p = plan;
+    const struct setting_set_plan *p = plan;
     (void)result;
     ox->changed = true;
     if (p->user.account.v != 0) {
@@ -170,7 +171,7 @@ STORAGE_OP(setting_set) = {
     .method = METHOD_SETTING_SET, /* not `grows`: a full queue may need a new route to drain */
     .grant = {.mx = true, .relay = true, .check = setting_grant_write},
     .level_of = setting_set_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct setting_set_plan),
     .prepare = setting_set_prepare,
     .commit = setting_set_commit,
 };

@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "storage/apply/directory/growth_op.h"
 
-struct plan {
+struct shard_add_plan {
     struct dir_cluster cluster; /* as it will be */
     uint32_t before;
 };
@@ -11,7 +11,7 @@ struct plan {
 static enum err shard_add_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpShardAdd *req = request;
-    struct plan *p = plan;
+    struct shard_add_plan *p = plan;
     TRY(growth_op_cluster(ox, req->shards, &p->cluster));
     p->before = p->cluster.growth.wanted;
     const uint64_t wanted = u64_max((uint64_t)p->before + req->more, req->total);
@@ -24,7 +24,7 @@ static enum err shard_add_prepare(struct op_context *ox, const void *request, vo
 
 static enum err shard_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct shard_add_plan *p = plan;
     Pb__OpShardAddResult answer = PB__OP_SHARD_ADD_RESULT__INIT;
     TRY(growth_op_commit(ox, request, &p->cluster, result));
     answer.before = p->before;
@@ -35,7 +35,7 @@ static enum err shard_add_commit(struct op_context *ox, const void *request, voi
 STORAGE_OP(shard_add) = {
     .method = METHOD_SHARD_ADD,
     .level = LEVEL_GROWTH,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct shard_add_plan),
     .prepare = shard_add_prepare,
     .commit = shard_add_commit,
 };

@@ -4,7 +4,7 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 
-struct plan {
+struct shard_set_plan {
     Pb__ShardRow *row; /* as it will be; NULL: the pin is removed */
 };
 
@@ -55,7 +55,7 @@ static enum err shard_set_prepare(struct op_context *ox, const void *request, vo
 {
     const Pb__OpShardSet *req = request;
     struct dir_nodes table;
-    struct plan *p = plan;
+    struct shard_set_plan *p = plan;
     if (req->shard > op_shards_max(ox)) {
         return ERR_INVAL;
     }
@@ -76,7 +76,7 @@ static enum err shard_set_prepare(struct op_context *ox, const void *request, vo
 static enum err shard_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpShardSet *req = request;
-    const struct plan *p = plan;
+    const struct shard_set_plan *p = plan;
     (void)result;
     ox->changed = true;
     if (p->row != NULL) {
@@ -88,7 +88,7 @@ static enum err shard_set_commit(struct op_context *ox, const void *request, voi
 STORAGE_OP(shard_set) = {
     .method = METHOD_SHARD_SET,
     .level = LEVEL_CLUSTER,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct shard_set_plan),
     .prepare = shard_set_prepare,
     .commit = shard_set_commit,
 };

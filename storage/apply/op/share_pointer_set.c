@@ -8,7 +8,7 @@
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/share_pointer.h"
 
-struct plan {
+struct share_pointer_set_plan {
     struct op_account *guest; /* NULL: anyone */
     char *domain;
     struct share_pointers stored;
@@ -17,7 +17,7 @@ struct plan {
     bool changes;
 };
 
-static enum err anyone_load(struct op_context *ox, const char *domain, struct plan *p)
+static enum err anyone_load(struct op_context *ox, const char *domain, struct share_pointer_set_plan *p)
 {
     struct dir_setting_name name;
     Pb__Setting *setting = NULL;
@@ -42,7 +42,7 @@ static enum err anyone_limit(struct op_context *ox, const char *domain, uint32_t
     return OK;
 }
 
-static enum err check_room(struct op_context *ox, const struct plan *p)
+static enum err share_pointer_set_check_room(struct op_context *ox, const struct share_pointer_set_plan *p)
 {
     uint32_t most = SHARE_POINTERS_MAX;
     if (p->guest == NULL) {
@@ -57,7 +57,8 @@ static enum err check_room(struct op_context *ox, const struct plan *p)
     return OK;
 }
 
-static enum err plan_change(struct op_context *ox, const Pb__OpSharePointerSet *req, struct plan *p)
+static enum err share_pointer_set_plan_change(struct op_context *ox, const Pb__OpSharePointerSet *req,
+                                              struct share_pointer_set_plan *p)
 {
     while (p->at < p->stored.n && p->stored.list[p->at]->account != req->owner->account) {
         p->at++;
@@ -76,13 +77,13 @@ static enum err plan_change(struct op_context *ox, const Pb__OpSharePointerSet *
     if (req->owner->address[0] == '\0' || strlen(req->owner->address) > SECRET_NAME_BYTES_MAX) {
         return ERR_INVAL;
     }
-    return check_room(ox, p);
+    return share_pointer_set_check_room(ox, p);
 }
 
 static enum err share_pointer_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpSharePointerSet *req = request;
-    struct plan *p = plan;
+    struct share_pointer_set_plan *p = plan;
     if (req->owner == NULL || req->owner->account == 0 || req->owner->account == req->account) {
         return ERR_INVAL;
     }
@@ -92,10 +93,10 @@ static enum err share_pointer_set_prepare(struct op_context *ox, const void *req
         TRY(op_own_account(ox, req->account, &p->guest));
         TRY(share_pointers_get(&ox->store, p->guest->id, ox->arena, &p->stored));
     }
-    return plan_change(ox, req, p);
+    return share_pointer_set_plan_change(ox, req, p);
 }
 
-static enum err anyone_store(struct op_context *ox, const Pb__OpSharePointerSet *req, struct plan *p)
+static enum err anyone_store(struct op_context *ox, const Pb__OpSharePointerSet *req, struct share_pointer_set_plan *p)
 {
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__AnyoneOwners all = PB__ANYONE_OWNERS__INIT;
@@ -122,7 +123,7 @@ static enum err anyone_store(struct op_context *ox, const Pb__OpSharePointerSet 
 static enum err share_pointer_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpSharePointerSet *req = request;
-    struct plan *p = plan;
+    struct share_pointer_set_plan *p = plan;
     Pb__OpSharePointerSetResult answer = PB__OP_SHARE_POINTER_SET_RESULT__INIT;
     if (!p->changes) {
         return OK;
@@ -144,7 +145,7 @@ static enum err share_pointer_set_commit(struct op_context *ox, const void *requ
 STORAGE_OP(share_pointer_set) = {
     .method = METHOD_SHARE_POINTER_SET, /* not `grows`, as OpRightsSet, which it comes with */
     .level = LEVEL_SHARES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct share_pointer_set_plan),
     .prepare = share_pointer_set_prepare,
     .commit = share_pointer_set_commit,
 };

@@ -3,7 +3,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/apply/context/staging.h"
 
-struct plan {
+struct stage_abort_plan {
     bool there;
     struct stage_row row;
 };
@@ -11,7 +11,7 @@ struct plan {
 static enum err stage_abort_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpStageAbort *req = request;
-    struct plan *p = plan;
+    struct stage_abort_plan *p = plan;
     enum err e = stage_get(&ox->store, req->staged_index, &p->row);
     if (e != OK) {
         return store_optional(e);
@@ -26,7 +26,7 @@ static enum err stage_abort_prepare(struct op_context *ox, const void *request, 
 static enum err stage_abort_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpStageAbort *req = request;
-    const struct plan *p = plan;
+    const struct stage_abort_plan *p = plan;
     (void)result;
     if (p->there) {
         return stage_kill(ox, req->staged_index, &p->row);
@@ -38,7 +38,7 @@ STORAGE_OP(stage_abort) = {
     .method = METHOD_STAGE_ABORT,
     .grant = {.mx = true, .relay = true},
     .gate = OP_GATE_AWAY,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct stage_abort_plan),
     .prepare = stage_abort_prepare,
     .commit = stage_abort_commit,
 };

@@ -5,7 +5,7 @@
 #include "storage/apply/context/staging.h"
 #include "storage/mailbox/remote.h"
 
-struct plan {
+struct stage_begin_plan {
     struct op_account *account;
     struct op_account *shard;
     uint32_t node; /* for a guest */
@@ -18,7 +18,8 @@ static bool has_own_quota_check(const struct op_context *ox, const Pb__OpStageBe
     return (req->away && ox->head.level >= LEVEL_COPIES_WAIT) || (req->replaces && ox->head.level >= LEVEL_APPEND);
 }
 
-static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStageBegin *req, const struct plan *p)
+static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStageBegin *req,
+                                  const struct stage_begin_plan *p)
 {
     bool remote;
     if (req->size == 0) {
@@ -66,7 +67,7 @@ static enum err own_account(struct op_context *ox, const Pb__OpStageBegin *req, 
 static enum err stage_begin_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpStageBegin *req = request;
-    struct plan *p = plan;
+    struct stage_begin_plan *p = plan;
     TRY(own_account(ox, req, &p->account));
     TRY(op_account_any(ox, 0, &p->shard));
     if (ox->guest != NULL) {
@@ -81,7 +82,7 @@ static enum err stage_begin_prepare(struct op_context *ox, const void *request, 
 static enum err stage_begin_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpStageBegin *req = request;
-    const struct plan *p = plan;
+    const struct stage_begin_plan *p = plan;
     Pb__OpStageBeginResult answer = PB__OP_STAGE_BEGIN_RESULT__INIT;
     TRY(stage_reserve(ox, req->account, p->node, req->size));
     answer.staged_index = ox->pos.index;
@@ -96,7 +97,7 @@ STORAGE_OP(stage_begin) = {
     .gate = OP_GATE_AWAY,
     .level = LEVEL_APPEND,
     .level_field = 5, /* replaces */
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct stage_begin_plan),
     .prepare = stage_begin_prepare,
     .commit = stage_begin_commit,
 };

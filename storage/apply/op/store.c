@@ -4,7 +4,7 @@
 #include "storage/apply/account/rows.h"
 #include "storage/apply/account/script_event.h"
 
-struct plan {
+struct store_plan {
     struct op_mailbox *mailbox;
     struct op_rows rows; /* that exist and passed UNCHANGEDSINCE */
     struct uidset *modified;
@@ -12,7 +12,7 @@ struct plan {
     Pb__ScriptEvent *event; /* NULL: no script is due */
 };
 
-static enum err split_modified(const Pb__OpStore *req, struct plan *p)
+static enum err split_modified(const Pb__OpStore *req, struct store_plan *p)
 {
     size_t kept = 0;
     for (size_t i = 0; i < p->rows.n; i++) {
@@ -27,7 +27,7 @@ static enum err split_modified(const Pb__OpStore *req, struct plan *p)
     return OK;
 }
 
-static enum err store_check(struct op_context *ox, const Pb__OpStore *req, struct plan *p)
+static enum err store_check(struct op_context *ox, const Pb__OpStore *req, struct store_plan *p)
 {
     struct op_account *a;
     struct uidset *uids;
@@ -49,7 +49,7 @@ static enum err store_check(struct op_context *ox, const Pb__OpStore *req, struc
 
 static enum err store_prepare(struct op_context *ox, const void *request, void *plan)
 {
-    struct plan *p = plan;
+    struct store_plan *p = plan;
     return store_check(ox, request, p);
 }
 
@@ -72,7 +72,7 @@ static void new_flags(const Pb__OpStore *req, uint32_t rights, const struct flag
 }
 
 /* Makes the event, with room for what will have changed. */
-static enum err event_begin(struct op_context *ox, struct plan *p)
+static enum err event_begin(struct op_context *ox, struct store_plan *p)
 {
     const size_t more_bytes = FLAG_OVERFLOW_BYTES + FLAG_OVERFLOW_MORE_BYTES;
     TRY(op_script_event(ox, p->mailbox, &p->event));
@@ -99,7 +99,7 @@ static void event_add(Pb__ScriptEvent *event, size_t row, const struct flagset *
     put_le64(event->toggled.data + row * 8, toggled);
 }
 
-static enum err change_rows(struct op_context *ox, const Pb__OpStore *req, struct plan *p)
+static enum err change_rows(struct op_context *ox, const Pb__OpStore *req, struct store_plan *p)
 {
     struct flagset given;
     struct mailbox_work w;
@@ -131,7 +131,7 @@ static enum err change_rows(struct op_context *ox, const Pb__OpStore *req, struc
 }
 
 /* Overflow bits of the rows that have them. The second column is only there when a row needs it. */
-static enum err fill_overflow(struct op_context *ox, const struct plan *p, Pb__OpStoreResult *answer)
+static enum err fill_overflow(struct op_context *ox, const struct store_plan *p, Pb__OpStoreResult *answer)
 {
     size_t n_over = 0;
     bool more = false;
@@ -162,7 +162,7 @@ static enum err fill_overflow(struct op_context *ox, const struct plan *p, Pb__O
 }
 
 /* Flags and MODSEQ of every row. */
-static enum err fill_columns(struct op_context *ox, const struct plan *p, Pb__OpStoreResult *answer)
+static enum err fill_columns(struct op_context *ox, const struct store_plan *p, Pb__OpStoreResult *answer)
 {
     size_t n = p->rows.n;
     uint8_t *flags = arena_alloc(ox->arena, n * 8);
@@ -181,7 +181,7 @@ static enum err fill_columns(struct op_context *ox, const struct plan *p, Pb__Op
 }
 
 /* The usual STORE fits into its hint: other sessions then need not read it. */
-static void describe_change(struct plan *p)
+static void describe_change(struct store_plan *p)
 {
     if (p->rows.n != 1 || p->keywords.n_fresh > 0 || p->rows.list[0].flags.bits > RPC_CHANGE_FLAGS_MAX) {
         return;
@@ -192,7 +192,7 @@ static void describe_change(struct plan *p)
 
 static enum err store_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct store_plan *p = plan;
     Pb__OpStoreResult answer = PB__OP_STORE_RESULT__INIT;
     struct uidset *uids;
     if (p->rows.n > 0) {
@@ -234,7 +234,7 @@ static enum err store_finish(struct op_context *ox, const void *request, struct 
 STORAGE_OP(store) = {
     .method = METHOD_STORE,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .any = RIGHT_SEEN | RIGHT_WRITE | RIGHT_MARK_DELETED}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct store_plan),
     .prepare = store_prepare,
     .commit = store_commit,
     .finish = store_finish,

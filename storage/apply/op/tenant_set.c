@@ -9,7 +9,7 @@
 #include "storage/directory/tokens.h"
 #include "storage/directory/usage_records.h"
 
-struct plan {
+struct tenant_set_plan {
     struct dir_tenant old; /* id 0: there is none */
     struct dir_serials serials;
 };
@@ -17,7 +17,7 @@ struct plan {
 static enum err tenant_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpTenantSet *req = request;
-    struct plan *p = plan;
+    struct tenant_set_plan *p = plan;
     if (req->tenant == NULL || !dir_tenant_name_valid(slice_str(req->tenant->name)) ||
         !dir_external_id_valid(slice_str(req->tenant->external_id))) {
         return ERR_INVAL;
@@ -70,7 +70,7 @@ static void tenant_fill(const Pb__Tenant *from, struct dir_tenant *io)
 static enum err tenant_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpTenantSet *req = request;
-    struct plan *p = plan;
+    struct tenant_set_plan *p = plan;
     struct dir_tenant t = p->old;
     (void)result;
     ox->changed = true;
@@ -100,7 +100,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
 STORAGE_OP(tenant_set) = {
     .method = METHOD_TENANT_SET, /* not `grows`: a tenant that fills the disks must be suspended */
     .level = LEVEL_TENANTS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct tenant_set_plan),
     .prepare = tenant_set_prepare,
     .commit = tenant_set_commit,
 };

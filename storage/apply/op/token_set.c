@@ -5,7 +5,7 @@
 
 #define EXPIRED_MAX 8
 
-struct plan {
+struct token_set_plan {
     Pb__Token made;
     Pb__TokenState *maker; /* NULL: there is none */
     Pb__Token *removed;
@@ -14,7 +14,7 @@ struct plan {
     struct dir_tokens of_mailbox;
 };
 
-static enum err maker_covers(const struct plan *p, const Pb__TokenState *state)
+static enum err maker_covers(const struct token_set_plan *p, const Pb__TokenState *state)
 {
     if (p->maker != NULL && !dir_token_covers(p->maker, state)) {
         return ERR_PERM;
@@ -23,7 +23,7 @@ static enum err maker_covers(const struct plan *p, const Pb__TokenState *state)
 }
 
 /* Sessions and links give way to new ones, and a mailbox's grant does if the maker covers it. */
-static enum err place_make_room(struct op_context *ox, const struct plan *p, struct dir_token_place place,
+static enum err place_make_room(struct op_context *ox, const struct token_set_plan *p, struct dir_token_place place,
                                 struct dir_tokens *out_ended)
 {
     const Pb__TokenKind kind = p->made.kind;
@@ -86,7 +86,7 @@ static uint64_t maker_account(const Pb__TokenState *maker)
     return maker->mailbox->account;
 }
 
-static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *req, struct plan *p)
+static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *req, struct token_set_plan *p)
 {
     Pb__TokenState *state;
     struct dir_token_epoch today;
@@ -110,7 +110,7 @@ static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *r
     return OK;
 }
 
-static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *req, struct plan *p)
+static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *req, struct token_set_plan *p)
 {
     Pb__Token *taken = NULL;
     if (!dir_token_well_formed(req->add) || pb__token__get_packed_size(req->add) > DIR_TOKEN_BYTES_MAX) {
@@ -136,7 +136,7 @@ static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *r
 static enum err token_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpTokenSet *req = request;
-    struct plan *p = plan;
+    struct token_set_plan *p = plan;
     if (req->add == NULL && req->remove == 0) {
         return ERR_INVAL;
     }
@@ -166,7 +166,7 @@ static enum err tokens_drop(struct op_context *ox, const struct dir_tokens *toke
 static enum err token_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpTokenSet *req = request;
-    const struct plan *p = plan;
+    const struct token_set_plan *p = plan;
     (void)result;
     ox->changed = true;
     if (p->removed != NULL) {
@@ -184,7 +184,7 @@ static enum err token_set_commit(struct op_context *ox, const void *request, voi
 STORAGE_OP(token_set) = {
     .method = METHOD_TOKEN_SET, /* not `grows`: people must be able to sign in to a full cluster */
     .level = LEVEL_TOKENS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct token_set_plan),
     .prepare = token_set_prepare,
     .commit = token_set_commit,
 };

@@ -17,7 +17,7 @@ struct returning {
     struct flagset keywords; /* by number in the plan's names */
 };
 
-struct plan {
+struct undelete_plan {
     struct op_account *account;
     struct returning *list;
     size_t n;
@@ -35,7 +35,7 @@ struct plan {
 
 /* Finds a name in the plan, or adds it. All rows have their keywords in the same order, so the search begins where the
  * last one ended. ERR_LIMIT: more keywords than a mailbox can have. */
-static enum err keyword_number(struct op_context *ox, struct plan *p, struct slice name, size_t *io_hint)
+static enum err keyword_number(struct op_context *ox, struct undelete_plan *p, struct slice name, size_t *io_hint)
 {
     for (size_t i = 0; i < p->n_names; i++) {
         size_t at = (*io_hint + i) % p->n_names;
@@ -54,7 +54,7 @@ static enum err keyword_number(struct op_context *ox, struct plan *p, struct sli
     return OK;
 }
 
-static enum err take_keywords(struct op_context *ox, struct plan *p, struct slice packed, struct flagset *out)
+static enum err take_keywords(struct op_context *ox, struct undelete_plan *p, struct slice packed, struct flagset *out)
 {
     struct slice name;
     size_t hint = 0;
@@ -66,7 +66,7 @@ static enum err take_keywords(struct op_context *ox, struct plan *p, struct slic
     return OK;
 }
 
-static enum err take_name(struct op_context *ox, struct plan *p, const struct kept *kept, uint64_t ms)
+static enum err take_name(struct op_context *ox, struct undelete_plan *p, const struct kept *kept, uint64_t ms)
 {
     if (p->old_name.n > 0 && ms < p->old_ms) {
         return OK;
@@ -81,7 +81,8 @@ static enum err take_name(struct op_context *ox, struct plan *p, const struct ke
 }
 
 /* Adds a row to the plan, unless it is not kept any more. */
-static enum err take_row(struct op_context *ox, struct plan *p, const struct kept_key *at, struct buf *buf)
+static enum err undelete_take_row(struct op_context *ox, struct undelete_plan *p, const struct kept_key *at,
+                                  struct buf *buf)
 {
     struct kept kept;
     struct returning *c = &p->list[p->n];
@@ -100,7 +101,7 @@ static enum err take_row(struct op_context *ox, struct plan *p, const struct kep
     return OK;
 }
 
-static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, struct plan *p)
+static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, struct undelete_plan *p)
 {
     uint32_t last = 0;
     size_t n = req->rows.len / ROW_BYTES;
@@ -119,7 +120,7 @@ static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, stru
         if (at.uid <= last) {
             return ERR_INVAL;
         }
-        TRY(take_row(ox, p, &at, &buf));
+        TRY(undelete_take_row(ox, p, &at, &buf));
         last = at.uid;
     }
     return OK;
@@ -127,7 +128,7 @@ static enum err take_rows(struct op_context *ox, const Pb__OpUndelete *req, stru
 
 /* --- the mailbox --- */
 
-static enum err find_named(struct op_context *ox, struct plan *p, struct slice name)
+static enum err undelete_find_named(struct op_context *ox, struct undelete_plan *p, struct slice name)
 {
     const char *text = arena_slice_str(ox->arena, name);
     TRY_ALLOC(text);
@@ -143,19 +144,19 @@ static enum err find_named(struct op_context *ox, struct plan *p, struct slice n
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
-static enum err find_target(struct op_context *ox, const Pb__OpUndelete *req, struct plan *p)
+static enum err find_target(struct op_context *ox, const Pb__OpUndelete *req, struct undelete_plan *p)
 {
     if (req->into[0] != '\0') {
-        return find_named(ox, p, slice_str(req->into));
+        return undelete_find_named(ox, p, slice_str(req->into));
     }
     enum err e = op_mailbox(ox, p->account, req->mailbox, &p->to);
     if (e == ERR_NOTFOUND) {
-        return find_named(ox, p, p->old_name);
+        return undelete_find_named(ox, p, p->old_name);
     }
     return e;
 }
 
-static enum err plan_keywords(struct op_context *ox, struct plan *p)
+static enum err undelete_plan_keywords(struct op_context *ox, struct undelete_plan *p)
 {
     struct op_mailbox none = {.account = p->account}; /* a mailbox to be made has no keywords yet */
     return op_keywords_plan(ox, p->to == NULL ? &none : p->to, p->names, p->n_names, true, &p->numbers);
@@ -164,7 +165,7 @@ static enum err plan_keywords(struct op_context *ox, struct plan *p)
 static enum err undelete_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpUndelete *req = request;
-    struct plan *p = plan;
+    struct undelete_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(remote_op_guard_mail(ox, p->account));
     TRY(take_rows(ox, req, p));
@@ -176,12 +177,12 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
     if (p->to != NULL) {
         TRY(op_uid_room(p->to, (uint32_t)p->n));
     }
-    return plan_keywords(ox, p);
+    return undelete_plan_keywords(ox, p);
 }
 
 /* --- the change --- */
 
-static void flags_of(const struct plan *p, const struct returning *c, struct flagset *out)
+static void flags_of(const struct undelete_plan *p, const struct returning *c, struct flagset *out)
 {
     flagset_init(out, c->row.flags & ~FLAG_DELETED);
     for (size_t i = 0; i < p->n_names; i++) {
@@ -191,7 +192,7 @@ static void flags_of(const struct plan *p, const struct returning *c, struct fla
     }
 }
 
-static enum err bring_back(struct op_context *ox, struct plan *p, struct uidset *uids)
+static enum err bring_back(struct op_context *ox, struct undelete_plan *p, struct uidset *uids)
 {
     struct mailbox_work w = op_work(ox, p->to);
     TRY(op_keywords_commit(ox, p->to, &p->numbers));
@@ -212,7 +213,7 @@ static enum err bring_back(struct op_context *ox, struct plan *p, struct uidset 
 
 static enum err undelete_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct undelete_plan *p = plan;
     Pb__OpUndeleteResult answer = PB__OP_UNDELETE_RESULT__INIT;
     struct uidset *uids = op_set(ox);
     (void)request;
@@ -234,7 +235,7 @@ static enum err undelete_commit(struct op_context *ox, const void *request, void
 STORAGE_OP(undelete) = {
     .method = METHOD_UNDELETE, /* does not grow: it frees a kept row for each message row that it adds */
     .level = LEVEL_KEPT,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct undelete_plan),
     .prepare = undelete_prepare,
     .commit = undelete_commit,
 };

@@ -4,7 +4,7 @@
 #include "storage/apply/context/webhook_event.h"
 #include "storage/webhooks/status.h"
 
-struct plan {
+struct webhook_report_plan {
     Pb__Webhook *webhook;
 };
 
@@ -98,7 +98,7 @@ static enum err lease_check(struct op_context *ox, const Pb__Webhook *w, uint64_
 static enum err webhook_report_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpWebhookReport *req = request;
-    struct plan *p = plan;
+    struct webhook_report_plan *p = plan;
     if (req->health != NULL) {
         return health_check(ox, req->health);
     }
@@ -117,7 +117,7 @@ static enum err webhook_report_prepare(struct op_context *ox, const void *reques
 static enum err webhook_report_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpWebhookReport *req = request;
-    Pb__Webhook *w = ((struct plan *)plan)->webhook;
+    Pb__Webhook *w = ((struct webhook_report_plan *)plan)->webhook;
     (void)result;
     ox->changed = true;
     if (req->health != NULL) {
@@ -141,7 +141,7 @@ static enum err webhook_report_commit(struct op_context *ox, const void *request
 STORAGE_OP(webhook_report) = {
     .method = METHOD_WEBHOOK_REPORT, /* not `grows`: a full disk is a change of health */
     .level = LEVEL_WEBHOOKS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct webhook_report_plan),
     .prepare = webhook_report_prepare,
     .commit = webhook_report_commit,
 };

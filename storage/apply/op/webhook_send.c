@@ -1,7 +1,7 @@
 /* OpWebhookSend: makes a test event, or makes stored events due again. ERR_NOTFOUND (the webhook, or the event). */
 #include "storage/apply/context/webhook_event.h"
 
-struct plan {
+struct webhook_send_plan {
     Pb__Webhook *webhook;
     Pb__WebhookDelivery *named; /* NULL: the request names no event */
 };
@@ -9,7 +9,7 @@ struct plan {
 static enum err webhook_send_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpWebhookSend *req = request;
-    struct plan *p = plan;
+    struct webhook_send_plan *p = plan;
     TRY(webhook_get(&ox->store, req->webhook, ox->arena, &p->webhook));
     if (req->event.len == 0) {
         return OK;
@@ -46,7 +46,7 @@ static enum err failed_restart(struct op_context *ox, Pb__Webhook *io, uint32_t 
 static enum err webhook_send_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpWebhookSend *req = request;
-    const struct plan *p = plan;
+    const struct webhook_send_plan *p = plan;
     Pb__OpWebhookSendResult answer = PB__OP_WEBHOOK_SEND_RESULT__INIT;
     ox->changed = true;
     answer.events = 1;
@@ -68,7 +68,7 @@ STORAGE_OP(webhook_send) = {
     .method = METHOD_WEBHOOK_SEND,
     .grows = true,
     .level = LEVEL_WEBHOOKS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct webhook_send_plan),
     .prepare = webhook_send_prepare,
     .commit = webhook_send_commit,
 };

@@ -4,7 +4,7 @@
 #include "storage/directory/tenants.h"
 #include "storage/webhooks/webhooks.h"
 
-struct plan {
+struct webhook_set_plan {
     Pb__Webhook webhook; /* as it is stored; its version is 0 if it is new */
 };
 
@@ -18,7 +18,7 @@ static bool values_are_valid(const Pb__OpWebhookSet *req)
 static enum err webhook_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpWebhookSet *req = request;
-    struct plan *p = plan;
+    struct webhook_set_plan *p = plan;
     struct webhooks all;
     size_t live = 0;
     if (ox->head.shard.v != 0 || (!req->remove && !values_are_valid(req))) {
@@ -47,7 +47,7 @@ static enum err webhook_set_prepare(struct op_context *ox, const void *request, 
 static enum err webhook_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpWebhookSet *req = request;
-    Pb__Webhook *w = &((struct plan *)plan)->webhook;
+    Pb__Webhook *w = &((struct webhook_set_plan *)plan)->webhook;
     (void)result;
     ox->changed = true;
     if (req->remove) {
@@ -74,7 +74,7 @@ static enum err webhook_set_commit(struct op_context *ox, const void *request, v
 STORAGE_OP(webhook_set) = {
     .method = METHOD_WEBHOOK_SET, /* not `grows`: a removal makes room */
     .level = LEVEL_WEBHOOKS,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct webhook_set_plan),
     .prepare = webhook_set_prepare,
     .commit = webhook_set_commit,
 };

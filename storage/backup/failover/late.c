@@ -132,8 +132,8 @@ static enum err shard_read(struct late_search *x, struct shard_id shard, struct 
 /* --- the whole --- */
 
 /* Finds out how many shards the old site had, from which cluster it was promoted, and what it has inherited. */
-static enum err shard_survey(struct late_search *x, struct shard_id shard, struct u128 *io_followed,
-                             struct late_found *io)
+static enum err late_shard_survey(struct late_search *x, struct shard_id shard, struct u128 *io_followed,
+                                  struct late_found *io)
 {
     struct failover_row row;
     struct dir_cluster cluster;
@@ -169,7 +169,7 @@ static enum err sites_compare(struct late_search *x, struct late_found *io)
 {
     struct u128 followed = {{0}};
     for (struct shard_id shard = {0}; shard.v <= SHARDS_MAX; shard.v++) {
-        TRY(shard_explain(x, shard, store_optional(shard_survey(x, shard, &followed, io))));
+        TRY(shard_explain(x, shard, store_optional(late_shard_survey(x, shard, &followed, io))));
     }
     return late_matches_read(x, followed);
 }

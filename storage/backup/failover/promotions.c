@@ -60,8 +60,8 @@ static enum err record_seen(void *ctx, const struct bucket_item *item)
     return OK;
 }
 
-static enum err history_read(const struct backup_objects *root, const struct u128 *cluster, struct history *out,
-                             struct buf *why)
+static enum err promotions_history_read(const struct backup_objects *root, const struct u128 *cluster,
+                                        struct history *out, struct buf *why)
 {
     const struct bucket_listing listing = {.prefix = FOLDER, .visit = record_seen, .ctx = out};
     *out = (struct history){.cluster = cluster};
@@ -74,7 +74,7 @@ enum err promotions_find_successor(const struct backup_objects *root, const stru
     char name[BACKUP_OBJECT_NAME_BYTES];
     struct history h;
     SCOPED_BUF(content, CONTENT_BYTES_MAX);
-    TRY(history_read(root, cluster, &h, why));
+    TRY(promotions_history_read(root, cluster, &h, why));
     *out_successor = h.latest.cluster;
     *out_found = h.is_named && h.number != h.latest.number;
     if (!*out_found) {
@@ -96,7 +96,7 @@ enum err promotions_add(const struct backup_objects *root, const struct u128 *cl
     SCOPED_BUF(content, CONTENT_BYTES_MAX);
     for (int tries = 0; tries < TRIES_MAX; tries++) {
         struct history h;
-        TRY(history_read(root, replaced, &h, why));
+        TRY(promotions_history_read(root, replaced, &h, why));
         if (u128_eq(&h.latest.cluster, cluster) && u128_eq(&h.latest.replaced, replaced) && !h.is_tied &&
             backup_objects_get(root, name_of(&h.latest, name), &content, why) == OK) {
             *out_ranges = RANGES_A_NUMBER;

@@ -6,25 +6,25 @@
 #define PAGE_ITEMS_MAX 1000
 #define PAGE_BYTES (128 * 1024)
 
-struct page {
+struct dmarc_counts_page {
     struct arena *arena;
     Pb__ReadDmarcCountsResult answer;
-    enum err (*add)(struct page *p, struct slice rest, struct slice value);
+    enum err (*add)(struct dmarc_counts_page *p, struct slice rest, struct slice value);
 };
 
-static enum err add_report(struct page *p, struct slice rest, struct slice value)
+static enum err add_report(struct dmarc_counts_page *p, struct slice rest, struct slice value)
 {
     return dir_report_decode(rest, value, p->arena, &p->answer.reports[p->answer.n_reports++]);
 }
 
-static enum err add_row(struct page *p, struct slice rest, struct slice value)
+static enum err add_row(struct dmarc_counts_page *p, struct slice rest, struct slice value)
 {
     (void)rest;
     return dir_report_row_decode(value, p->arena, &p->answer.rows[p->answer.n_rows++]);
 }
 
 /* ERR_NOTFOUND: the range has ended. */
-static enum err fill_page(struct page *p, struct scan *sc, struct slice after)
+static enum err fill_page(struct dmarc_counts_page *p, struct scan *sc, struct slice after)
 {
     struct key from = sc->prefix;
     struct slice rest;
@@ -43,8 +43,8 @@ static enum err fill_page(struct page *p, struct scan *sc, struct slice after)
     return OK;
 }
 
-static enum err pack_page(struct page *p, const struct store *s, const struct key *prefix, struct slice after,
-                          struct buf *meta)
+static enum err pack_page(struct dmarc_counts_page *p, const struct store *s, const struct key *prefix,
+                          struct slice after, struct buf *meta)
 {
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     TRY(scan_open(&sc, s, prefix));
@@ -52,7 +52,8 @@ static enum err pack_page(struct page *p, const struct store *s, const struct ke
     return pb_pack(&p->answer.base, meta);
 }
 
-static enum err pack_report(struct page *p, const struct store *s, const Pb__ReadDmarcCounts *req, struct buf *meta)
+static enum err pack_report(struct dmarc_counts_page *p, const struct store *s, const Pb__ReadDmarcCounts *req,
+                            struct buf *meta)
 {
     struct key prefix;
     if (!dir_report_valid(req->of)) {
@@ -75,7 +76,7 @@ static enum err dmarc_counts_run(struct read_context *rc, const ProtobufCMessage
     struct key prefix;
     Pb__Report *reports[PAGE_ITEMS_MAX];
     Pb__DmarcRow *rows[PAGE_ITEMS_MAX];
-    struct page p = {.arena = rc->arena, .answer = PB__READ_DMARC_COUNTS_RESULT__INIT, .add = add_report};
+    struct dmarc_counts_page p = {.arena = rc->arena, .answer = PB__READ_DMARC_COUNTS_RESULT__INIT, .add = add_report};
     (void)attach;
     p.answer.reports = reports;
     p.answer.rows = rows;

@@ -16,7 +16,7 @@
 #define ROWS_BYTES ((size_t)192 * 1024)
 #define HASHED_BYTES ((uint64_t)16 << 20)
 
-struct page {
+struct failover_page {
     const struct read_context *rc;
     struct store store;
     const Pb__ReadFailover *req;
@@ -25,7 +25,7 @@ struct page {
 };
 
 /* The rows get the keys that they have in the followed cluster. */
-static enum err directory_list(struct page *p)
+static enum err directory_list(struct failover_page *p)
 {
     struct restoring_row restoring;
     struct slice key;
@@ -46,14 +46,14 @@ static enum err directory_list(struct page *p)
     return OK;
 }
 
-static enum err digest_add(const struct page *p, struct u128 message, uint64_t account)
+static enum err digest_add(const struct failover_page *p, struct u128 message, uint64_t account)
 {
     const struct u128 digest = cut_digest_extend(message, slice_make(&account, sizeof(account)));
     return buf_append(p->items, &digest, sizeof(digest));
 }
 
 /* One for each account in whose folders or queue the message may end up. */
-static enum err digests_add(const struct page *p, struct u128 message, enum method method, struct slice packed)
+static enum err digests_add(const struct failover_page *p, struct u128 message, enum method method, struct slice packed)
 {
     ProtobufCMessage *op;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
@@ -75,7 +75,7 @@ static enum err digests_add(const struct page *p, struct u128 message, enum meth
 }
 
 /* A message that is damaged for good cannot be delivered here, so the old site's copy counts as late. */
-static enum err handoffs_list(struct page *p)
+static enum err handoffs_list(struct failover_page *p)
 {
     struct handoff_due due = {.index = get_be64(p->at.b), .slot = get_be32(p->at.b + 8)};
     SCOPED_BUF(op, SIZE_MAX / 2);
@@ -95,7 +95,7 @@ static enum err handoffs_list(struct page *p)
     return OK;
 }
 
-static enum err inherited_list(struct page *p)
+static enum err inherited_list(struct failover_page *p)
 {
     struct u128 digest;
     memcpy(digest.b, p->at.b, sizeof(digest));
@@ -107,7 +107,7 @@ static enum err inherited_list(struct page *p)
     return OK;
 }
 
-static enum err cuts_list(struct page *p)
+static enum err cuts_list(struct failover_page *p)
 {
     struct account_id a = {get_be64(p->at.b)};
     struct u128 cluster = {{0}};
@@ -132,12 +132,12 @@ static enum err cuts_list(struct page *p)
 static enum err failover_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                              struct buf *attach)
 {
-    static enum err (*const listers[])(struct page *) = {[PB__READ_FAILOVER__WHAT__DIRECTORY] = directory_list,
-                                                         [PB__READ_FAILOVER__WHAT__HANDOFFS] = handoffs_list,
-                                                         [PB__READ_FAILOVER__WHAT__INHERITED] = inherited_list,
-                                                         [PB__READ_FAILOVER__WHAT__CUTS] = cuts_list};
+    static enum err (*const listers[])(struct failover_page *) = {[PB__READ_FAILOVER__WHAT__DIRECTORY] = directory_list,
+                                                                  [PB__READ_FAILOVER__WHAT__HANDOFFS] = handoffs_list,
+                                                                  [PB__READ_FAILOVER__WHAT__INHERITED] = inherited_list,
+                                                                  [PB__READ_FAILOVER__WHAT__CUTS] = cuts_list};
     Pb__ReadFailoverResult answer = PB__READ_FAILOVER_RESULT__INIT;
-    struct page p = {.rc = rc, .store = method_store(rc), .req = (const void *)request, .items = attach};
+    struct failover_page p = {.rc = rc, .store = method_store(rc), .req = (const void *)request, .items = attach};
     if ((size_t)p.req->what >= sizeof(listers) / sizeof(listers[0])) {
         return ERR_INVAL;
     }

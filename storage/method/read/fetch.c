@@ -318,7 +318,7 @@ static enum err add_estimate(struct fetch *f, uint32_t uid)
 }
 
 /* ERR_LIMIT: the page is full. */
-static enum err add_row(struct fetch *f, uint32_t uid, const struct message_row *row)
+static enum err fetch_add_row(struct fetch *f, uint32_t uid, const struct message_row *row)
 {
     if (f->reads_emails) {
         TRY(add_email(f, row));
@@ -355,7 +355,7 @@ static enum err fetch_rows(struct fetch *f, const struct uidset *uids)
         if (f->changed_since != 0 && row.modseq <= f->changed_since) {
             continue;
         }
-        e = add_row(f, uid, &row);
+        e = fetch_add_row(f, uid, &row);
         if (e == ERR_LIMIT) {
             f->next_uid = uid;
             return OK;

@@ -27,7 +27,8 @@ static void page_add(Pb__ReadGuardRecallResult *page, const struct stored_client
 }
 
 /* ERR_NOTFOUND: the table has ended. */
-static enum err page_fill(const struct store *s, const Pb__ReadGuardRecall *req, Pb__ReadGuardRecallResult *page)
+static enum err guard_recall_page_fill(const struct store *s, const Pb__ReadGuardRecall *req,
+                                       Pb__ReadGuardRecallResult *page)
 {
     struct key from;
     struct slice rest;
@@ -69,7 +70,7 @@ static enum err guard_recall_run(struct read_context *rc, const ProtobufCMessage
         return ERR_INVAL;
     }
     TRY(page_alloc(&page, rc->arena));
-    TRY(store_optional(req->key == 0 ? page_fill(&s, req, &page) : page_of_one(&s, req, &page)));
+    TRY(store_optional(req->key == 0 ? guard_recall_page_fill(&s, req, &page) : page_of_one(&s, req, &page)));
     return pb_pack(&page.base, meta);
 }
 

@@ -12,7 +12,7 @@
 #define PAGE_FOLDERS_MAX (PAGE_BYTES / FOLDER_NUMBERS_BYTES + 1)
 #define LATE_POSITION_BYTES 8
 
-struct listing {
+struct import_folders_listing {
     struct store store;
     struct account_id account;
     struct arena *arena;
@@ -23,18 +23,19 @@ struct listing {
     Pb__ReadImportFoldersResult answer;
 };
 
-static void listing_fini(struct listing *l)
+static void listing_fini(struct import_folders_listing *l)
 {
     buf_fini(&l->row);
     buf_fini(&l->files);
 }
 
-static bool listing_is_full(const struct listing *l)
+static bool listing_is_full(const struct import_folders_listing *l)
 {
     return l->bytes >= PAGE_BYTES;
 }
 
-static enum err listing_add(struct listing *l, struct slice name, struct slice change_token, Pb__ImportedFolder *f)
+static enum err listing_add(struct import_folders_listing *l, struct slice name, struct slice change_token,
+                            Pb__ImportedFolder *f)
 {
     f->name = arena_slice_str(l->arena, name);
     f->change_token = pb_bytes(slice_make(arena_slice_str(l->arena, change_token), change_token.n));
@@ -47,7 +48,7 @@ static enum err listing_add(struct listing *l, struct slice name, struct slice c
     return OK;
 }
 
-static enum err list_folder(struct listing *l, const struct tree_item *item)
+static enum err list_folder(struct import_folders_listing *l, const struct tree_item *item)
 {
     Pb__ImportedFolder f = PB__IMPORTED_FOLDER__INIT;
     struct imported_folder imported = {.change_token = slice_str("")};
@@ -71,7 +72,7 @@ static enum err list_folder(struct listing *l, const struct tree_item *item)
 }
 
 /* A page begins behind a name. */
-static enum err list_folders(struct listing *l, struct slice after)
+static enum err list_folders(struct import_folders_listing *l, struct slice after)
 {
     struct name_path path;
     struct tree_item item;
@@ -93,7 +94,7 @@ static enum err list_folders(struct listing *l, struct slice after)
 }
 
 /* A page begins behind le32 UIDVALIDITY and le32 mailbox. */
-static enum err list_late(struct listing *l, struct slice after, uint8_t next[LATE_POSITION_BYTES])
+static enum err list_late(struct import_folders_listing *l, struct slice after, uint8_t next[LATE_POSITION_BYTES])
 {
     struct imported_id at = {.uidvalidity = 0};
     if (after.n == LATE_POSITION_BYTES) {
@@ -120,7 +121,7 @@ static enum err list_late(struct listing *l, struct slice after, uint8_t next[LA
 }
 
 /* A page begins behind a key. */
-static enum err list_files(struct listing *l, struct slice after)
+static enum err list_files(struct import_folders_listing *l, struct slice after)
 {
     if (after.n != 0 && after.n != IMPORT_FILE_KEY_BYTES) {
         return ERR_INVAL;
@@ -141,10 +142,10 @@ static enum err import_folders_run(struct read_context *rc, const ProtobufCMessa
     struct account_row row;
     uint8_t next[LATE_POSITION_BYTES];
     SCOPED(listing_fini)
-    struct listing l = {.store = method_store(rc),
-                        .account = {req->account},
-                        .arena = rc->arena,
-                        .answer = PB__READ_IMPORT_FOLDERS_RESULT__INIT};
+    struct import_folders_listing l = {.store = method_store(rc),
+                                       .account = {req->account},
+                                       .arena = rc->arena,
+                                       .answer = PB__READ_IMPORT_FOLDERS_RESULT__INIT};
     (void)attach;
     buf_init(&l.row, IMPORTED_ROW_BYTES_MAX);
     buf_init(&l.files, REPLY_BYTES_MAX);

@@ -13,7 +13,7 @@
 #define TEXT_BYTES_MAX 4096 /* encoded, a character takes up to 15 */
 #define ROW_BYTES 48        /* of the columns, with the lengths */
 
-struct page {
+struct kept_page {
     const struct store *store;
     struct account_id account;
     const Pb__ReadKept *req;
@@ -31,14 +31,14 @@ struct page {
     struct column time, mailboxes, uid, flags, internal, size, lens;
 };
 
-static void page_fini(struct page *p)
+static void kept_page_fini(struct kept_page *p)
 {
     email_reader_close(&p->emails);
     buf_fini(&p->value);
     buf_fini(&p->texts);
 }
 
-static enum err columns_alloc(struct read_context *rc, struct page *p)
+static enum err kept_columns_alloc(struct read_context *rc, struct kept_page *p)
 {
     struct {
         struct column *c;
@@ -53,7 +53,7 @@ static enum err columns_alloc(struct read_context *rc, struct page *p)
 }
 
 /* Finds the mailbox that has the name now. It may have had another one when the message was expunged. */
-static enum err find_mailbox(struct read_context *rc, struct page *p)
+static enum err find_mailbox(struct read_context *rc, struct kept_page *p)
 {
     struct name_path path;
     struct tree_entry entry;
@@ -87,7 +87,7 @@ static struct slice header_field(struct slice headers, const char *name)
     return slice_make(NULL, 0);
 }
 
-static enum err add_texts(struct page *p, const struct slice texts[3])
+static enum err kept_add_texts(struct kept_page *p, const struct slice texts[3])
 {
     for (size_t i = 0; i < 3; i++) {
         TRY(buf_append_slice(&p->texts, texts[i]));
@@ -97,7 +97,7 @@ static enum err add_texts(struct page *p, const struct slice texts[3])
 }
 
 /* ERR_LIMIT: the page is full, nothing was added. */
-static enum err add_row(struct page *p, const struct kept_key *at, const struct kept *kept)
+static enum err kept_add_row(struct kept_page *p, const struct kept_key *at, const struct kept *kept)
 {
     struct email_row email;
     struct msg_record m = {.headers = slice_str("")};
@@ -109,7 +109,7 @@ static enum err add_row(struct page *p, const struct kept_key *at, const struct 
     if (p->rows == p->rows_max || bytes > p->budget) {
         return ERR_LIMIT;
     }
-    TRY(add_texts(p, texts));
+    TRY(kept_add_texts(p, texts));
     p->budget -= bytes;
     p->rows++;
     column_le64(&p->time, at->ms);
@@ -121,7 +121,7 @@ static enum err add_row(struct page *p, const struct kept_key *at, const struct 
     return OK;
 }
 
-static enum err is_wanted(const struct page *p, const struct kept_key *at, const struct kept *kept, bool *out)
+static enum err is_wanted(const struct kept_page *p, const struct kept_key *at, const struct kept *kept, bool *out)
 {
     struct slice name = p->name;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
@@ -133,7 +133,7 @@ static enum err is_wanted(const struct page *p, const struct kept_key *at, const
 }
 
 /* Reads the message at this key and adds it if it is wanted. ERR_LIMIT: the page is full. */
-static enum err take_row(struct page *p, const struct kept_key *at)
+static enum err kept_take_row(struct kept_page *p, const struct kept_key *at)
 {
     struct kept kept;
     bool wanted;
@@ -146,10 +146,10 @@ static enum err take_row(struct page *p, const struct kept_key *at)
     if (!wanted) {
         return OK;
     }
-    return add_row(p, at, &kept);
+    return kept_add_row(p, at, &kept);
 }
 
-static enum err kept_rows(struct page *p, const struct kept_key *from)
+static enum err kept_rows(struct kept_page *p, const struct kept_key *from)
 {
     SCOPED(kept_walk_close) struct kept_walk w = {.scan = {.c = NULL}};
     TRY(kept_walk_open(&w, p->store, p->account, from));
@@ -163,7 +163,7 @@ static enum err kept_rows(struct page *p, const struct kept_key *from)
         if (p->req->until_ms != 0 && at.ms >= p->req->until_ms) {
             return OK;
         }
-        e = take_row(p, &at);
+        e = kept_take_row(p, &at);
         if (e == ERR_LIMIT) {
             p->more = true;
             p->next = at;
@@ -173,7 +173,7 @@ static enum err kept_rows(struct page *p, const struct kept_key *from)
     }
 }
 
-static enum err read_page(struct page *p)
+static enum err kept_read_page(struct kept_page *p)
 {
     struct kept_key from = {p->req->from_ms, (uint32_t)p->req->from_mailbox, p->req->from_uid};
     if (from.ms < p->req->since_ms) {
@@ -183,7 +183,7 @@ static enum err read_page(struct page *p)
     return kept_rows(p, &from);
 }
 
-static enum err answer_pack(const struct read_context *rc, const struct page *p, struct buf *meta)
+static enum err kept_answer_pack(const struct read_context *rc, const struct kept_page *p, struct buf *meta)
 {
     Pb__ReadKeptResult answer = PB__READ_KEPT_RESULT__INIT;
     struct node_facts facts = {.undelete_retention_ms = 0};
@@ -212,7 +212,8 @@ static enum err kept_run(struct read_context *rc, const ProtobufCMessage *reques
     const Pb__ReadKept *req = (const Pb__ReadKept *)request;
     struct store s = method_store(rc);
     struct account_row acct;
-    SCOPED(page_fini) struct page p = {.store = &s, .account = {req->account}, .req = req, .budget = REPLY_BYTES_MAX};
+    SCOPED(kept_page_fini)
+    struct kept_page p = {.store = &s, .account = {req->account}, .req = req, .budget = REPLY_BYTES_MAX};
     (void)attach;
     if (req->from_mailbox > UINT32_MAX) {
         return ERR_INVAL;
@@ -222,9 +223,9 @@ static enum err kept_run(struct read_context *rc, const ProtobufCMessage *reques
     buf_init(&p.texts, REPLY_BYTES_MAX);
     TRY(account_get_live(&s, p.account, &acct));
     TRY(find_mailbox(rc, &p));
-    TRY(columns_alloc(rc, &p));
-    TRY(read_page(&p));
-    return answer_pack(rc, &p, meta);
+    TRY(kept_columns_alloc(rc, &p));
+    TRY(kept_read_page(&p));
+    return kept_answer_pack(rc, &p, meta);
 }
 
 STORAGE_METHOD(kept) = {

@@ -8,7 +8,7 @@
 
 #define LOOK_MAX 400 /* accounts a page; so many fit a reply with the longest names */
 
-struct listing {
+struct removed_listing {
     struct read_context *rc;
     struct store store;
     struct slice name; /* folded */
@@ -31,7 +31,7 @@ static enum err owner_fill(struct slice packed, Pb__RemovedAccount *item)
     return OK;
 }
 
-static enum err directory_add(struct listing *l, struct account_id a, Pb__RemovedAccount *item)
+static enum err directory_add(struct removed_listing *l, struct account_id a, Pb__RemovedAccount *item)
 {
     SCOPED_BUF(packed, RESTORABLE_DIRECTORY_BYTES_MAX);
     TRY(restorable_directory(&l->store, a, &packed));
@@ -45,7 +45,7 @@ static enum err directory_add(struct listing *l, struct account_id a, Pb__Remove
     return OK;
 }
 
-static enum err removed_add(struct listing *l, const struct restorable *r)
+static enum err removed_add(struct removed_listing *l, const struct restorable *r)
 {
     struct account_row row;
     struct secret secret;
@@ -73,7 +73,7 @@ static enum err removed_add(struct listing *l, const struct restorable *r)
 }
 
 /* ERR_NOTFOUND. */
-static enum err removed_seek(const struct listing *l, struct account_id from, struct restorable *out)
+static enum err removed_seek(const struct removed_listing *l, struct account_id from, struct restorable *out)
 {
     if (l->name.n == 0) {
         return restorable_seek(&l->store, from, out);
@@ -82,7 +82,7 @@ static enum err removed_seek(const struct listing *l, struct account_id from, st
 }
 
 /* With a name, a page ends at the first account that had it: its `directory` may fill the reply. */
-static enum err removed_page(struct listing *l, uint64_t after)
+static enum err removed_page(struct removed_listing *l, uint64_t after)
 {
     for (unsigned i = 0; i < LOOK_MAX && (l->name.n == 0 || l->answer.n_accounts == 0); i++) {
         struct restorable r;
@@ -101,7 +101,7 @@ static enum err removed_run(struct read_context *rc, const ProtobufCMessage *req
                             struct buf *attach)
 {
     const Pb__ReadRemoved *req = (const Pb__ReadRemoved *)request;
-    struct listing l = {.rc = rc, .store = method_store(rc), .answer = PB__READ_REMOVED_RESULT__INIT};
+    struct removed_listing l = {.rc = rc, .store = method_store(rc), .answer = PB__READ_REMOVED_RESULT__INIT};
     (void)attach;
     TRY(name_casefold(rc->arena, slice_str(req->name), &l.name));
     if (l.name.n == 0 && req->name[0] != '\0') { /* it must not come to stand for all */

@@ -6,8 +6,8 @@
 #include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
 
-static enum err find_mailbox(struct read_context *rc, const struct store *s, const Pb__ReadSelect *req,
-                             const struct account_row *acct, uint32_t *out)
+static enum err select_find_mailbox(struct read_context *rc, const struct store *s, const Pb__ReadSelect *req,
+                                    const struct account_row *acct, uint32_t *out)
 {
     struct account_id a = {req->account};
     struct name_path path;
@@ -98,7 +98,7 @@ static enum err select_run(struct read_context *rc, const ProtobufCMessage *requ
     (void)attach;
     answer.info = &info;
     TRY(account_get_live(&s, a, &acct));
-    TRY(find_mailbox(rc, &s, req, &acct, &mailbox));
+    TRY(select_find_mailbox(rc, &s, req, &acct, &mailbox));
     TRY(mailbox_get_live(&s, a, mailbox, &row));
     TRY(fill_mailbox(rc, &s, req, mailbox, &row, &answer));
     return pb_pack(&answer.base, meta);

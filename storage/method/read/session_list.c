@@ -5,7 +5,7 @@
 #define ANSWER_BYTES_MAX (64 * 1024) /* before the last session is added */
 #define ANSWER_SESSIONS_MAX 2000
 
-struct listing {
+struct session_list_listing {
     struct arena *arena;
     uint64_t account; /* 0: all */
     Pb__ReadSessionListResult answer;
@@ -15,7 +15,7 @@ struct listing {
 /* ERR_LIMIT: the answer is full, and says that there is more. */
 static enum err session_add(void *ctx, const Pb__SessionRow *row)
 {
-    struct listing *l = ctx;
+    struct session_list_listing *l = ctx;
     if (l->account != 0 && l->account != row->account) {
         return OK;
     }
@@ -39,7 +39,8 @@ static enum err session_list_run(struct read_context *rc, const ProtobufCMessage
                                  struct buf *attach)
 {
     const Pb__ReadSessionList *req = (const Pb__ReadSessionList *)request;
-    struct listing l = {.arena = rc->arena, .account = req->account, .answer = PB__READ_SESSION_LIST_RESULT__INIT};
+    struct session_list_listing l = {
+        .arena = rc->arena, .account = req->account, .answer = PB__READ_SESSION_LIST_RESULT__INIT};
     struct session_cursor at = {.shard = rc->shard, .term = rc->term, .frontend = req->frontend, .number = req->page};
     (void)attach;
     if (rc->sessions == NULL) {

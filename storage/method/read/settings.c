@@ -98,7 +98,7 @@ static enum err next_in_page(const struct store *s, struct arena *a, const Pb__R
     return store_required(dir_setting_get(s, req->kind, (*out)->name, a, out));
 }
 
-struct page {
+struct settings_page {
     const struct store *store;
     struct arena *arena;
     const Pb__ReadSettings *req;
@@ -107,7 +107,7 @@ struct page {
 };
 
 /* ERR_LIMIT: the page is full. */
-static enum err page_add(struct page *p, Pb__Setting *setting)
+static enum err settings_page_add(struct settings_page *p, Pb__Setting *setting)
 {
     if (p->answer->n_settings == PAGE_SETTINGS_MAX || p->bytes > PAGE_BYTES_MAX) {
         p->answer->more = true;
@@ -118,7 +118,7 @@ static enum err page_add(struct page *p, Pb__Setting *setting)
     return OK;
 }
 
-static enum err page_add_named(struct page *p, const char *name)
+static enum err page_add_named(struct settings_page *p, const char *name)
 {
     Pb__Setting *setting;
     if (strlen(name) >= DIR_REFERRER_BYTES_MAX || strcmp(name, p->req->after) <= 0) {
@@ -128,7 +128,7 @@ static enum err page_add_named(struct page *p, const char *name)
     if (e != OK) {
         return store_optional(e);
     }
-    return page_add(p, setting);
+    return settings_page_add(p, setting);
 }
 
 static enum err referrer_add(void *page, struct slice user)
@@ -137,7 +137,7 @@ static enum err referrer_add(void *page, struct slice user)
 }
 
 /* ERR_UNSUPPORTED: the request narrows nothing, or the index of referrers cannot be used. */
-static enum err page_fill_narrowed(struct page *p)
+static enum err page_fill_narrowed(struct settings_page *p)
 {
     const Pb__ReadSettings *req = p->req;
     if (req->changes != NULL || req->n_names > PAGE_SETTINGS_MAX) {
@@ -161,7 +161,7 @@ static enum err page_fill_narrowed(struct page *p)
                                                                  .ctx = p});
 }
 
-static enum err page_fill(struct page *p)
+static enum err settings_page_fill(struct settings_page *p)
 {
     Pb__Setting *next = NULL;
     enum err e = page_fill_narrowed(p);
@@ -169,15 +169,15 @@ static enum err page_fill(struct page *p)
         return e;
     }
     while ((e = next_in_page(p->store, p->arena, p->req, next, &next)) == OK) {
-        TRY(page_add(p, next));
+        TRY(settings_page_add(p, next));
     }
     return store_optional(e);
 }
 
-static enum err read_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
-                          Pb__ReadSettingsResult *answer)
+static enum err settings_read_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
+                                   Pb__ReadSettingsResult *answer)
 {
-    enum err e = page_fill(&(struct page){.store = s, .arena = a, .req = req, .answer = answer});
+    enum err e = settings_page_fill(&(struct settings_page){.store = s, .arena = a, .req = req, .answer = answer});
     if (answer->more) {
         return OK;
     }
@@ -204,7 +204,7 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
     if (req->name[0] != '\0') {
         TRY(read_one(&s, rc->arena, req, &answer));
     } else {
-        TRY(read_page(&s, rc->arena, req, &answer));
+        TRY(settings_read_page(&s, rc->arena, req, &answer));
     }
     return pb_pack(&answer.base, meta);
 }

@@ -24,7 +24,7 @@
     (MSG_FIELD_BIT(MSG_FIELD_SUBJECT) | MSG_FIELD_BIT(MSG_FIELD_MESSAGE_ID) | MSG_FIELD_BIT(MSG_FIELD_REFERENCES) |    \
      MSG_FIELD_BIT(MSG_FIELD_IN_REPLY_TO))
 
-struct page {
+struct sort_keys_page {
     const struct store *store;
     struct slice criteria;
     bool reads_records;
@@ -39,14 +39,14 @@ struct page {
     struct msg_record record;
 };
 
-static void page_fini(struct page *p)
+static void sort_keys_page_fini(struct sort_keys_page *p)
 {
     email_reader_close(&p->emails);
     msg_sort_scratch_fini(&p->scratch);
     buf_fini(&p->header);
 }
 
-static enum err check_criteria(struct page *p)
+static enum err check_criteria(struct sort_keys_page *p)
 {
     if (p->criteria.n == 0 || p->criteria.n > SORT_CRITERIA_MAX) {
         return ERR_INVAL;
@@ -65,14 +65,14 @@ static enum err check_criteria(struct page *p)
     return OK;
 }
 
-static enum err add_number(struct page *p, int64_t v)
+static enum err add_number(struct sort_keys_page *p, int64_t v)
 {
     put_be64(p->rows.p + p->rows.n, (uint64_t)v ^ UINT64_C(1) << 63);
     p->rows.n += SORT_NUMBER_BYTES;
     return OK;
 }
 
-static enum err add_text(struct page *p, struct slice text)
+static enum err add_text(struct sort_keys_page *p, struct slice text)
 {
     if (text.n > 0) {
         column_bytes(&p->rows, text.p, size_min(text.n, SORT_TEXT_BYTES_MAX));
@@ -82,7 +82,7 @@ static enum err add_text(struct page *p, struct slice text)
 }
 
 /* RFC 5256, 2.2. Programs that know no date write the first second of 1970. */
-static int64_t sent_date(const struct page *p)
+static int64_t sent_date(const struct sort_keys_page *p)
 {
     if (p->record.sent_s == INT64_MIN || p->record.sent_s == 0) {
         return p->message.internal_s;
@@ -98,7 +98,7 @@ static void take_if_present(struct slice *io, struct slice value)
 }
 
 /* p->record has its header lines. wanted: a bit for each field. */
-static enum err read_fields(struct page *p, uint64_t wanted, struct msg_sort_fields *out)
+static enum err read_fields(struct sort_keys_page *p, uint64_t wanted, struct msg_sort_fields *out)
 {
     *out = msg_sort_fields_read(p->record.headers);
     if ((p->record.headers_cut & wanted) == 0) {
@@ -116,7 +116,7 @@ static enum err read_fields(struct page *p, uint64_t wanted, struct msg_sort_fie
     return OK;
 }
 
-static enum err read_subject(struct page *p, struct slice *out)
+static enum err read_subject(struct sort_keys_page *p, struct slice *out)
 {
     struct msg_sort_fields f;
     bool reply;
@@ -129,7 +129,7 @@ static enum err read_subject(struct page *p, struct slice *out)
     return msg_sort_subject(&p->scratch, f.subject, out, &reply);
 }
 
-static enum err add_part(struct page *p, enum sort_key key)
+static enum err add_part(struct sort_keys_page *p, enum sort_key key)
 {
     struct slice envelope = p->record.envelope;
     struct slice text = {0};
@@ -163,7 +163,7 @@ static enum err add_part(struct page *p, enum sort_key key)
     return add_text(p, text);
 }
 
-static enum err add_key(struct page *p, uint32_t uid)
+static enum err add_key(struct sort_keys_page *p, uint32_t uid)
 {
     for (size_t i = 0; i < p->criteria.n; i++) {
         size_t at = p->rows.n;
@@ -177,7 +177,7 @@ static enum err add_key(struct page *p, uint32_t uid)
     return OK;
 }
 
-static enum err add_links(struct page *p)
+static enum err add_links(struct sort_keys_page *p)
 {
     struct msg_sort_fields f;
     struct slice subject;
@@ -195,7 +195,7 @@ static enum err add_links(struct page *p)
     return OK;
 }
 
-static enum err add_row(struct page *p, uint32_t uid)
+static enum err sort_keys_add_row(struct sort_keys_page *p, uint32_t uid)
 {
     uint8_t *head = p->rows.p + p->rows.n;
     if (p->reads_records) {
@@ -213,7 +213,7 @@ static enum err add_row(struct page *p, uint32_t uid)
     return OK;
 }
 
-static enum err add_rows(struct page *p, struct message_walk *w, uint32_t *out_next_uid)
+static enum err add_rows(struct sort_keys_page *p, struct message_walk *w, uint32_t *out_next_uid)
 {
     uint64_t end_ms = clock_mono_ms(clock_system()) + PAGE_MS;
     for (unsigned n = 1;; n++) {
@@ -227,7 +227,7 @@ static enum err add_rows(struct page *p, struct message_walk *w, uint32_t *out_n
             *out_next_uid = uid;
             return OK;
         }
-        TRY(add_row(p, uid));
+        TRY(sort_keys_add_row(p, uid));
     }
 }
 
@@ -242,7 +242,7 @@ static enum err sort_keys_run(struct read_context *rc, const ProtobufCMessage *r
     Pb__ReadSortKeysResult answer = PB__READ_SORT_KEYS_RESULT__INIT;
     SCOPED_UIDSET(uids);
     SCOPED(message_walk_close) struct message_walk w = {.next = 0};
-    SCOPED(page_fini) struct page p = {.store = &s, .criteria = pb_slice(req->criteria)};
+    SCOPED(sort_keys_page_fini) struct sort_keys_page p = {.store = &s, .criteria = pb_slice(req->criteria)};
     msg_sort_scratch_init(&p.scratch);
     buf_init(&p.header, HEADER_BYTES_MAX);
     TRY(check_criteria(&p));

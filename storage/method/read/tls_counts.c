@@ -22,8 +22,8 @@ static enum err find_start(const struct scan *sc, const Pb__ReadTlsCounts *req, 
 }
 
 /* ERR_NOTFOUND: the table has ended, or the counts of the day. */
-static enum err fill_page(struct scan *sc, const Pb__ReadTlsCounts *req, struct arena *a,
-                          Pb__ReadTlsCountsResult *answer)
+static enum err tls_counts_fill_page(struct scan *sc, const Pb__ReadTlsCounts *req, struct arena *a,
+                                     Pb__ReadTlsCountsResult *answer)
 {
     struct key from;
     struct slice rest;
@@ -57,7 +57,7 @@ static enum err tls_counts_run(struct read_context *rc, const ProtobufCMessage *
     answer.counts = page;
     dir_key(&prefix, &s, DIRECTORY_TLS_COUNTS);
     TRY(scan_open(&sc, &s, &prefix));
-    TRY(store_optional(fill_page(&sc, (const Pb__ReadTlsCounts *)request, rc->arena, &answer)));
+    TRY(store_optional(tls_counts_fill_page(&sc, (const Pb__ReadTlsCounts *)request, rc->arena, &answer)));
     return pb_pack(&answer.base, meta);
 }
 

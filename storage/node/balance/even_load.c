@@ -18,13 +18,13 @@ struct hop {
     double cost; /* of the whole chain */
 };
 
-struct search {
+struct even_load_search {
     struct model *m;
     struct model_node *source;
     struct hop *hops; /* by node */
 };
 
-static struct hop *hop_of(const struct search *x, const struct model_node *n)
+static struct hop *hop_of(const struct even_load_search *x, const struct model_node *n)
 {
     return &x->hops[n - x->m->nodes];
 }
@@ -37,7 +37,7 @@ static bool may_move(const struct model *m, const struct model_shard *s, const s
     return s->leader != NULL && s->leader != to && !s->moving && !rests && !to->at->ailing;
 }
 
-static void hop_improve(struct search *x, struct model_shard *s, struct model_node *to)
+static void hop_improve(struct even_load_search *x, struct model_shard *s, struct model_node *to)
 {
     if (!may_move(x->m, s, to) || s->leader == x->source || (to != x->source && hop_of(x, to)->shard == NULL)) {
         return;
@@ -50,7 +50,7 @@ static void hop_improve(struct search *x, struct model_shard *s, struct model_no
 }
 
 /* Bellman-Ford, cut short: the chains back to the source that carry least load. */
-static void hops_find(struct search *x)
+static void hops_find(struct even_load_search *x)
 {
     const struct model *m = x->m;
     memset(x->hops, 0, m->n_nodes * sizeof(x->hops[0]));
@@ -77,7 +77,8 @@ static void effect_add(struct effect *e, const struct model_node *n, double gets
 }
 
 /* If `to` got the shard. */
-static struct effect effect_of(const struct search *x, const struct model_shard *s, const struct model_node *to)
+static struct effect effect_of(const struct even_load_search *x, const struct model_shard *s,
+                               const struct model_node *to)
 {
     struct effect e = {0, 0};
     double gets = s->load->average;
@@ -90,7 +91,7 @@ static struct effect effect_of(const struct search *x, const struct model_shard 
     return e;
 }
 
-static void hand_over(struct model *m, struct model_shard *s, struct model_node *to)
+static void even_load_hand_over(struct model *m, struct model_shard *s, struct model_node *to)
 {
     if (model_change(m, s)) {
         model_lead(s, to);
@@ -100,7 +101,7 @@ static void hand_over(struct model *m, struct model_shard *s, struct model_node 
 }
 
 /* False: no exchange helps. */
-static bool exchange(struct search *x)
+static bool exchange(struct even_load_search *x)
 {
     struct model_shard *best = NULL;
     struct model_node *best_to = NULL;
@@ -123,9 +124,9 @@ static bool exchange(struct search *x)
     if (best == NULL) {
         return false;
     }
-    hand_over(x->m, best, best_to);
+    even_load_hand_over(x->m, best, best_to);
     for (const struct model_node *n = best_to; n != x->source; n = hop_of(x, n)->to) {
-        hand_over(x->m, hop_of(x, n)->shard, hop_of(x, n)->to);
+        even_load_hand_over(x->m, hop_of(x, n)->shard, hop_of(x, n)->to);
     }
     return true;
 }
@@ -155,7 +156,7 @@ static bool overload_watch(const struct model *m, const struct model_node *n, co
 
 enum err even_load(struct model *m)
 {
-    struct search x = {.m = m, .hops = arena_calloc(m->arena, m->n_nodes, sizeof(*x.hops))};
+    struct even_load_search x = {.m = m, .hops = arena_calloc(m->arena, m->n_nodes, sizeof(*x.hops))};
     struct mean mean = {0, 0};
     unsigned searches = 0;
     TRY_ALLOC(x.hops);

@@ -16,7 +16,7 @@ struct limits {
 static const struct limits to_start = {.fill_part = 1, .count_part = 0.3, .size = 1.3, .replica = 1.3};
 static const struct limits to_go_on = {.fill_part = 0.6, .count_part = 0.6, .size = 1.05, .replica = 1.05};
 
-struct search {
+struct even_replicas_search {
     struct model *m;
     const struct limits *limits;
     double replicas_a_share;
@@ -35,14 +35,14 @@ struct pair {
 struct measure {
     Pb__MoveReason reason;
     double (*of)(const struct model_node *n);
-    bool (*apart)(const struct search *x, const struct pair *p);
+    bool (*apart)(const struct even_replicas_search *x, const struct pair *p);
     /* False: no shard is worth a look. */
-    bool (*prepare)(const struct search *x, struct pair *p);
+    bool (*prepare)(const struct even_replicas_search *x, struct pair *p);
     /* 1: the shard is the right one; more: it is less so; 0: it must not move. */
-    double (*mismatch)(const struct search *x, const struct pair *p, const struct model_shard *s);
+    double (*mismatch)(const struct even_replicas_search *x, const struct pair *p, const struct model_shard *s);
 };
 
-static double cost_change(const struct search *x, const struct pair *p, double bytes, double part)
+static double cost_change(const struct even_replicas_search *x, const struct pair *p, double bytes, double part)
 {
     return (model_cost(x->m, p->from, -bytes, part) - model_cost(x->m, p->from, 0, part)) +
            (model_cost(x->m, p->to, bytes, part) - model_cost(x->m, p->to, 0, part));
@@ -55,7 +55,7 @@ static double fill_of(const struct model_node *n)
     return n->bytes / n->capacity;
 }
 
-static bool fill_apart(const struct search *x, const struct pair *p)
+static bool fill_apart(const struct even_replicas_search *x, const struct pair *p)
 {
     const double above = fill_of(p->from) - x->m->mean_fill;
     const double below = x->m->mean_fill - fill_of(p->to);
@@ -71,7 +71,7 @@ static double levelling_bytes(const struct pair *p)
 }
 
 /* A node should reach its share of the bytes and its share of the replicas together, so that it can lead its share. */
-static bool fill_prepare(const struct search *x, struct pair *p)
+static bool fill_prepare(const struct even_replicas_search *x, struct pair *p)
 {
     const double lacking_bytes = x->m->mean_fill * p->to->capacity - p->to->bytes;
     const double lacking = x->replicas_a_share * p->to->share - p->to->count;
@@ -83,7 +83,7 @@ static bool fill_prepare(const struct search *x, struct pair *p)
     return p->from->count > 0;
 }
 
-static double fill_mismatch(const struct search *x, const struct pair *p, const struct model_shard *s)
+static double fill_mismatch(const struct even_replicas_search *x, const struct pair *p, const struct model_shard *s)
 {
     if (planted(PLANT_BALANCE_SWINGS)) {
         return s->bytes > 0;
@@ -105,19 +105,19 @@ static double count_of(const struct model_node *n)
     return n->count / n->share;
 }
 
-static bool count_apart(const struct search *x, const struct pair *p)
+static bool count_apart(const struct even_replicas_search *x, const struct pair *p)
 {
     const double half = x->limits->replica / 2;
     return (p->from->count - half) / p->from->share > (p->to->count + half) / p->to->share;
 }
 
-static bool count_prepare(const struct search *x, struct pair *p)
+static bool count_prepare(const struct even_replicas_search *x, struct pair *p)
 {
     (void)x;
     return p->from->small > 0;
 }
 
-static double count_mismatch(const struct search *x, const struct pair *p, const struct model_shard *s)
+static double count_mismatch(const struct even_replicas_search *x, const struct pair *p, const struct model_shard *s)
 {
     return s->bytes <= MODEL_SMALL_BYTES && cost_change(x, p, s->bytes, x->limits->count_part) <= 0 &&
            cost_change(x, p, s->bytes * x->limits->size, x->limits->count_part) <= 0;
@@ -128,7 +128,7 @@ static const struct measure by_count = {PB__MOVE_REASON__MOVE_COUNT, count_of, c
 
 /* --- the search --- */
 
-static bool may_move(const struct model_replica *r, const struct model_node *to)
+static bool even_replicas_may_move(const struct model_replica *r, const struct model_node *to)
 {
     struct model_shard *s = r->shard;
     return s->whole && model_place(s, to->at->id.v) == NULL && !model_is_pinned(r) &&
@@ -136,14 +136,15 @@ static bool may_move(const struct model_replica *r, const struct model_node *to)
 }
 
 /* Shards that can begin now are preferred. NULL: none may move. */
-static struct model_replica *replica_find(const struct search *x, const struct measure *by, const struct pair *p)
+static struct model_replica *replica_find(const struct even_replicas_search *x, const struct measure *by,
+                                          const struct pair *p)
 {
     struct model_replica *best = NULL;
     double least = 0;
     for (struct model_replica *r = p->from->replicas; r != NULL; r = r->next) {
         const struct model_shard *s = r->shard;
         const double penalty = (1 + 3 * (s->moving || s->waits)) * (1 + 0.2 * model_draw(s, p->to));
-        if ((best != NULL && penalty >= least) || !may_move(r, p->to)) {
+        if ((best != NULL && penalty >= least) || !even_replicas_may_move(r, p->to)) {
             continue;
         }
         const double mismatch = by->mismatch(x, p, s) * penalty * (1 + 0.5 * !model_may_start(x->m, s, p->to));
@@ -156,7 +157,7 @@ static struct model_replica *replica_find(const struct search *x, const struct m
 }
 
 /* By insertion: after a move only two nodes are out of place. */
-static void order_sort(struct search *x, const struct measure *by)
+static void order_sort(struct even_replicas_search *x, const struct measure *by)
 {
     for (size_t i = 1; i < x->n; i++) {
         struct model_node *n = x->order[i];
@@ -169,7 +170,7 @@ static void order_sort(struct search *x, const struct measure *by)
 }
 
 /* From the fullest node that has one to give. */
-static struct model_replica *source_find(const struct search *x, const struct measure *by, size_t to)
+static struct model_replica *source_find(const struct even_replicas_search *x, const struct measure *by, size_t to)
 {
     struct model_replica *r = NULL;
     for (size_t from = x->n - 1; from > to && r == NULL; from--) {
@@ -182,7 +183,8 @@ static struct model_replica *source_find(const struct search *x, const struct me
 }
 
 /* A move to the emptiest node that can get one. NULL: there is none. */
-static struct model_replica *move_find(struct search *x, const struct measure *by, struct model_node **out_to)
+static struct model_replica *move_find(struct even_replicas_search *x, const struct measure *by,
+                                       struct model_node **out_to)
 {
     order_sort(x, by);
     for (size_t to = 0; to < x->n; to++) {
@@ -200,20 +202,20 @@ static struct model_replica *move_find(struct search *x, const struct measure *b
     return NULL;
 }
 
-static void search_restart(struct search *x, const struct limits *limits)
+static void search_restart(struct even_replicas_search *x, const struct limits *limits)
 {
     x->limits = limits;
     memset(x->given_up, 0, x->m->n_nodes * sizeof(x->given_up[0]));
 }
 
-static bool is_uneven(struct search *x, const struct measure *by)
+static bool is_uneven(struct even_replicas_search *x, const struct measure *by)
 {
     struct model_node *to;
     search_restart(x, &to_start);
     return move_find(x, by, &to) != NULL;
 }
 
-static void moves_make(struct search *x, const struct measure *by)
+static void moves_make(struct even_replicas_search *x, const struct measure *by)
 {
     struct model_replica *r;
     struct model_node *to;
@@ -223,11 +225,11 @@ static void moves_make(struct search *x, const struct measure *by)
     }
 }
 
-static enum err search_init(struct search *x, struct model *m)
+static enum err search_init(struct even_replicas_search *x, struct model *m)
 {
     double shares = 0;
     double replicas = 0;
-    *x = (struct search){.m = m};
+    *x = (struct even_replicas_search){.m = m};
     x->order = arena_calloc(m->arena, m->n_nodes, sizeof(*x->order));
     x->given_up = arena_calloc(m->arena, m->n_nodes, sizeof(*x->given_up));
     if (x->order == NULL || x->given_up == NULL) {
@@ -242,7 +244,7 @@ static enum err search_init(struct search *x, struct model *m)
     return OK;
 }
 
-static void obstacle_add(struct search *x)
+static void even_replicas_obstacle_add(struct even_replicas_search *x)
 {
     order_sort(x, &by_fill);
     const struct model_node *fullest = x->order[x->n - 1];
@@ -254,7 +256,7 @@ static void obstacle_add(struct search *x)
 enum err even_replicas(struct model *m, bool *io_active)
 {
     const size_t repairs = m->n_moves;
-    struct search x;
+    struct even_replicas_search x;
     if (m->n_eligible < 2) {
         return OK;
     }
@@ -267,7 +269,7 @@ enum err even_replicas(struct model *m, bool *io_active)
         *io_active = m->n_moves > repairs || m->copying || m->waits;
     }
     if (m->n_moves == 0 && !m->copying) {
-        obstacle_add(&x);
+        even_replicas_obstacle_add(&x);
     }
     return OK;
 }

@@ -30,7 +30,7 @@ static double fullness(const struct model_shard *s, const struct model_node *n, 
     return (n->bytes + by * 0.5 * s->bytes) / n->capacity;
 }
 
-static double cost_change(const struct model *m, const struct model_shard *s, const struct model_node *n, int by)
+static double repair_cost_change(const struct model *m, const struct model_shard *s, const struct model_node *n, int by)
 {
     if (s->id == 0) {
         return 0;
@@ -49,7 +49,7 @@ struct choice {
 static struct rank rank_arrival(const struct model *m, const struct model_shard *s, const struct model_node *n,
                                 size_t overlap)
 {
-    return (struct rank){{(double)overlap, !n->ready, !model_holds(s, n->at->id.v), cost_change(m, s, n, 1),
+    return (struct rank){{(double)overlap, !n->ready, !model_holds(s, n->at->id.v), repair_cost_change(m, s, n, 1),
                           fullness(s, n, 1), model_draw(s, n)}};
 }
 
@@ -129,7 +129,7 @@ static struct rank rank_departure(const struct model *m, const struct model_repl
         return (struct rank){{-1 - n->at->draining}};
     }
     return (struct rank){{model_is_pinned(r), -(double)model_overlap(s, r, n), n->at->up && model_holds(s, r->id),
-                          cost_change(m, s, n, -1), -fullness(s, n, -1), model_draw(s, n)}};
+                          repair_cost_change(m, s, n, -1), -fullness(s, n, -1), model_draw(s, n)}};
 }
 
 static struct model_replica *least_needed(const struct model *m, struct model_shard *s)

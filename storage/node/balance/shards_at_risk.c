@@ -55,7 +55,7 @@ static struct failure_domain *domain_of(const struct counter *c, uint64_t node)
     return row == NULL ? NULL : c->of_node[row - c->in->nodes];
 }
 
-static void shard_count(struct counter *c, const struct shard_voters *s)
+static void shards_at_risk_shard_count(struct counter *c, const struct shard_voters *s)
 {
     const size_t majority = s->n / 2 + 1;
     size_t up = 0;
@@ -114,7 +114,7 @@ static enum err domains_count(const struct shards_at_risk_input *in, const char 
     }
     nodes_assign(&c);
     for (size_t i = 0; i < in->n_shards && in->n_nodes > 0; i++) {
-        shard_count(&c, &in->shards[i]);
+        shards_at_risk_shard_count(&c, &in->shards[i]);
     }
     c.domains.redundant = is_redundant(&c);
     qsort(c.domains.at, c.domains.n, sizeof(*c.domains.at), domain_compare);

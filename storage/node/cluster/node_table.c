@@ -190,7 +190,7 @@ void node_table_save(struct node_table *t)
 }
 
 /* A node whose disk is full goes on without the file: it needs the tables to get rid of replicas. */
-static enum err fetched_take(struct node_table *t, struct tables *fresh, uint64_t version)
+static enum err node_table_fetched_take(struct node_table *t, struct tables *fresh, uint64_t version)
 {
     struct table_content *content;
     SCOPED_BUF(bytes, TABLES_FILE_BYTES_MAX);
@@ -211,7 +211,7 @@ static enum err fetched_take(struct node_table *t, struct tables *fresh, uint64_
 
 void node_table_take(struct node_table *t, struct tables *fresh, uint64_t version)
 {
-    enum err e = fetched_take(t, fresh, version);
+    enum err e = node_table_fetched_take(t, fresh, version);
     tables_fini(fresh);
     if (e != OK) {
         log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));

@@ -25,8 +25,9 @@
 #define OUTGOING_MAX 128 /* nodes with bundles that wait; then all leave early */
 #define BUNDLE_KEEP_BYTES ((size_t)64 * 1024)
 
-METRIC_COUNTER_L(metric_sent, "pillarbox_peer_frames_total", "Frames between storage nodes", "way=\"sent\"");
-METRIC_COUNTER_L(metric_received, "pillarbox_peer_frames_total", "Frames between storage nodes", "way=\"received\"");
+METRIC_COUNTER_L(metric_peers_sent, "pillarbox_peer_frames_total", "Frames between storage nodes", "way=\"sent\"");
+METRIC_COUNTER_L(metric_peers_received, "pillarbox_peer_frames_total", "Frames between storage nodes",
+                 "way=\"received\"");
 METRIC_COUNTER(metric_dropped, "pillarbox_peer_frames_dropped_total",
                "Frames to storage nodes that were down or slow; replication repeats them");
 
@@ -82,7 +83,7 @@ static void bundle_arrived(const struct peers *p, struct rpc_links_frame *f, siz
 static void frame_arrived(void *user, struct rpc_links_frame *f)
 {
     const struct peers *p = user;
-    metric_inc(&metric_received);
+    metric_inc(&metric_peers_received);
     switch (f->bytes.n > 0 ? f->bytes.p[0] : 0) {
     case FRAME_BUNDLE:
         bundle_arrived(p, f, 1);
@@ -147,7 +148,7 @@ static struct rpc_links *links_of(const struct peers *p)
 static void links_send(const struct peers *p, struct node_id to, enum rpc_lane lane, struct slice frame)
 {
     if (rpc_links_send(links_of(p), to, lane, frame) == OK) {
-        metric_inc(&metric_sent);
+        metric_inc(&metric_peers_sent);
     } else {
         metric_inc(&metric_dropped);
     }
@@ -242,7 +243,7 @@ void peers_stamp(struct peers *p, uint64_t now_ms)
 
 /* --- who is there --- */
 
-static void rows_follow(struct peers *p)
+static void peers_rows_follow(struct peers *p)
 {
     for (struct node_table_row r = {.id = {0}}; node_table_next(p->table, &r);) {
         if (r.id.v == p->node->self.v) {
@@ -265,7 +266,7 @@ void peers_follow_table(struct peers *p)
     const uint64_t generation = node_table_generation(p->table);
     if (generation != p->generation) {
         p->generation = generation;
-        rows_follow(p);
+        peers_rows_follow(p);
     }
     pthread_mutex_unlock(&p->follow);
 }

@@ -95,7 +95,7 @@ static void room_check(struct indexer *x, const struct index_facts *facts, uint6
     x->room = room;
 }
 
-static void file_open(struct indexer *x, uint64_t now)
+static void indexer_file_open(struct indexer *x, uint64_t now)
 {
     SCOPED_BUF(why, 2048);
     x->open_ms = now + INDEXER_RETRY_MS;
@@ -117,7 +117,7 @@ static void file_check(struct indexer *x, const struct index_facts *facts, uint6
     }
     room_check(x, facts, now);
     if (x->file.kv == NULL && now >= x->open_ms && (x->room || index_file_bytes(&x->file) > 0)) {
-        file_open(x, now);
+        indexer_file_open(x, now);
     }
 }
 

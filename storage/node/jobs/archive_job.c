@@ -18,7 +18,8 @@ METRIC_GAUGE(metric_buckets, "pillarbox_archive_buckets", "How many buckets this
 METRIC_GAUGE(metric_unreachable, "pillarbox_archive_unreachable", "1 while a bucket of the archive fails this node");
 METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed", "1 while this cluster has not claimed its archive");
 METRIC_GAUGE(metric_messages, "pillarbox_archive_messages", "Archived messages of the shards that this node leads");
-METRIC_GAUGE(metric_bytes, "pillarbox_archive_bytes", "The size of the packs of the shards that this node leads");
+METRIC_GAUGE(metric_archive_job_bytes, "pillarbox_archive_bytes",
+             "The size of the packs of the shards that this node leads");
 METRIC_GAUGE(metric_dead, "pillarbox_archive_dead_bytes",
              "The size of the dead packs of the shards that this node leads");
 METRIC_GAUGE(metric_single, "pillarbox_archive_single_packs",
@@ -146,7 +147,7 @@ static enum err gauges_publish(const struct archive_job *j)
     }
     metric_set(&metric_buckets, (int64_t)j->archiver.buckets.n);
     metric_set(&metric_messages, (int64_t)sum.messages);
-    metric_set(&metric_bytes, (int64_t)sum.bytes);
+    metric_set(&metric_archive_job_bytes, (int64_t)sum.bytes);
     metric_set(&metric_dead, (int64_t)sum.dead_bytes);
     metric_set(&metric_single, (int64_t)sum.single);
     metric_set(&metric_lost, (int64_t)sum.lost);

@@ -39,7 +39,7 @@ static enum err unknown_shard(const struct requests *all, struct shard_id shard)
     return ERR_NOT_LEADER;
 }
 
-static enum err request_admit(struct requests *all, struct rpc_request *r, bool *out_mx_mail)
+static enum err requests_request_admit(struct requests *all, struct rpc_request *r, bool *out_mx_mail)
 {
     const struct method_info *info = method_info(r->head.method);
     if (info == NULL) {
@@ -63,7 +63,7 @@ void requests_take(void *requests, struct rpc_request *r)
     struct requests *all = requests;
     const struct method_info *info = method_info(r->head.method);
     bool mx_mail = false;
-    enum err e = request_admit(all, r, &mx_mail);
+    enum err e = requests_request_admit(all, r, &mx_mail);
     if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
     } else if (mx_mail) {

@@ -243,7 +243,7 @@ static void batch_wait(struct writer *w)
 /* --- the thread --- */
 
 /* It goes on until the thread ends, since the node may be elected again. */
-static void hand_over(struct writer *w, uint64_t now)
+static void leadership_hand_over(struct writer *w, uint64_t now)
 {
     if (!__atomic_load_n(&w->leaving, __ATOMIC_RELAXED) || now - w->handed_ms < STOP_TURN_MS) {
         return;
@@ -291,7 +291,7 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     queue_events_notify(w);
     uint64_t others = w->on.turned(w->on.ctx, now);
     uint64_t groups = groups_run(w->groups, now);
-    hand_over(w, now);
+    leadership_hand_over(w, now);
     left_replicas_run(w->cluster->left_replicas, now);
     rpc_server_cork(w->server);
     hints_publish(w->hints, w->server, now);

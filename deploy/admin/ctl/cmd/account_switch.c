@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param account_switch_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
@@ -28,7 +28,7 @@ static const struct verb_cell user_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell account_switch_fields[] = {
     RUN_ACCOUNT_CELLS,
     {"switched", CELL_NUMBER, "accounts that this command has made local"},
     RUN_MESSAGE_CELLS,
@@ -179,10 +179,10 @@ CTL_CMD(account_switch) = {
     .group = GROUP_MOVING_IN,
     .help =
         "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
-    .params = params,
+    .params = account_switch_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--force | --hold | --back]" LEFT_BEHIND_USAGE
                              " [--json] | --status [--json]",
-    .fields = fields,
+    .fields = account_switch_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = account_switch_run,

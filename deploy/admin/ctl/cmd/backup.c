@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param backup_params[] = {
     {"dir", PARAM_TEXT, PARAM_SUBJECT, "the backup's directory or bucket URL; - is stdout", .label = "DIR|-"},
     {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
     {"shard", PARAM_NUMBER, PARAM_OPTION, "save only this shard", .label = "N", .max = UINT16_MAX},
@@ -52,6 +52,6 @@ CTL_CMD(backup) = {
     .group = GROUP_RUNNING,
     .help = "back up the cluster, one shard, or the shards that a node leads, while mail goes on; see `backup verify`, "
             "`restore`",
-    .params = params,
+    .params = backup_params,
     .run = backup_run,
 };

@@ -11,7 +11,7 @@
 #include "storage/backup/encrypted/encrypted.h"
 #include "storage/backup/encrypted/stream_bucket.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param backup_receive_params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG, "the backup's directory or bucket URL"},
     {NULL},
 };
@@ -85,6 +85,6 @@ CTL_CMD(backup_receive) = {
     .name = "backup receive",
     .group = GROUP_RUNNING,
     .help = "write what `backup -` sends, from stdin, to a directory that is new or empty",
-    .params = params,
+    .params = backup_receive_params,
     .run = backup_receive_run,
 };

@@ -11,7 +11,7 @@
 
 #define WHY_BYTES_MAX 4096
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_init_params[] = {
     {"shards", PARAM_NUMBER, PARAM_OPTION, "the number of shards, instead of storage.shards", .label = "N", .min = 1},
     {NULL},
 };
@@ -64,6 +64,6 @@ CTL_CMD(cluster_init) = {
     .group = GROUP_CLUSTER,
     .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself. "
             "Refused if a seed has a cluster",
-    .params = params,
+    .params = cluster_init_params,
     .run = cluster_init_run,
 };

@@ -22,7 +22,7 @@
 
 #define STORES_MAX 64
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_late_mail_params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "the data directory of a stopped node of the old site"},
     {"account", PARAM_NUMBER, PARAM_OPTION, "only the mail of the old account with this number", .label = "N", .min = 1,
      .max = INT64_MAX, .needs = "to"},
@@ -258,7 +258,7 @@ CTL_CMD(cluster_late_mail) = {
     .name = "cluster late-mail",
     .group = GROUP_CLUSTER,
     .help = "after `cluster promote`: bring over the mail that only the old site's disks have, each message once",
-    .params = params,
+    .params = cluster_late_mail_params,
     .usage = "DIR... [--account N --to NAME [--force]]",
     .run = cluster_late_mail_run,
 };

@@ -4,7 +4,7 @@
 #include "deploy/config/config.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_promote_params[] = {
     {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the bucket that the site follows", .label = "URL",
      .excludes = "drill"},
     {"force", PARAM_FLAG, PARAM_OPTION,
@@ -36,7 +36,7 @@ CTL_CMD(cluster_promote) = {
     .name = "cluster promote",
     .group = GROUP_CLUSTER,
     .help = "let a standby site (`restore --follow`) serve in the place of the first site, or as a drill",
-    .params = params,
+    .params = cluster_promote_params,
     .usage = "--from URL [--force] [--as-is] | --drill [--as-is]",
     .run = cluster_promote_run,
 };

@@ -20,7 +20,7 @@
 
 #define ARENA_BYTES ((size_t)4 << 20)
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_recover_params[] = {
     {"lost", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED, "all other members", .label = "NODE[,NODE]..."},
     {NULL},
 };
@@ -213,6 +213,6 @@ CTL_CMD(cluster_recover) = {
     .name = "cluster recover",
     .group = GROUP_CLUSTER,
     .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
-    .params = params,
+    .params = cluster_recover_params,
     .run = cluster_recover_run,
 };

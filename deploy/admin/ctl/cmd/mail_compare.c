@@ -3,7 +3,7 @@
 #include "deploy/admin/migration/left_behind.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param mail_compare_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
@@ -12,7 +12,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {RUN_ACCOUNT_CELLS, RUN_FINDING_CELLS, {NULL}};
+static const struct verb_cell mail_compare_fields[] = {RUN_ACCOUNT_CELLS, RUN_FINDING_CELLS, {NULL}};
 
 static void mail_compare_step(struct run_worker *w, size_t i, void *user)
 {
@@ -39,9 +39,9 @@ CTL_CMD(mail_compare) = {
     .name = "mail compare",
     .group = GROUP_MOVING_IN,
     .help = "compare accounts with their sources: folders, UIDs, flags, dates, subscriptions, POP3 and scripts",
-    .params = params,
+    .params = mail_compare_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets]" LEFT_BEHIND_USAGE " [--json]",
-    .fields = fields,
+    .fields = mail_compare_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = mail_compare_run,

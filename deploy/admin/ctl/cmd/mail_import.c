@@ -5,7 +5,7 @@
 #include "deploy/admin/migration/left_behind.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param mail_import_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
@@ -18,7 +18,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell mail_import_fields[] = {
     RUN_ACCOUNT_CELLS,
     RUN_MESSAGE_CELLS,
     {"attachment_percent", CELL_NUMBER, "of a dry run's bytes that the archive can take, from a sample",
@@ -98,10 +98,10 @@ CTL_CMD(mail_import) = {
     .name = "mail import",
     .group = GROUP_MOVING_IN,
     .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
-    .params = params,
+    .params = mail_import_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
                              " [--rate BYTES] [--late] [--dry-run] [--force]" LEFT_BEHIND_USAGE " [--json]",
-    .fields = fields,
+    .fields = mail_import_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = mail_import_run,

@@ -134,7 +134,7 @@ static bool sizes_mostly_differ(struct reader_sizes s)
 }
 
 /* The check's own folder is left out if all its messages are compared already. A full sample serves the whole job. */
-static enum err sample_take(struct size_check *c, struct buf *why)
+static enum err size_check_sample_take(struct size_check *c, struct buf *why)
 {
     struct account_job *j = c->job;
     const bool has_own = c->sizes.compared >= j->imap->folder.counts.messages;
@@ -170,7 +170,7 @@ static enum err source_evaluate(struct size_check *c, const struct reader_measur
     if (c->seen_to_estimate || !matters || cuts || source_is_said_to_estimate(c)) {
         return OK;
     }
-    TRY(sample_take(c, why));
+    TRY(size_check_sample_take(c, why));
     const struct reader_sizes sample = c->job->size_sample;
     all.compared += sample.compared;
     all.differing += sample.differing;

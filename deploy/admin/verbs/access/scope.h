@@ -3,6 +3,7 @@
 
 #include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/context/param.h"
+#include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/setting.h"
 
 /* As verb_in_scope, but a user may also be told of the names of its own domain. */
@@ -10,7 +11,6 @@ MUST_CHECK enum err verb_in_view(struct verb *v, const char *name, bool *out);
 /* Those of the names that are in view, in the arena. */
 MUST_CHECK enum err verb_names_in_view(struct verb *v, struct verb_texts names, struct verb_texts *out);
 
-typedef enum err (*verb_item_visit)(struct verb *v, const Pb__DirectoryItem *item, void *user);
 /* As verb_list_visit, for all that is in view. */
 MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What what, verb_item_visit visit,
                                     void *user);

@@ -42,7 +42,7 @@ static enum err listed_note(struct verb *v, size_t i, const Pb__ReadAccountResul
     return OK;
 }
 
-static enum err page_visit(struct verb *v, struct page *p)
+static enum err walk_page_visit(struct verb *v, struct page *p)
 {
     const struct verb_batch_reader reader = {
         .threads = VERB_CALLERS, .credentials = true, .user = p, .visit = listed_note};
@@ -64,7 +64,7 @@ static enum err name_gather(struct verb *v, const Pb__DirectoryItem *item, void 
     *l = (struct listed){.exists = false};
     snprintf(l->user.name, sizeof(l->user.name), "%s", item->name);
     if (p->n == PAGE_USERS) {
-        return page_visit(v, p);
+        return walk_page_visit(v, p);
     }
     return OK;
 }
@@ -81,5 +81,5 @@ enum err verb_users_walk(struct verb *v, const char *domain, verb_users_visit vi
     p->visit = visit;
     p->user = user;
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, name_gather, p));
-    return page_visit(v, p);
+    return walk_page_visit(v, p);
 }

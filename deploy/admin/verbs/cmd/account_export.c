@@ -20,7 +20,7 @@ static enum err format_check(struct verb *v, const struct verb_param *p, const c
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param account_export_params[] = {
     {"file", PARAM_OUTPUT, PARAM_POSITION, "the file to write", .otherwise = "-"},
     {"format", PARAM_CHOICE, PARAM_OPTION, "the file's format; by default its name decides, or it is csv",
      .choices = "csv|tsv|jsonl|passwd|virtual", .check = format_check},
@@ -202,7 +202,7 @@ VERB(account_export) = {
     .name = "account export",
     .group = GROUP_MOVING_IN,
     .help = "write users with their password hashes, and aliases, as `account import` reads them",
-    .params = params,
+    .params = account_export_params,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = account_export_run,
 };

@@ -1,13 +1,13 @@
 #include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/directory/names.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param account_hashes_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only the users of this domain"},
     {"weak", PARAM_FLAG, PARAM_OPTION, "only hashes that are quick to guess"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell account_hashes_rows[] = {
     {"user", CELL_TEXT, "the user's address"},
     {"scheme", CELL_TEXT, "of the hash, as Dovecot names it"},
     {"weak", CELL_BOOL, "it is quick to guess", .before = "\tweak="},
@@ -39,8 +39,8 @@ VERB(account_hashes) = {
     .name = "account hashes",
     .group = GROUP_MOVING_IN,
     .help = "list the users who still have an imported password hash; --weak: only those that are quick to guess",
-    .params = params,
-    .rows = rows,
+    .params = account_hashes_params,
+    .rows = account_hashes_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = account_hashes_run,

@@ -41,7 +41,7 @@ static enum err unit_check(struct verb *v, const struct verb_param *p, const cha
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param account_import_params[] = {
     {"file", PARAM_INPUT, PARAM_ARG, "the file of users and aliases"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only say what would be done"},
     {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
@@ -82,7 +82,7 @@ static const struct verb_cell message_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell account_import_fields[] = {
     {"format", CELL_TEXT, "in which the file was read"},
     {"written", CELL_BOOL, "otherwise the numbers say what would be done"},
     {"domains_added", CELL_NUMBER, "by `create_domains`"},
@@ -490,8 +490,8 @@ VERB(account_import) = {
     .group = GROUP_MOVING_IN,
     .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
     .summary = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file",
-    .params = params,
-    .fields = fields,
+    .params = account_import_params,
+    .fields = account_import_fields,
     .forms = FORMS_ALL,
     .run = account_import_run,
     .route = "POST /v1/user-imports",

@@ -7,7 +7,7 @@
 
 #define POLL_MS 200
 
-static const struct verb_param params[] = {
+static const struct verb_param account_move_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user", .needs = "to_shard", .excludes = "status"},
     {"to_shard", PARAM_NUMBER, PARAM_OPTION, "the shard to move the account to", .label = "SHARD", .needs = "address",
      .check = verb_account_shard_check},
@@ -17,7 +17,7 @@ static const struct verb_param params[] = {
 };
 
 /* Of `status`. Each move has a row of the shard that it leaves, and one of the shard that it arrives in. */
-static const struct verb_cell rows[] = {
+static const struct verb_cell account_move_rows[] = {
     {"account", CELL_NUMBER, "its id"},
     {"user", CELL_TEXT, "its address"},
     {"way", CELL_TEXT, "`from` and `to` in words", .only = FORM_LINES},
@@ -31,7 +31,7 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell account_move_fields[] = {
     {"shard", CELL_NUMBER, "where the account lives, once it has moved", .only = FORM_DATA},
     {NULL},
 };
@@ -223,10 +223,10 @@ VERB(account_move) = {
     .name = "account move",
     .group = GROUP_CLUSTER,
     .help = "move an account to another shard while its devices work, and wait for it; or list what is moving",
-    .params = params,
+    .params = account_move_params,
     .usage = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
-    .rows = rows,
-    .fields = fields,
+    .rows = account_move_rows,
+    .fields = account_move_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .errors = {{ERR_LIMIT, "too many accounts leave that shard now, 64; try again when some have"},

@@ -23,7 +23,7 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param account_undelete_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages; not in the API", .role = ROLE_OPERATOR},
     VERB_KEPT_PARAMS,
@@ -35,7 +35,7 @@ static const struct verb_param params[] = {
 };
 
 /* Of `list`. */
-static const struct verb_cell rows[] = {
+static const struct verb_cell account_undelete_rows[] = {
     {"expunged", CELL_TEXT, "when, in local time"},
     {"mailbox", CELL_TEXT, "where it was"},
     {"date", CELL_TEXT, "its internal date, in local time"},
@@ -45,7 +45,7 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell account_undelete_fields[] = {
     {"found", CELL_NUMBER, "expunged messages that were chosen", .only = FORM_DATA},
     {"restored", CELL_NUMBER, "those of them that are back", .only = FORM_DATA},
     {NULL},
@@ -241,10 +241,10 @@ VERB(account_undelete) = {
     .name = "account undelete",
     .group = GROUP_RUNNING,
     .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
-    .params = params,
+    .params = account_undelete_params,
     .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",
-    .rows = rows,
-    .fields = fields,
+    .rows = account_undelete_rows,
+    .fields = account_undelete_fields,
     .forms = FORMS_ALL,
     .run = account_undelete_run,
     .route = "POST /v1/users/{address}/undelete",

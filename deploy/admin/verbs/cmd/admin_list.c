@@ -1,11 +1,11 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param admin_list_params[] = {
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell admin_list_rows[] = {
     {"address", CELL_TEXT, "the user"},
     VERB_RIGHTS_CELLS,
     {NULL},
@@ -28,8 +28,8 @@ VERB(admin_list) = {
     .name = "admin list",
     .group = GROUP_CUSTOMERS,
     .help = "list the users who have a role in the console",
-    .params = params,
-    .rows = rows,
+    .params = admin_list_params,
+    .rows = admin_list_rows,
     .forms = FORMS_ALL,
     .run = admin_list_run,
     .route = "GET /v1/administrators",

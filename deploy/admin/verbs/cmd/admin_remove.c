@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/token.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param admin_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -23,7 +23,7 @@ VERB(admin_remove) = {
     .name = "admin remove",
     .group = GROUP_CUSTOMERS,
     .help = "take a user's role in the console away, and end the sessions that have it",
-    .params = params,
+    .params = admin_remove_params,
     .missing = "there is no such administrator",
     .run = admin_remove_run,
     .route = "DELETE /v1/administrators/{address}",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param admin_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user, who must belong to the scope"},
     {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what the user may do in the console",
      .choices = "operator|provider|tenant|domain"},
@@ -9,7 +9,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell admin_set_fields[] = {
     {"address", CELL_TEXT, "the user"},
     VERB_RIGHTS_CELLS,
     {NULL},
@@ -64,8 +64,8 @@ VERB(admin_set) = {
     .name = "admin set",
     .group = GROUP_CUSTOMERS,
     .help = "give a user a role in the console, from the next sign-in on",
-    .params = params,
-    .fields = fields,
+    .params = admin_set_params,
+    .fields = admin_set_fields,
     .missing = VERB_NO_USER,
     .errors = {{ERR_LIMIT, "a scope has up to 100 administrators; remove one first"}},
     .run = admin_set_run,

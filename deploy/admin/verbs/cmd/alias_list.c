@@ -2,12 +2,12 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param alias_list_params[] = {
     VERB_LIST_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell alias_list_rows[] = {
     {"alias", CELL_TEXT, "the address or @DOMAIN, as it is stored"},
     {"targets", CELL_TEXTS, "where its mail goes"},
     {"forward", CELL_BOOL, "whether the address is a user's", .only = FORM_DATA},
@@ -37,8 +37,8 @@ VERB(alias_list) = {
     .name = "alias list",
     .group = GROUP_USERS,
     .help = "list aliases",
-    .params = params,
-    .rows = rows,
+    .params = alias_list_params,
+    .rows = alias_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = alias_list_run,

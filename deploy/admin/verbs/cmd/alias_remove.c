@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param alias_remove_params[] = {
     {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or @DOMAIN for a catch-all"},
     {NULL},
 };
@@ -28,7 +28,7 @@ VERB(alias_remove) = {
     .name = "alias remove",
     .group = GROUP_USERS,
     .help = "remove an alias",
-    .params = params,
+    .params = alias_remove_params,
     .missing = VERB_NO_ALIAS,
     .run = alias_remove_run,
     .route = "DELETE /v1/aliases/{address}",

@@ -3,13 +3,13 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param alias_remove_target_params[] = {
     {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or the user who forwards"},
     {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "one of its targets"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell alias_remove_target_fields[] = {
     {"left", CELL_NUMBER, "how many targets it still has; with 0 it was removed"},
     {NULL},
 };
@@ -54,8 +54,8 @@ VERB(alias_remove_target) = {
     .name = "alias remove-target",
     .group = GROUP_USERS,
     .help = "take targets from an alias or a forward; with the last one it is removed",
-    .params = params,
-    .fields = fields,
+    .params = alias_remove_target_params,
+    .fields = alias_remove_target_fields,
     .missing = VERB_NO_ALIAS,
     .run = alias_remove_target_run,
     .route = "DELETE /v1/aliases/{address}/targets/{target}",

@@ -3,12 +3,12 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "storage/mailbox/key.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param alias_show_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell alias_show_fields[] = {
     {"alias", CELL_TEXT, "its address"},
     {"targets", CELL_TEXTS, "where its mail goes"},
     {"forward", CELL_BOOL, "true if the address is a user's", .only = FORM_JSON, .optional = true},
@@ -36,8 +36,8 @@ VERB(alias_show) = {
     .name = "alias show",
     .group = GROUP_USERS,
     .help = "show the targets of an alias or a forward",
-    .params = params,
-    .fields = fields,
+    .params = alias_show_params,
+    .fields = alias_show_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_ALIAS,
     .run = alias_show_run,

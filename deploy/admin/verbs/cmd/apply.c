@@ -6,7 +6,7 @@
 #define DOCUMENT_BYTES_MAX (64 * 1024 * 1024)
 #define WHY_BYTES_MAX 8192
 
-static const struct verb_param params[] = {
+static const struct verb_param apply_params[] = {
     {"file", PARAM_INPUT, PARAM_ARG, "the tenant's state, in the form of `tenant state`", .member = VERB_WHOLE_BODY},
     {"write", PARAM_FLAG, PARAM_OPTION, "make the changes, as the API does by default", .excludes = "dry_run"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show them, as ctl does by default",
@@ -25,7 +25,7 @@ static const struct verb_cell change_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell apply_fields[] = {
     {"changes", CELL_LIST, "the difference", change_cells},
     {"written", CELL_BOOL, "otherwise the rest says what would be done"},
     {"added", CELL_NUMBER, "entries that are new"},
@@ -178,8 +178,8 @@ VERB(apply) = {
     .help = "show how a tenant differs from a JSON document of its domains, users and aliases (-: stdin); --write "
             "changes it",
     .summary = "make a tenant equal to a JSON document of its domains, users and aliases, or only show the differences",
-    .params = params,
-    .fields = fields,
+    .params = apply_params,
+    .fields = apply_fields,
     .forms = FORM_JSON,
     .run = apply_run,
     .route = "POST /v1/apply",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/archive/orders.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param archive_claim_params[] = {
     {"force", PARAM_FLAG, PARAM_OPTION,
      "replace another cluster's claim; this cluster will then delete packs that the other one may need"},
     {NULL},
@@ -26,7 +26,7 @@ VERB(archive_claim) = {
     .name = "archive claim",
     .group = GROUP_RUNNING,
     .help = "write this cluster's id into the archive's buckets; until then it only reads them",
-    .params = params,
+    .params = archive_claim_params,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_claim_run,
 };

@@ -13,7 +13,7 @@
 #define PAUSE_MS_MAX 30000
 #define IDLE_MS_MAX 600000 /* without a recalled message */
 
-static const struct verb_param params[] = {
+static const struct verb_param archive_recall_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user", .excludes = "all"},
     {"all", PARAM_FLAG, PARAM_OPTION, "all users, also those who are added later"},
     {"undo", PARAM_FLAG, PARAM_OPTION, "let the mail be archived again"},
@@ -161,7 +161,7 @@ VERB(archive_recall) = {
     .name = "archive recall",
     .group = GROUP_RUNNING,
     .help = "bring archived attachments back to the nodes, wait for that, and keep them there until --undo",
-    .params = params,
+    .params = archive_recall_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_recall_run,

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/archive/orders.h"
 #include "deploy/admin/verbs/directory/setting.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param archive_run_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
     {"forget_backups", PARAM_FLAG, PARAM_OPTION,
      "keep no dead pack for the chains of `backup rotate`, until that runs again; they may then lack attachments"},
@@ -55,7 +55,7 @@ VERB(archive_run) = {
     .group = GROUP_RUNNING,
     .help = "archive all old attachments now, and delete the packs that are due; it waits for archive.settle, and the "
             "nodes go on if it is interrupted",
-    .params = params,
+    .params = archive_run_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_run_run,

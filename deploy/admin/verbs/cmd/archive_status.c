@@ -9,12 +9,12 @@
 #define SAMPLES 20000
 #define OWNER_WAIT_MS 5000
 
-static const struct verb_param params[] = {
+static const struct verb_param archive_status_params[] = {
     {"quick", PARAM_FLAG, PARAM_OPTION, "ask no bucket, and leave out the share of attachments"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell archive_status_fields[] = {
     {"configured", CELL_BOOL, "whether archive.url is set"},
     {"owner", CELL_BOOL, "whether the buckets have confirmed this cluster's claim; absent with `quick`"},
     {"problem", CELL_TEXT, "why they have not", .optional = true},
@@ -148,8 +148,8 @@ VERB(archive_status) = {
     .group = GROUP_RUNNING,
     .help = "show what lies in the archive's buckets, and the share of attachments in all mail, also with the archive "
             "off",
-    .params = params,
-    .fields = fields,
+    .params = archive_status_params,
+    .fields = archive_status_fields,
     .forms = FORMS_ALL,
     .run = archive_status_run,
     .route = "GET /v1/archive",

@@ -33,7 +33,7 @@ static const struct verb_cell obstacle_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell balance_status_fields[] = {
     {"state", CELL_TEXT, "moving, stopped, blocked or even"},
     {"stopped", CELL_BOOL, "by `balance stop`"},
     {"pending", CELL_NUMBER, "moves that are planned or under way"},
@@ -110,7 +110,7 @@ VERB(balance_status) = {
     .group = GROUP_CLUSTER,
     .help = "show each node's fill, replicas, leaders and load, the moves that are planned or under way and why, and "
             "what keeps the cluster from being evened out",
-    .fields = fields,
+    .fields = balance_status_fields,
     .forms = FORMS_ALL,
     .run = balance_status_run,
     .route = "GET /v1/balance",

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tenants/brand_change.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param brand_remove_params[] = {
     VERB_BRAND_OWNER_PARAM,
     {NULL},
 };
@@ -14,7 +14,7 @@ VERB(brand_remove) = {
     .name = "brand remove",
     .group = GROUP_CUSTOMERS,
     .help = "remove the brand of the cluster, or of a tenant, which then has the cluster's",
-    .params = params,
+    .params = brand_remove_params,
     .missing = VERB_NO_TENANT,
     .run = brand_remove_run,
     .route = "DELETE /v1/tenants/{tenant}/brand, DELETE /v1/brand",

@@ -36,7 +36,7 @@ static enum err brand_url_check(struct verb *v, const struct verb_param *p, cons
 
 #define FIELD_USE (PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED)
 
-static const struct verb_param params[] = {
+static const struct verb_param brand_set_params[] = {
     VERB_BRAND_OWNER_PARAM,
     {"name", PARAM_TEXT, FIELD_USE, "what the service is called", .check = brand_name_check},
     {"color", PARAM_TEXT, FIELD_USE, "its colour, such as #0a7d55", .check = brand_color_check},
@@ -105,7 +105,7 @@ VERB(brand_set) = {
     .name = "brand set",
     .group = GROUP_CUSTOMERS,
     .help = "set the name, logo, colour and links that customers see; what is left out stays",
-    .params = params,
+    .params = brand_set_params,
     .fields = verb_brand_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,

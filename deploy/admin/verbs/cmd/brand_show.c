@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tenants/brand_change.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param brand_show_params[] = {
     VERB_BRAND_OWNER_PARAM,
     {NULL},
 };
@@ -9,7 +9,7 @@ VERB(brand_show) = {
     .name = "brand show",
     .group = GROUP_CUSTOMERS,
     .help = "show the brand of the cluster, or what a tenant has set in its place",
-    .params = params,
+    .params = brand_show_params,
     .fields = verb_brand_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,

@@ -6,12 +6,12 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param certificate_list_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the host names of this domain"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell certificate_list_rows[] = {
     {"name", CELL_TEXT, "the host name"},
     {"domain", CELL_TEXT, "the hosted domain that it has its certificate for", .only = FORM_JSON},
     {"certificate", CELL_TEXT, "none, valid or expired"},
@@ -22,7 +22,7 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-struct listing {
+struct certificate_list_listing {
     int64_t now_s;
     int64_t earliest_s; /* for a try: now, or when the pause of all orders ends */
 };
@@ -40,7 +40,7 @@ static const char *state_of(const Pb__AcmeName *name, int64_t now_s)
 
 static enum err name_rows(struct verb *v, const Pb__Setting *setting, void *user)
 {
-    const struct listing *l = user;
+    const struct certificate_list_listing *l = user;
     const Pb__AcmeNames *names = acme_names_of(setting);
     for (size_t i = 0; i < names->n_names; i++) {
         const Pb__AcmeName *n = names->names[i];
@@ -56,7 +56,7 @@ static enum err name_rows(struct verb *v, const Pb__Setting *setting, void *user
     return OK;
 }
 
-static enum err pause_find(struct verb *v, struct listing *l)
+static enum err pause_find(struct verb *v, struct certificate_list_listing *l)
 {
     char until[32];
     Pb__Setting *account;
@@ -70,7 +70,7 @@ static enum err pause_find(struct verb *v, struct listing *l)
     return OK;
 }
 
-static enum err domain_name_rows(struct verb *v, struct listing *l)
+static enum err domain_name_rows(struct verb *v, struct certificate_list_listing *l)
 {
     const char *domain;
     Pb__Setting *setting;
@@ -84,7 +84,7 @@ static enum err domain_name_rows(struct verb *v, struct listing *l)
 
 static enum err certificate_list_run(struct verb *v)
 {
-    struct listing l = {.now_s = clock_wall_s(clock_system())};
+    struct certificate_list_listing l = {.now_s = clock_wall_s(clock_system())};
     TRY(verb_require(v, FEATURE_ACME));
     TRY(pause_find(v, &l));
     if (verb_given(v, "domain")) {
@@ -101,8 +101,8 @@ VERB(certificate_list) = {
     .name = "certificate list",
     .group = GROUP_START,
     .help = "list the names that ACME looks after, with expiry, next try and last error",
-    .params = params,
-    .rows = rows,
+    .params = certificate_list_params,
+    .rows = certificate_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = certificate_list_run,

@@ -7,7 +7,7 @@
 
 #define CUSTOMER_WAIT_S (15 * 60)
 
-static const struct verb_param params[] = {
+static const struct verb_param certificate_renew_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "a host name, or a hosted domain", .member = "domain"},
     {NULL},
 };
@@ -111,7 +111,7 @@ VERB(certificate_renew) = {
     .name = "certificate renew",
     .group = GROUP_START,
     .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
-    .params = params,
+    .params = certificate_renew_params,
     .missing = "ACME looks after no such name (see `pillarbox ctl certificate list`)",
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = certificate_renew_run,

@@ -11,7 +11,7 @@
 #include "deploy/admin/verbs/tenants/yield.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param claim_add_params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that the tenant wants"},
     VERB_CLAIM_TENANT_PARAM,
     {NULL},
@@ -194,7 +194,7 @@ VERB(claim_add) = {
     .group = GROUP_CUSTOMERS,
     .help = "claim a domain for a tenant, and give the TXT record that proves it; run again, it adds the domain if DNS "
             "has that record",
-    .params = params,
+    .params = claim_add_params,
     .fields = verb_claim_cells,
     .forms = FORMS_ALL,
     .run = claim_add_run,

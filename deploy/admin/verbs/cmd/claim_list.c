@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param claim_list_params[] = {
     VERB_CLAIM_TENANT_PARAM,
     {"check", PARAM_FLAG, PARAM_OPTION, "check whether DNS has the records"},
     {NULL},
@@ -81,7 +81,7 @@ VERB(claim_list) = {
     .name = "claim list",
     .group = GROUP_CUSTOMERS,
     .help = "list the domains that tenants have claimed and not yet proven",
-    .params = params,
+    .params = claim_list_params,
     .rows = verb_claim_cells,
     .forms = FORMS_ALL,
     .run = claim_list_run,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param claim_remove_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that was claimed"},
     VERB_CLAIM_TENANT_PARAM,
     {NULL},
@@ -21,7 +21,7 @@ VERB(claim_remove) = {
     .name = "claim remove",
     .group = GROUP_CUSTOMERS,
     .help = "withdraw a tenant's claim of a domain",
-    .params = params,
+    .params = claim_remove_params,
     .missing = "there is no such claim",
     .run = claim_remove_run,
     .route = "DELETE /v1/domain-claims/{domain}",

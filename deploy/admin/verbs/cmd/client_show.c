@@ -8,7 +8,7 @@ static const struct verb_cell count_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell client_show_fields[] = {
     {"known_good", CELL_BOOL, "whether the address is allowlisted"},
     {"until", CELL_TIME, "when that ends"},
     {"counts", CELL_LIST, "the sums of all frontends", count_cells},
@@ -67,7 +67,7 @@ VERB(client_show) = {
     .group = GROUP_RECEIVING,
     .help = "show whether an address is known good, and what the frontends have counted of it and of its network",
     .params = verb_client_params,
-    .fields = fields,
+    .fields = client_show_fields,
     .forms = FORMS_ALL,
     .run = client_show_run,
     .route = "GET /v1/clients/{ip}",

@@ -11,7 +11,7 @@ static enum err nodes_check(struct verb *v, const struct verb_param *p, const ch
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_directory_params[] = {
     {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "the number of nodes with a replica of the directory", .check = nodes_check},
     {NULL},
 };
@@ -36,7 +36,7 @@ VERB(cluster_directory) = {
     .group = GROUP_CLUSTER,
     .help = "set on how many nodes the directory lies, if there are as many (16 at first); it never has fewer replicas "
             "than other shards",
-    .params = params,
+    .params = cluster_directory_params,
     .run = cluster_directory_run,
     .route = "PUT /v1/cluster/directory",
 };

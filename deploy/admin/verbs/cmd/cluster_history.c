@@ -21,15 +21,15 @@ static const struct verb_cell sample_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell node_cells[] = {
+static const struct verb_cell cluster_history_node_cells[] = {
     {"node", CELL_NUMBER, "its id"},
     {"answered", CELL_BOOL, "if not, the cluster's sums lack its share"},
     {"samples", CELL_LIST, "its own; none if it has not answered", sample_cells, .only = FORM_JSON},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
-    {"nodes", CELL_LIST, "the storage nodes", node_cells},
+static const struct verb_cell cluster_history_fields[] = {
+    {"nodes", CELL_LIST, "the storage nodes", cluster_history_node_cells},
     {"samples", CELL_LIST, "the cluster's sums, the oldest first; the last step is not over", sample_cells},
     {"step_ms", CELL_NUMBER, "the length of a step"},
     {NULL},
@@ -147,7 +147,7 @@ VERB(cluster_history) = {
     .name = "cluster history",
     .group = GROUP_RUNNING,
     .help = "show the mail and the latency of each minute of the last hour",
-    .fields = fields,
+    .fields = cluster_history_fields,
     .forms = FORMS_ALL,
     .run = cluster_history_run,
     .route = "GET /v1/cluster/history",

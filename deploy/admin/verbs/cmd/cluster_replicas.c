@@ -10,7 +10,7 @@ static enum err odd_number_check(struct verb *v, const struct verb_param *p, con
     return slice_u64(slice_str(text), out);
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_replicas_params[] = {
     {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "the number of replicas of each shard", .label = "1|3|5",
      .check = odd_number_check},
     {NULL},
@@ -31,7 +31,7 @@ VERB(cluster_replicas) = {
     .name = "cluster replicas",
     .group = GROUP_CLUSTER,
     .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
-    .params = params,
+    .params = cluster_replicas_params,
     .run = cluster_replicas_run,
     .route = "PUT /v1/cluster/replicas",
 };

@@ -5,12 +5,12 @@
 #include "proto/base/minmax.h"
 #include "proto/cluster/level.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param cluster_status_params[] = {
     {"shards", PARAM_FLAG, PARAM_OPTION, "also each shard's leader"},
     {NULL},
 };
 
-static const struct verb_cell node_cells[] = {
+static const struct verb_cell cluster_status_node_cells[] = {
     {"node", CELL_NUMBER, "its id", .before = "node "},
     {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
     {"leads", CELL_NUMBER, "shards that it leads", .before = "\tleads="},
@@ -46,7 +46,7 @@ static const struct verb_cell leader_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell cluster_status_fields[] = {
     {"cluster", CELL_TEXT, "its id"},
     {"node", CELL_NUMBER, "whose view this is", .title = "node that answers"},
     {"shards", CELL_NUMBER, "with the directory"},
@@ -55,7 +55,7 @@ static const struct verb_cell fields[] = {
     {"program_level", CELL_NUMBER, "the same for the program of the node that answers"},
     {"replicas", CELL_NUMBER, "of each shard, where there are as many nodes"},
     {"restoring", CELL_BOOL, "a restore has not ended, so the cluster serves nobody"},
-    {"nodes", CELL_LIST, "the node table", .cells = node_cells},
+    {"nodes", CELL_LIST, "the node table", .cells = cluster_status_node_cells},
     {"pins", CELL_LIST, "shards that an operator has placed", .cells = pin_cells},
     {"at_risk", CELL_LIST, "what the loss of each zone and host would stop; absent while that is not known",
      .cells = risk_cells},
@@ -214,8 +214,8 @@ VERB(cluster_status) = {
     .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
             "down or damaged)",
     .summary = "show nodes and leaders as the asked node sees them",
-    .params = params,
-    .fields = fields,
+    .params = cluster_status_params,
+    .fields = cluster_status_fields,
     .forms = FORMS_ALL,
     .run = cluster_status_run,
     .route = "GET /v1/cluster",

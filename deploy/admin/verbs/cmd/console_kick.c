@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param console_kick_params[] = {
     {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the session's id, from `console sessions`"},
     {NULL},
 };
@@ -14,7 +14,7 @@ VERB(console_kick) = {
     .name = "console kick",
     .group = GROUP_CUSTOMERS,
     .help = "end a session of the console",
-    .params = params,
+    .params = console_kick_params,
     .missing = "there is no such session",
     .run = console_kick_run,
     .route = "DELETE /v1/console-sessions/{id}",

@@ -8,7 +8,7 @@
 
 #define VALID_MS_MAX (UINT64_C(7) * 24 * 3600 * 1000)
 
-static const struct verb_param params[] = {
+static const struct verb_param console_link_params[] = {
     {"role", PARAM_CHOICE, PARAM_OPTION, "the role that the link signs in with", .choices = VERB_ROLES,
      .otherwise = "operator"},
     VERB_SCOPE_PARAMS,
@@ -18,7 +18,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell console_link_fields[] = {
     {"url", CELL_TEXT, "opens the console and signs in, once; none if the console has no address"},
     {"link", CELL_TEXT, "its secret alone"},
     {"expires", CELL_TIME, "when it ends unused"},
@@ -121,8 +121,8 @@ VERB(console_link) = {
     .group = GROUP_CUSTOMERS,
     .help = "print a link that signs in to the console, once",
     .summary = "make a link that signs in to the console, once",
-    .params = params,
-    .fields = fields,
+    .params = console_link_params,
+    .fields = console_link_fields,
     .forms = FORMS_ALL,
     .run = console_link_run,
     .route = "POST /v1/login-links",

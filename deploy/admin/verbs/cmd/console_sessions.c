@@ -3,13 +3,13 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param console_sessions_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's sessions"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell console_sessions_rows[] = {
     {"id", CELL_TEXT, "by which it is ended"},
     {"login", CELL_TEXT, "who has signed in, or has made the link"},
     {"role", CELL_TEXT, "what it may do"},
@@ -58,8 +58,8 @@ VERB(console_sessions) = {
     .name = "console sessions",
     .group = GROUP_CUSTOMERS,
     .help = "show who is signed in to the console",
-    .params = params,
-    .rows = rows,
+    .params = console_sessions_params,
+    .rows = console_sessions_rows,
     .forms = FORMS_ALL,
     .run = console_sessions_run,
     .route = "GET /v1/console-sessions",

@@ -4,7 +4,7 @@
 #define PAUSE_MS (5 * 60 * 1000) /* a longer one begins a new group */
 #define GROUPS_MAX 20000
 
-static const struct verb_param params[] = {
+static const struct verb_param deleted_list_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_KEPT_PARAMS,
     {NULL},
@@ -19,7 +19,7 @@ static const struct verb_cell group_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell deleted_list_fields[] = {
     {"retention_ms", CELL_NUMBER, "how long deleted mail is kept; 0: it is not"},
     {"messages", CELL_NUMBER, "that can be brought back"},
     {"bytes", CELL_BYTES, "their size", .title = "size"},
@@ -107,8 +107,8 @@ VERB(deleted_list) = {
     .name = "deleted list",
     .group = GROUP_RUNNING,
     .help = "count a user's deleted mail that `account undelete` can bring back, by folder and time",
-    .params = params,
-    .fields = fields,
+    .params = deleted_list_params,
+    .fields = deleted_list_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = deleted_list_run,

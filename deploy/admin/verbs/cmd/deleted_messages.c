@@ -6,14 +6,14 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "proto/base/minmax.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param deleted_messages_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_KEPT_PARAMS,
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell deleted_messages_rows[] = {
     {"id", CELL_TEXT, "for bringing it back"},
     {"deleted_at", CELL_TIME, "when it was expunged"},
     {"mailbox", CELL_TEXT, "where it was"},
@@ -81,8 +81,8 @@ VERB(deleted_messages) = {
     .name = "deleted messages",
     .group = GROUP_RUNNING,
     .help = "list a user's deleted messages with their ids, senders and subjects, in the order of their deletion",
-    .params = params,
-    .rows = rows,
+    .params = deleted_messages_params,
+    .rows = deleted_messages_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = deleted_messages_run,

@@ -8,7 +8,7 @@
  * others for so long before it is verified. */
 #define TRANSIT_S (2 * 24 * 3600)
 
-static const struct verb_param params[] = {
+static const struct verb_param dkim_activate_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_TEXT, PARAM_POSITION | PARAM_UNSCOPED, "this key instead of all pending ones"},
     {"force", PARAM_FLAG, PARAM_OPTION, "do not check that DNS has the keys"},
@@ -88,7 +88,7 @@ VERB(dkim_activate) = {
     .name = "dkim activate",
     .group = GROUP_START,
     .help = "let the pending keys, or this one, sign in place of the present ones, if DNS has them (or with --force)",
-    .params = params,
+    .params = dkim_activate_params,
     .rows = verb_dkim_key_cells,
     .forms = FORM_LINES,
     .errors = {VERB_DKIM_ERRORS},

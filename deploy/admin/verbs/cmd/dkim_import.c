@@ -18,7 +18,7 @@ static enum err selector_check(struct verb *v, const struct verb_param *p, const
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param dkim_import_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_WORD, PARAM_ARG, "the key's name in DNS", .check = selector_check},
     {"file", PARAM_INPUT, PARAM_ARG, "the private key", .member = "private_key"},
@@ -60,7 +60,7 @@ VERB(dkim_import) = {
     .group = GROUP_START,
     .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
     .summary = "take over a private key of another signer; it signs once it is activated",
-    .params = params,
+    .params = dkim_import_params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_import_run,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/clock.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param dkim_list_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the keys of this domain"},
     {NULL},
 };
@@ -32,7 +32,7 @@ VERB(dkim_list) = {
     .name = "dkim list",
     .group = GROUP_START,
     .help = "list DKIM keys with their states",
-    .params = params,
+    .params = dkim_list_params,
     .rows = verb_dkim_key_cells,
     .forms = FORMS_ALL,
     .errors = {VERB_DKIM_ERRORS},

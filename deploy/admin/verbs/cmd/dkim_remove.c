@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/domains/dkim.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param dkim_remove_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_TEXT, PARAM_ARG | PARAM_UNSCOPED, "the key"},
     {"force", PARAM_FLAG, PARAM_OPTION, "remove the key even if it is active or retired"},
@@ -39,7 +39,7 @@ VERB(dkim_remove) = {
     .name = "dkim remove",
     .group = GROUP_START,
     .help = "delete a DKIM key; --force: also one that signs or is retired",
-    .params = params,
+    .params = dkim_remove_params,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_remove_run,
     .route = "DELETE /v1/domains/{domain}/dkim/{selector}",

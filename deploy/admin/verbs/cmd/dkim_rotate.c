@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/domains/zone.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param dkim_rotate_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {NULL},
 };
@@ -26,7 +26,7 @@ VERB(dkim_rotate) = {
     .group = GROUP_START,
     .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
     .summary = "make new DKIM keys, or the first ones; they sign once they are activated",
-    .params = params,
+    .params = dkim_rotate_params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_rotate_run,

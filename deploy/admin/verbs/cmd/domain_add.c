@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/tenants/add_pending.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_add_params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys"},
     {"pending", PARAM_FLAG, PARAM_OPTION, "other customers' mail follows its MX records until DNS proves it"},
@@ -21,6 +21,6 @@ VERB(domain_add) = {
     .name = "domain add",
     .group = GROUP_USERS,
     .help = "accept mail for a domain, and make its DKIM keys; `domain dns` then prints what to publish",
-    .params = params,
+    .params = domain_add_params,
     .run = domain_add_run,
 };

@@ -8,7 +8,7 @@ static enum err alias_domain_check(struct verb *v, const struct verb_param *p, c
     return verb_type_check(v, &as, text, out_number);
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_alias_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the alias domain", .check = alias_domain_check},
     {"other_domain", PARAM_DOMAIN, PARAM_ARG, "where its mail goes", .excludes = "off"},
     {"off", PARAM_FLAG, PARAM_OPTION, "make it an ordinary domain again"},
@@ -37,6 +37,6 @@ VERB(domain_alias) = {
     .name = "domain alias",
     .group = GROUP_RECEIVING,
     .help = "let a domain's addresses that nobody has stand for the same names in another domain",
-    .params = params,
+    .params = domain_alias_params,
     .run = domain_alias_run,
 };

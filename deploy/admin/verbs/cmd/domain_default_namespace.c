@@ -4,13 +4,13 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_default_namespace_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     VERB_NAMESPACE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_default_namespace_fields[] = {
     VERB_NAMESPACE_CELLS,
     {NULL},
 };
@@ -45,8 +45,8 @@ VERB(domain_default_namespace) = {
     .name = "domain default-namespace",
     .group = GROUP_MOVING_IN,
     .help = "show or set the prefix and the separator that a domain's new users get for their folder names",
-    .params = params,
-    .fields = fields,
+    .params = domain_default_namespace_params,
+    .fields = domain_default_namespace_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_default_namespace_run,

@@ -9,7 +9,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "storage/directory/directory.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_default_quota_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none", .member = "quota_bytes"},
     {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes",
@@ -19,7 +19,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_default_quota_fields[] = {
     {"bytes", CELL_BYTES, "the quota of new users", .zero = "no limit"},
     {"messages", CELL_NUMBER, "and that of messages", .zero = "no limit"},
     {"users_changed", CELL_NUMBER, "how many existing users got it", .optional = true},
@@ -101,8 +101,8 @@ VERB(domain_default_quota) = {
     .group = GROUP_USERS,
     .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
             "default",
-    .params = params,
-    .fields = fields,
+    .params = domain_default_quota_params,
+    .fields = domain_default_quota_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_default_quota_run,

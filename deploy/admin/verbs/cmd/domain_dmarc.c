@@ -1,14 +1,14 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/state.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_dmarc_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"policy", PARAM_CHOICE, PARAM_POSITION, "the strictest action for mail that fails DMARC",
      .choices = VERB_DMARC_CHOICES},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_dmarc_fields[] = {
     {"domain", CELL_TEXT, "its name, as it is stored"},
     {"dmarc", CELL_TEXT, "mark, quarantine or reject"},
     {NULL},
@@ -31,8 +31,8 @@ VERB(domain_dmarc) = {
     .name = "domain dmarc",
     .group = GROUP_RECEIVING,
     .help = "show or set the most that is done with mail for a domain that fails DMARC",
-    .params = params,
-    .fields = fields,
+    .params = domain_dmarc_params,
+    .fields = domain_dmarc_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_dmarc_run,

@@ -11,7 +11,7 @@
 
 #define TEXT_BYTES_MAX 4096
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_dns_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"check", PARAM_FLAG, PARAM_OPTION, "compare the records with DNS"},
     {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an MX host, in place of the public host name",
@@ -256,7 +256,7 @@ VERB(domain_dns) = {
     .group = GROUP_START,
     .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
     .summary = "list the DNS records that a domain needs; `check` compares them with DNS",
-    .params = params,
+    .params = domain_dns_params,
     .usage = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
     .rows = verb_zone_cells,
     .forms = FORM_JSON,

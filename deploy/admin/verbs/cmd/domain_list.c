@@ -11,14 +11,14 @@
 
 #define WIDE (FORM_TABLE | FORM_JSON) /* scripts count on the columns of lines */
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_list_params[] = {
     {"tenant", PARAM_TENANT, PARAM_OPTION, "only this tenant's", .label = "TENANT"},
     {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose name has this", .label = "TEXT"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell domain_list_rows[] = {
     {"domain", CELL_TEXT, "its name, as it is stored"},
     {"other_spelling", CELL_TEXT, "of an internationalised name", .optional = true, .only = FORMS_TEXT | FORM_DATA},
     {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
@@ -145,8 +145,8 @@ VERB(domain_list) = {
     .name = "domain list",
     .group = GROUP_USERS,
     .help = "list domains",
-    .params = params,
-    .rows = rows,
+    .params = domain_list_params,
+    .rows = domain_list_rows,
     .forms = FORMS_ALL,
     .run = domain_list_run,
     .route = "GET /v1/domains",

@@ -8,7 +8,7 @@
 
 #define LOGIN_URL PB__SETTING_KIND__SETTING_LOGIN_URL
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_login_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"url", PARAM_TEXT, PARAM_OPTION, "the URL that checks passwords", .check = verb_external_url_check},
     {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token to send to the URL", .label = "FILE", .needs = "url",
@@ -19,7 +19,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_login_fields[] = {
     {"domain", CELL_TEXT, "its name, as it is stored"},
     {"url", CELL_TEXT, "who checks its passwords; no value: they are stored here"},
     {"token", CELL_BOOL, "whether a bearer token is sent"},
@@ -96,9 +96,9 @@ VERB(domain_login) = {
     .group = GROUP_USERS,
     .help = "show or set the URL that checks the passwords of a domain's users, such as that of a panel or of "
             "pillarbox-ldap",
-    .params = params,
+    .params = domain_login_params,
     .usage = "DOMAIN [--url URL [--token-file FILE] [--ca-file FILE] | --off] [--json]",
-    .fields = fields,
+    .fields = domain_login_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_login_run,

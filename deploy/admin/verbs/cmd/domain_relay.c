@@ -12,7 +12,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_relay_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"all", PARAM_FLAG, PARAM_OPTION, "relay all addresses", .excludes = "off|only|add|remove"},
     {"off", PARAM_FLAG, PARAM_OPTION, "relay none", .excludes = "only|add|remove"},
@@ -26,13 +26,13 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_relay_fields[] = {
     {"relayed", CELL_TEXT, "no, all or listed"},
     {"addresses", CELL_NUMBER, "how many the list has", .optional = true},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell domain_relay_rows[] = {
     {"address", CELL_TEXT, "one that is relayed"},
     {NULL},
 };
@@ -223,10 +223,10 @@ VERB(domain_relay) = {
     .group = GROUP_RECEIVING,
     .help = "show or set which addresses go on to another server if they are not users or aliases: all, or those of a "
             "list",
-    .params = params,
+    .params = domain_relay_params,
     .usage = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
-    .rows = rows,
-    .fields = fields,
+    .rows = domain_relay_rows,
+    .fields = domain_relay_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_relay_run,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_remove_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its aliases, and its users with their mail"},
     {NULL},
@@ -43,7 +43,7 @@ VERB(domain_remove) = {
     .group = GROUP_USERS,
     .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases, unless "
             "--recursive)",
-    .params = params,
+    .params = domain_remove_params,
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},
     .run = domain_remove_run,

@@ -29,7 +29,7 @@
 
 #define BATCH_MAX 200
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_rename_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the old domain"},
     {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED, "the new one; it may be ours already", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "remove the old domain"},
@@ -37,7 +37,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell domain_rename_fields[] = {
     {"from", CELL_TEXT, "the old domain, as it is stored"},
     {"to", CELL_TEXT, "the new one"},
     {"users", CELL_NUMBER, "how many were moved"},
@@ -651,8 +651,8 @@ VERB(domain_rename) = {
     .group = GROUP_USERS,
     .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
             "--no-alias",
-    .params = params,
-    .fields = fields,
+    .params = domain_rename_params,
+    .fields = domain_rename_fields,
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_STALE, "one of the two domains has got another owner meanwhile"}},
     .run = domain_rename_run,

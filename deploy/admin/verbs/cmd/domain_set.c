@@ -12,7 +12,7 @@
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tokens/moves.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_set_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode; only a provider adds one"},
     {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "its owner; only a provider changes it",
      .label = "TENANT"},
@@ -259,7 +259,7 @@ VERB(domain_set) = {
     .name = "domain set",
     .group = GROUP_USERS,
     .help = "add a domain, give it to a tenant, or change its main settings",
-    .params = params,
+    .params = domain_set_params,
     .fields = verb_domain_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,

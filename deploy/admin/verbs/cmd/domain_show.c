@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/domains/state.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param domain_show_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {NULL},
 };
@@ -16,7 +16,7 @@ VERB(domain_show) = {
     .name = "domain show",
     .group = GROUP_USERS,
     .help = "show a domain's owner and main settings",
-    .params = params,
+    .params = domain_show_params,
     .fields = verb_domain_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,

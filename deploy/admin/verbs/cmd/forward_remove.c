@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param forward_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -27,7 +27,7 @@ VERB(forward_remove) = {
     .name = "forward remove",
     .group = GROUP_USERS,
     .help = "stop forwarding a user's mail",
-    .params = params,
+    .params = forward_remove_params,
     .missing = VERB_NO_USER,
     .run = forward_remove_run,
     .route = "DELETE /v1/users/{address}/forward",

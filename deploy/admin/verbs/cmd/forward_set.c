@@ -4,7 +4,7 @@
 
 #define FORWARD_TARGETS_MAX 20
 
-static const struct verb_param params[] = {
+static const struct verb_param forward_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"target", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
      "where the user's mail goes; 20 at most", .check = verb_forward_target_check, .member = "targets"},
@@ -77,7 +77,7 @@ VERB(forward_set) = {
     .name = "forward set",
     .group = GROUP_USERS,
     .help = "forward a user's mail to these addresses, in place of the earlier ones",
-    .params = params,
+    .params = forward_set_params,
     .fields = verb_forward_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

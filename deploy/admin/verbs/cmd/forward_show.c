@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/directory/names.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param forward_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -22,7 +22,7 @@ VERB(forward_show) = {
     .name = "forward show",
     .group = GROUP_USERS,
     .help = "show where a user's mail is forwarded",
-    .params = params,
+    .params = forward_show_params,
     .fields = verb_forward_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

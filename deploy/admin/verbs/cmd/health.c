@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/minmax.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param health_params[] = {
     {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0",
      .summary = "has no effect on the findings"},
     {NULL},
@@ -34,7 +34,7 @@ static const struct verb_cell process_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell health_fields[] = {
     {"status", CELL_TEXT, "ok, warning or critical"},
     {"majority", CELL_BOOL, "the directory and all other shards have a leader"},
     {"last_backup", CELL_TIME, "up to when the last scheduled backup reaches"},
@@ -53,7 +53,7 @@ static const char *text_or_none(const char *text)
     return text[0] != '\0' ? text : NULL;
 }
 
-static void node_give(struct verb *v, const struct health_node *n)
+static void health_node_give(struct verb *v, const struct health_node *n)
 {
     VERB_ROW(v, {"role", .text = health_role_name(PB__PROCESS__ROLE__STORAGE)}, {"name", .text = text_or_none(n->name)},
              {"node", .number = n->id}, {"host", .text = text_or_none(n->host)},
@@ -76,7 +76,7 @@ static void cells_give(struct verb *v, const struct health_survey *s, const stru
     }
     verb_list(v, "processes");
     for (size_t i = 0; i < s->n_nodes; i++) {
-        node_give(v, &s->nodes[i]);
+        health_node_give(v, &s->nodes[i]);
     }
     for (size_t i = 0; i < s->n_processes; i++) {
         const struct health_process *p = &s->processes[i];
@@ -172,8 +172,8 @@ VERB(health) = {
     .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
             "no node answers)",
     .summary = "check the whole service, and say who is affected and what to do",
-    .params = params,
-    .fields = fields,
+    .params = health_params,
+    .fields = health_fields,
     .forms = FORM_JSON,
     .run = health_run,
     .route = "GET /v1/health",

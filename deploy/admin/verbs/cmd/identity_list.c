@@ -7,12 +7,12 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param identity_list_params[] = {
     {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "who sends"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell identity_list_rows[] = {
     {"user", CELL_TEXT, "who sends"},
     {"address", CELL_TEXT, "as which address, or as all of which @DOMAIN"},
     {"kind", CELL_TEXT, "why the user may: account, alias, catch-all or grant"},
@@ -74,8 +74,8 @@ VERB(identity_list) = {
     .group = GROUP_SENDING,
     .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
     .summary = "list the addresses that a user may send as: account, aliases and grants; without a user, all grants",
-    .params = params,
-    .rows = rows,
+    .params = identity_list_params,
+    .rows = identity_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = identity_list_run,

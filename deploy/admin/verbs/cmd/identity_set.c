@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param identity_set_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "who sends", .label = "USER"},
     {"grant", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_CATCH_ALL | PARAM_NULLABLE | PARAM_OWNED,
      "a sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN", .member = "grants"},
@@ -17,7 +17,7 @@ VERB(identity_set) = {
     .name = "identity set",
     .group = GROUP_SENDING,
     .help = "replace the addresses that a user is granted to send as; without any, take all back",
-    .params = params,
+    .params = identity_set_params,
     .fields = verb_identity_fields,
     .missing = VERB_NO_USER,
     .errors = {VERB_SETTING_TOO_LARGE},

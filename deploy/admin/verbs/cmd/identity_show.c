@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/identity.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param identity_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "who sends", .label = "USER"},
     {NULL},
 };
@@ -17,7 +17,7 @@ VERB(identity_show) = {
     .name = "identity show",
     .group = GROUP_SENDING,
     .help = "show the addresses that a user is granted to send as",
-    .params = params,
+    .params = identity_show_params,
     .fields = verb_identity_fields,
     .forms = FORMS_ALL,
     .run = identity_show_run,

@@ -1,12 +1,12 @@
 #include "deploy/admin/verbs/cluster/index.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param index_status_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "count only this user's mail"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell index_status_rows[] = {
     {"node", CELL_NUMBER, "its id"},
     {"state", CELL_TEXT, "off, opening, on, no_room, failed or unknown"},
     {"users", CELL_NUMBER, "whose mail the node has"},
@@ -91,8 +91,8 @@ VERB(index_status) = {
     .name = "index status",
     .group = GROUP_USERS,
     .help = "show each node's full-text index, or one user's part of it: messages indexed and waiting, and its size",
-    .params = params,
-    .rows = rows,
+    .params = index_status_params,
+    .rows = index_status_rows,
     .forms = FORMS_ALL,
     .run = index_status_run,
     .route = "GET /v1/index",

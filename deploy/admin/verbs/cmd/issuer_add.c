@@ -11,7 +11,7 @@
 
 #define ISSUER PB__SETTING_KIND__SETTING_ISSUER
 #define DOMAIN_ISSUER PB__SETTING_KIND__SETTING_DOMAIN_ISSUER
-#define NAME_BYTES_MAX 63
+#define ISSUER_NAME_BYTES_MAX 63
 #define TEXT_BYTES_MAX 1024
 
 static enum err issuer_text_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number)
@@ -25,7 +25,7 @@ static enum err issuer_text_check(struct verb *v, const struct verb_param *p, co
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param issuer_add_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "a name for the issuer"},
     {"issuer", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "its URL, exactly as its tokens have it in `iss`",
      .label = "URL", .check = verb_external_url_check},
@@ -68,7 +68,7 @@ static enum err issuer_name_read(struct verb *v, char **out)
 {
     char *name = arena_strdup(&v->arena, verb_text(v, "name"));
     TRY_ALLOC(name);
-    if (strlen(name) > NAME_BYTES_MAX || name[0] == '-' || strchr(name, '.') != NULL ||
+    if (strlen(name) > ISSUER_NAME_BYTES_MAX || name[0] == '-' || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
         return verb_fail(v, ERR_INVAL, "name", "a name has up to 63 letters, digits, '-' and '_'");
     }
@@ -201,7 +201,7 @@ VERB(issuer_add) = {
     .name = "issuer add",
     .group = GROUP_USERS,
     .help = "let the users of some domains log in with the OAuth tokens of an issuer",
-    .params = params,
+    .params = issuer_add_params,
     .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "
              "[--jwks URL] [--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
     .missing = VERB_NO_SUCH_DOMAIN,

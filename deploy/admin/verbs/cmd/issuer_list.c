@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell issuer_list_rows[] = {
     {"name", CELL_TEXT, "the issuer's name"},
     {"options", CELL_TEXT, "the other cells, as options of `issuer add`", .only = FORMS_TEXT, .before = " "},
     {"issuer", CELL_TEXT, "its URL", .only = FORM_JSON},
@@ -41,7 +41,7 @@ VERB(issuer_list) = {
     .name = "issuer list",
     .group = GROUP_USERS,
     .help = "list the issuers of OAuth tokens, without passwords",
-    .rows = rows,
+    .rows = issuer_list_rows,
     .forms = FORMS_ALL,
     .run = issuer_list_run,
     .route = "GET /v1/issuers",

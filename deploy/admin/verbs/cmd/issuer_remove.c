@@ -5,7 +5,7 @@
 #include "frontend/backend/settings.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param issuer_remove_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the issuer"},
     {NULL},
 };
@@ -44,7 +44,7 @@ VERB(issuer_remove) = {
     .name = "issuer remove",
     .group = GROUP_USERS,
     .help = "remove an issuer; its tokens log nobody in from then on, and sessions go on",
-    .params = params,
+    .params = issuer_remove_params,
     .missing = "there is no such issuer (see `pillarbox ctl issuer list`)",
     .run = issuer_remove_run,
     .route = "DELETE /v1/issuers/{name}",

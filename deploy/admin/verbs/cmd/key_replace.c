@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param key_replace_params[] = {
     {"key", PARAM_WORD, PARAM_SUBJECT, "srs, or acme for the account at the certificate authority"},
     {NULL},
 };
@@ -32,7 +32,7 @@ VERB(key_replace) = {
     .name = "key replace",
     .group = GROUP_SENDING,
     .help = "replace the key `srs` or `acme` after a break-in; bounces to earlier SRS addresses are then refused",
-    .params = params,
+    .params = key_replace_params,
     .missing = "the keys are srs and acme, and each exists only once it has been needed",
     .run = key_replace_run,
 };

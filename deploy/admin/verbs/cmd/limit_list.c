@@ -3,7 +3,7 @@
 
 #define LIMIT_CELL(name) name, CELL_NUMBER, "0: no limit", .optional = true, .zero = "none", .before = "\t" name "="
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell limit_list_rows[] = {
     {"name", CELL_TEXT, "a user, a domain or *"},
     {"scope", CELL_TEXT, "each or total"},
     {LIMIT_CELL("messages_hour")},
@@ -41,7 +41,7 @@ VERB(limit_list) = {
     .name = "limit list",
     .group = GROUP_SENDING,
     .help = "list what `limit set` has set; * stands for all users",
-    .rows = rows,
+    .rows = limit_list_rows,
     .forms = FORMS_ALL,
     .run = limit_list_run,
     .route = "GET /v1/limits",

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/sending/limit.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param limit_remove_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
     {"messages_hour", PARAM_FLAG, PARAM_OPTION, "the limit of messages in an hour"},
@@ -32,7 +32,7 @@ VERB(limit_remove) = {
     .name = "limit remove",
     .group = GROUP_SENDING,
     .help = "undo `limit set` for the limits that are named, or for all five; users inherit them again",
-    .params = params,
+    .params = limit_remove_params,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_remove_run,
     .route = "DELETE /v1/limits/{name}, DELETE /v1/users/{address}/limits",

@@ -19,7 +19,7 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 #define LIMIT_PARAM(name, help, most)                                                                                  \
     name, PARAM_NUMBER, PARAM_OPTION | PARAM_NULLABLE, help, .label = "N", .max = (most), .check = limit_check
 
-static const struct verb_param params[] = {
+static const struct verb_param limit_set_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
     {LIMIT_PARAM("messages_hour", "messages in an hour", UINT32_MAX)},
@@ -32,7 +32,7 @@ static const struct verb_param params[] = {
 
 #define SET_CELL(name) name, CELL_NUMBER, "0: no limit; no value: it is inherited"
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell limit_set_fields[] = {
     {"total", CELL_BOOL, "whether these are of the users together"},
     {SET_CELL("messages_hour")},
     {SET_CELL("messages_day")},
@@ -77,8 +77,8 @@ VERB(limit_set) = {
     .group = GROUP_SENDING,
     .help =
         "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
-    .params = params,
-    .fields = fields,
+    .params = limit_set_params,
+    .fields = limit_set_fields,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_set_run,
     .route = "PUT|PATCH /v1/limits/{name}, PUT|PATCH /v1/users/{address}/limits",

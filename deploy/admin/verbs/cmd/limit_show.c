@@ -3,7 +3,7 @@
 
 #define LINE "%-5s  %-15s  %10s  %10s  %s"
 
-static const struct verb_param params[] = {
+static const struct verb_param limit_show_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     {NULL},
 };
@@ -16,7 +16,7 @@ static const struct verb_cell default_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell limit_show_fields[] = {
     {OWN_CELL("messages_hour")},
     {OWN_CELL("messages_day")},
     {OWN_CELL("recipients_hour")},
@@ -83,8 +83,8 @@ VERB(limit_show) = {
     .name = "limit show",
     .group = GROUP_SENDING,
     .help = "show the limits that apply, where each is set, and how much of it is used",
-    .params = params,
-    .fields = fields,
+    .params = limit_show_params,
+    .fields = limit_show_fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = limit_show_run,
     .route = "GET /v1/limits/{name}, GET /v1/users/{address}/limits",

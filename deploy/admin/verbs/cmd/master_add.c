@@ -25,7 +25,7 @@ static enum err master_networks_check(struct verb *v, const struct verb_param *p
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param master_add_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the master's login", .check = verb_label_check},
     {"domains", PARAM_WORD, PARAM_OPTION, "the domains whose users it may log in as, with commas; all by default"},
     {"networks", PARAM_WORD, PARAM_OPTION, "from where it may connect; otherwise from anywhere",
@@ -109,7 +109,7 @@ VERB(master_add) = {
     .group = GROUP_USERS,
     .help = "add a master user, who logs in as other users; its password comes from a prompt or stdin",
     .summary = "add a master user, who logs in as other users",
-    .params = params,
+    .params = master_add_params,
     .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},
                {ERR_LIMIT, "there are 100 masters already"}},
     .run = master_add_run,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/logins/options.h"
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell master_list_rows[] = {
     {"name", CELL_TEXT, "the master's login"},
     {"all_domains", CELL_BOOL, "it may be any user", .only = FORM_JSON},
     {"domains", CELL_TEXTS, "otherwise those whose users it may be", .before = "\tdomains=", .between = ","},
@@ -37,7 +37,7 @@ VERB(master_list) = {
     .name = "master list",
     .group = GROUP_USERS,
     .help = "list the master users",
-    .rows = rows,
+    .rows = master_list_rows,
     .forms = FORMS_ALL,
     .run = master_list_run,
     .route = "GET /v1/masters",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/logins/masters.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param master_remove_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the master"},
     {NULL},
 };
@@ -39,7 +39,7 @@ VERB(master_remove) = {
     .name = "master remove",
     .group = GROUP_USERS,
     .help = "remove a master user, and end its sessions",
-    .params = params,
+    .params = master_remove_params,
     .missing = "there is no such master (see `pillarbox ctl master list`)",
     .run = master_remove_run,
     .route = "DELETE /v1/masters/{name}",

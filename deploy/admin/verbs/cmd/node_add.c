@@ -19,7 +19,7 @@ static enum err address_check(struct verb *v, const struct verb_param *p, const 
                         verb_safe(&v->arena, text));
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param node_add_params[] = {
     {"peer_address", PARAM_TEXT, PARAM_SUBJECT, "the node's cluster.peer_address", .check = address_check},
     {"rpc", PARAM_TEXT, PARAM_OPTION, "its address for requests", .label = "A", .otherwise = "",
      .check = address_check},
@@ -31,7 +31,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell node_add_fields[] = {
     {"node", CELL_NUMBER, "its id"},
     {NULL},
 };
@@ -91,8 +91,8 @@ VERB(node_add) = {
     .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
             "--once: no error if it has been added",
     .summary = "let the node with this cluster.peer_address join, and give it an id",
-    .params = params,
-    .fields = fields,
+    .params = node_add_params,
+    .fields = node_add_fields,
     .run = node_add_run,
     .route = "POST /v1/nodes",
 };

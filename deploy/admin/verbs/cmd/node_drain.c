@@ -5,7 +5,7 @@
 #define POLL_MS 500
 #define POLLS_MIN (VERB_DRAIN_HEARD_MS / POLL_MS) /* the first ones do not count */
 
-static const struct verb_param params[] = {
+static const struct verb_param node_drain_params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
     {"undo", PARAM_FLAG, PARAM_OPTION, "let it take replicas again"},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the drain"},
@@ -47,7 +47,7 @@ VERB(node_drain) = {
     .name = "node drain",
     .group = GROUP_CLUSTER,
     .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
-    .params = params,
+    .params = node_drain_params,
     .run = node_drain_run,
     .route = "POST /v1/nodes/{node}/drain",
     .traits = VERB_LONG,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "storage/directory/nodes.h"
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell node_list_rows[] = {
     {"node", CELL_NUMBER, "its id"},
     {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
     {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
@@ -33,7 +33,7 @@ VERB(node_list) = {
     .name = "node list",
     .group = GROUP_CLUSTER,
     .help = "list the nodes of the cluster, as the asked node knows them",
-    .rows = rows,
+    .rows = node_list_rows,
     .forms = FORMS_ALL,
     .run = node_list_run,
     .route = "GET /v1/nodes",

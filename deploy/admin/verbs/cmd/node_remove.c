@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param node_remove_params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
     {"force", PARAM_FLAG, PARAM_OPTION, "remove the node even if it has replicas"},
     {NULL},
@@ -26,7 +26,7 @@ VERB(node_remove) = {
     .name = "node remove",
     .group = GROUP_CLUSTER,
     .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
-    .params = params,
+    .params = node_remove_params,
     .run = node_remove_run,
     .route = "DELETE /v1/nodes/{node}",
     .traits = VERB_LONG,

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param node_zone_params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
     {"zone", PARAM_WORD, PARAM_ARG, "its rack or building", .excludes = "unset"},
     {"unset", PARAM_FLAG, PARAM_OPTION, "use the node's own cluster.zone again"},
@@ -22,7 +22,7 @@ VERB(node_zone) = {
     .group = GROUP_CLUSTER,
     .help = "say in which zone (rack, building) a node is, in place of its cluster.zone; a shard's replicas are spread "
             "over the zones",
-    .params = params,
+    .params = node_zone_params,
     .run = node_zone_run,
     .route = "PUT /v1/nodes/{node}/zone",
 };

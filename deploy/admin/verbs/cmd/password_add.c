@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "frontend/auth/credentials_app.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param password_add_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a name for the device or program that uses the password",
      .check = verb_label_check},
@@ -14,7 +14,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell password_add_fields[] = {
     {"password", CELL_TEXT, "it is not shown again"},
     {NULL},
 };
@@ -48,8 +48,8 @@ VERB(password_add) = {
     .group = GROUP_USERS,
     .help = "make an application password for a user, and print it once",
     .summary = "make an application password for a user; only this answer has it",
-    .params = params,
-    .fields = fields,
+    .params = password_add_params,
+    .fields = password_add_fields,
     .missing = VERB_NO_USER,
     .errors = {{ERR_EXISTS, "the user has an application password of this name"},
                {ERR_LIMIT, "the user has 20 application passwords; remove one first"}},

@@ -2,12 +2,12 @@
 #include "deploy/admin/verbs/logins/options.h"
 #include "proto/base/clock.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param password_list_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell password_list_rows[] = {
     {"name", CELL_TEXT, "of the device or program"},
     {"protocols", CELL_TEXTS, "where it counts", .before = "\tprotocols=", .between = ","},
     {"created", CELL_TIME, "when it was made", .before = "\tcreated="},
@@ -36,8 +36,8 @@ VERB(password_list) = {
     .name = "password list",
     .group = GROUP_USERS,
     .help = "list a user's application passwords",
-    .params = params,
-    .rows = rows,
+    .params = password_list_params,
+    .rows = password_list_rows,
     .forms = FORMS_ALL,
     .run = password_list_run,
     .route = "GET /v1/users/{address}/app-passwords",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/logins/app_passwords.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param password_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the password's name, from `password list`"},
     {NULL},
@@ -27,7 +27,7 @@ VERB(password_remove) = {
     .name = "password remove",
     .group = GROUP_USERS,
     .help = "remove an application password, and end its sessions",
-    .params = params,
+    .params = password_remove_params,
     .missing = "the user has no such application password (see `pillarbox ctl password list`)",
     .run = password_remove_run,
     .route = "DELETE /v1/users/{address}/app-passwords/{name}",

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/zone/zone_public.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param public_remove_params[] = {
     {"source", PARAM_CHOICE, PARAM_SUBJECT, "remove the operator's values, or those that frontends have stored",
      .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
     {NULL},
@@ -30,7 +30,7 @@ VERB(public_remove) = {
     .name = "public remove",
     .group = GROUP_START,
     .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
-    .params = params,
+    .params = public_remove_params,
     .run = public_remove_run,
     .route = "DELETE /v1/public/{source}",
 };

@@ -7,7 +7,7 @@
 
 #define WHY_BYTES_MAX 4096
 
-static const struct verb_param params[] = {
+static const struct verb_param public_set_params[] = {
     {"hostname", PARAM_TEXT, PARAM_OPTION, "the public host name, like the key public.hostname", .label = "HOST"},
     {"ports", PARAM_TEXT, PARAM_OPTION, "the ports that clients use, like the key public.ports", .label = "LIST"},
     {"spf", PARAM_TEXT, PARAM_OPTION, "the terms for SPF records, like the key public.spf", .label = "TERMS"},
@@ -69,7 +69,7 @@ VERB(public_set) = {
     .name = "public set",
     .group = GROUP_START,
     .help = "set what `domain dns` and mail programs get, written as the keys public.*; \"\" unsets one",
-    .params = params,
+    .params = public_set_params,
     .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},
     .run = public_set_run,
     .route = "PATCH /v1/public",

@@ -6,7 +6,7 @@
 
 #define WHY_BYTES_MAX 4096
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell public_show_rows[] = {
     {"key", CELL_TEXT, "of the configuration"},
     {"value", CELL_TEXT, "the one that counts"},
     {"source", CELL_TEXT, "operator, frontends or configuration"},
@@ -46,7 +46,7 @@ VERB(public_show) = {
     .name = "public show",
     .group = GROUP_START,
     .help = "show the host name, ports and other values that `domain dns` and mail programs get, and who has set them",
-    .rows = rows,
+    .rows = public_show_rows,
     .forms = FORMS_ALL,
     .run = public_show_run,
     .route = "GET /v1/public",

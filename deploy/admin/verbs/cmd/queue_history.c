@@ -2,7 +2,7 @@
 #include "proto/base/minmax.h"
 #include "storage/queue/queue_scope.h"
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell queue_history_fields[] = {
     {"since", CELL_TIME_MS, "earlier mail may be missing; none: nothing has been recorded yet"},
     {"refusals_since", CELL_TIME_MS, "the same for refusals, which have a history of their own"},
     {"header_from_since", CELL_TIME_MS, "earlier mail may not be found by its From field"},
@@ -73,7 +73,7 @@ VERB(queue_history) = {
     .name = "queue history",
     .group = GROUP_RUNNING,
     .help = "show how far back the trace reaches",
-    .fields = fields,
+    .fields = queue_history_fields,
     .forms = FORMS_ALL,
     .run = queue_history_run,
     .route = "GET /v1/trace/period",

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param queue_hold_params[] = {
     VERB_QUEUE_CHANGE_PARAMS,
     {"account", PARAM_USER, PARAM_OPTION, "all of this user's mail, also what is sent later",
      .excludes = "id|from|to|domain|site|state|older|accepted_before|all"},
@@ -42,7 +42,7 @@ VERB(queue_hold) = {
     .group = GROUP_SENDING,
     .help =
         "keep queued mail from leaving; with --account also all that the user sends later (filters: see `queue list`)",
-    .params = params,
+    .params = queue_hold_params,
     .usage = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,

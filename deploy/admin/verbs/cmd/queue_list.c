@@ -6,7 +6,7 @@
 /* Lines are given as they come, so the widths are fixed. */
 #define LINE "%-16s  %-19s  %-7s  %-28s  %-28s  %s"
 
-static const struct verb_param params[] = {
+static const struct verb_param queue_list_params[] = {
     VERB_QUEUE_FILTER_PARAMS,
     VERB_PAGE_PARAMS,
     {NULL},
@@ -43,7 +43,7 @@ VERB(queue_list) = {
     .group = GROUP_SENDING,
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice; and what "
             "waits for our own mailboxes: handoff, scheduled, quota",
-    .params = params,
+    .params = queue_list_params,
     .rows = verb_queue_item_cells,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_list_run,

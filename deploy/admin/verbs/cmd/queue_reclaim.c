@@ -10,12 +10,12 @@
 
 #define NAMES_MAX 10
 
-static const struct verb_param params[] = {
+static const struct verb_param queue_reclaim_params[] = {
     {"host", PARAM_WORD, PARAM_SUBJECT, "the name of the relay's machine, or its relay.pod_name"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell queue_reclaim_fields[] = {
     {"dead", CELL_NUMBER, "the host's relays whose leases end, with those of its earlier processes"},
     {"heard", CELL_NUMBER, "its relays that a node still hears; they keep their mail"},
     {NULL},
@@ -161,8 +161,8 @@ VERB(queue_reclaim) = {
     .group = GROUP_SENDING,
     .help = "give the mail of a relay that you know to be dead to other relays, without waiting for relay.lease; if it "
             "is only cut off, mail can arrive twice",
-    .params = params,
-    .fields = fields,
+    .params = queue_reclaim_params,
+    .fields = queue_reclaim_fields,
     .run = queue_reclaim_run,
     .route = "POST /v1/queue/reclaim",
     .role = ROLE_PROVIDER,

@@ -50,7 +50,7 @@ static void handoff_say(struct verb *v, const Pb__QueueItem *item)
     }
 }
 
-static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_before)
+static void queue_show_parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_before)
 {
     char reply[VERB_QUEUE_REPLY_BYTES];
     if (n_before > 0) {
@@ -87,7 +87,7 @@ static enum err queue_show_run(struct verb *v)
     if (v->n_args == 0) {
         return verb_misuse(v, "id", "it needs an id or a filter");
     }
-    TRY(verb_queue_items(v, (verb_form(v) & FORMS_TEXT) != 0 ? parcel_say : NULL, &n));
+    TRY(verb_queue_items(v, (verb_form(v) & FORMS_TEXT) != 0 ? queue_show_parcel_say : NULL, &n));
     if (n == 0) {
         return verb_fail(v, ERR_NOTFOUND, NULL, VERB_QUEUE_NO_MESSAGE);
     }

@@ -40,7 +40,7 @@ static const struct verb_cell destination_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell queue_status_fields[] = {
     {"held_accounts", CELL_LIST, "those whose mail does not leave", held_cells},
     {"stopped_shards", CELL_LIST, "those that send nothing; none for a customer", stopped_cells},
     {"destinations", CELL_LIST, "the 100 with the most recipients", destination_cells, .only = FORM_JSON},
@@ -284,7 +284,7 @@ VERB(queue_status) = {
     .name = "queue status",
     .group = GROUP_SENDING,
     .help = "count the queued recipients by state, and name held accounts and stopped shards",
-    .fields = fields,
+    .fields = queue_status_fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_status_run,
     .route = "GET /v1/queue/status",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param queue_stop_params[] = {
     {"reason", PARAM_WORD, PARAM_OPTION, "one line, which `queue status` shows", .label = "TEXT",
      .otherwise = "stopped by the operator", .check = verb_queue_reason_check},
     {NULL},
@@ -22,7 +22,7 @@ VERB(queue_stop) = {
     .name = "queue stop",
     .group = GROUP_SENDING,
     .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
-    .params = params,
+    .params = queue_stop_params,
     .run = queue_stop_run,
     .route = "POST /v1/queue/stop",
     .role = ROLE_PROVIDER,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param recovery_add_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_LINK_TO_PARAM(PARAM_ARG, "another address of this person"),
     {"password", PARAM_SECRET, 0, "the user's; only the API asks for it", .label = "Password"},
@@ -30,7 +30,7 @@ VERB(recovery_add) = {
     .group = GROUP_USERS,
     .help =
         "mail a link to a second address; once confirmed, it is the one through which a forgotten password is reset",
-    .params = params,
+    .params = recovery_add_params,
     .missing = VERB_NO_USER,
     .run = recovery_add_run,
     .route = "POST /v1/users/{address}/recovery",

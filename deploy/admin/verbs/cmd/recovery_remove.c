@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param recovery_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"password", PARAM_SECRET, 0, "the user's; administrators need it only for their own mailbox", .label = "Password"},
     VERB_LANGUAGE_PARAM,
@@ -28,7 +28,7 @@ VERB(recovery_remove) = {
     .name = "recovery remove",
     .group = GROUP_USERS,
     .help = "remove a user's recovery address, and end the invitation and all other links that set the password",
-    .params = params,
+    .params = recovery_remove_params,
     .missing = VERB_NO_USER,
     .run = recovery_remove_run,
     .route = "POST /v1/users/{address}/recovery/remove",

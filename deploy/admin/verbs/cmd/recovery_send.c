@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/admin/verbs/recovery/mail.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param recovery_send_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_LANGUAGE_PARAM,
     {NULL},
@@ -25,7 +25,7 @@ VERB(recovery_send) = {
     .name = "recovery send",
     .group = GROUP_USERS,
     .help = "mail a link for a new password to a user's recovery address, or say why that cannot be done",
-    .params = params,
+    .params = recovery_send_params,
     .missing = VERB_NO_USER,
     .run = recovery_send_run,
 };

@@ -2,12 +2,12 @@
 #include "deploy/config/config.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param recovery_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell recovery_show_fields[] = {
     {"available", CELL_BOOL, "whether links can set this password; not if it is off, or another server checks it"},
     {"recovery_address", CELL_TEXT, "the one that was confirmed, if any"},
     {"lapsed", CELL_BOOL, "it must be added again, since it has another holder, or the user has other rights"},
@@ -44,8 +44,8 @@ VERB(recovery_show) = {
     .name = "recovery show",
     .group = GROUP_USERS,
     .help = "show a user's recovery address, and whether an invitation is open",
-    .params = params,
-    .fields = fields,
+    .params = recovery_show_params,
+    .fields = recovery_show_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = recovery_show_run,

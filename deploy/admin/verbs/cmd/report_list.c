@@ -2,12 +2,12 @@
 #include "deploy/admin/verbs/domains/report.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param report_list_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the reports for this domain"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell report_list_rows[] = {
     {"day", CELL_TEXT, "in UTC"},
     {"kind", CELL_TEXT, "dmarc or tls"},
     {"domain", CELL_TEXT, "the one that gets it"},
@@ -16,14 +16,14 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-struct listing {
+struct report_list_listing {
     struct verb *verb;
     const char *domain; /* NULL: all */
 };
 
 static enum err report_row(const Pb__Report *report, void *user)
 {
-    const struct listing *l = user;
+    const struct report_list_listing *l = user;
     char day[REPORT_DAY_BYTES];
     report_day_text(report->day, day);
     if (l->domain == NULL || slice_ieq_str(slice_str(report->domain), l->domain)) {
@@ -37,7 +37,7 @@ static enum err report_row(const Pb__Report *report, void *user)
 static enum err report_list_run(struct verb *v)
 {
     const struct report_source directory = verb_report_source(v);
-    struct listing l = {.verb = v};
+    struct report_list_listing l = {.verb = v};
     if (verb_given(v, "domain")) {
         TRY(verb_domain_new(v, verb_text(v, "domain"), &l.domain));
     }
@@ -49,8 +49,8 @@ VERB(report_list) = {
     .group = GROUP_RECEIVING,
     .help = "list the DMARC and TLS reports that are not sent yet: day, kind, domain, messages or sessions, messages "
             "left out",
-    .params = params,
-    .rows = rows,
+    .params = report_list_params,
+    .rows = report_list_rows,
     .forms = FORMS_ALL,
     .run = report_list_run,
     .route = "GET /v1/reports",

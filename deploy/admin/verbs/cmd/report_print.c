@@ -23,7 +23,7 @@ static enum err day_check(struct verb *v, const struct verb_param *p, const char
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param report_print_params[] = {
     {"day", PARAM_TIME, PARAM_ARG, "the report's day, in UTC", .check = day_check},
     {"kind", PARAM_CHOICE, PARAM_ARG, "the kind of report", .label = "(dmarc | tls)", .choices = "dmarc|tls"},
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_STRICT, "the domain that gets the report"},
@@ -65,7 +65,7 @@ VERB(report_print) = {
     .name = "report print",
     .group = GROUP_RECEIVING,
     .help = "print a report that is not sent yet, as XML or JSON",
-    .params = params,
+    .params = report_print_params,
     .missing = "no such report waits; one that was sent is not kept",
     .run = report_print_run,
 };

@@ -10,11 +10,11 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-#define NAME_BYTES_MAX 63
+#define ROUTE_ADD_NAME_BYTES_MAX 63
 
 #define WHY_BYTES_MAX 4096
 
-static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err route_add_limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     char option[64];
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
@@ -24,7 +24,7 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param route_add_params[] = {
     {"name", PARAM_TEXT, PARAM_SUBJECT, "routes are looked at in the order of their names"},
     {"from", PARAM_TEXT, PARAM_OPTION, "match mail from these senders or domains", .otherwise = ""},
     {"to", PARAM_TEXT, PARAM_OPTION, "match mail to these domains", .otherwise = ""},
@@ -36,8 +36,10 @@ static const struct verb_param params[] = {
     {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .otherwise = ""},
     {"source", PARAM_TEXT, PARAM_OPTION, "send from these IP addresses", .otherwise = ""},
     {"helo", PARAM_TEXT, PARAM_OPTION, "the name in EHLO", .otherwise = ""},
-    {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000, .check = limit_check},
-    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000, .check = limit_check},
+    {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000,
+     .check = route_add_limit_check},
+    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000,
+     .check = route_add_limit_check},
     {"dkim", PARAM_TEXT, PARAM_OPTION, "the signatures that it gets: both, rsa or none", .otherwise = ""},
     {"replace", PARAM_FLAG, PARAM_OPTION, "replace an existing route of this name"},
     {NULL},
@@ -176,7 +178,8 @@ static enum err route_read(struct verb *v, Pb__Route *r)
 static const char *route_problem(const char *name, const Pb__Route *r)
 {
     bool limits = route_decides(r, ROUTE_TOPIC_SITE_LIMITS) || route_decides(r, ROUTE_TOPIC_DOMAIN_LIMITS);
-    if (strlen(name) > NAME_BYTES_MAX || strchr(name, '.') != NULL || !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
+    if (strlen(name) > ROUTE_ADD_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
+        !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
         return "a name has up to 63 letters, digits, '-' and '_'";
     }
     if (r->helo[0] != '\0' && !domain_name_valid(slice_str(r->helo), DOMAIN_DNS)) {
@@ -235,7 +238,7 @@ VERB(route_add) = {
     .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
             "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
             "has them",
-    .params = params,
+    .params = route_add_params,
     .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
              "[--messages-minute N] [--dkim both|rsa|none] [--replace]",

@@ -9,7 +9,7 @@ static const struct verb_cell smarthost_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell route_list_rows[] = {
     {"name", CELL_TEXT, "the route's name"},
     {"options", CELL_TEXT, "the other cells, as options of `route add`", .only = FORMS_TEXT, .before = " "},
     {"from", CELL_TEXTS, "the senders that it is for", .only = FORM_JSON},
@@ -56,7 +56,7 @@ VERB(route_list) = {
     .name = "route list",
     .group = GROUP_SENDING,
     .help = "list the routes in the order in which they are looked at, without passwords",
-    .rows = rows,
+    .rows = route_list_rows,
     .forms = FORMS_ALL,
     .run = route_list_run,
     .route = "GET /v1/routes",

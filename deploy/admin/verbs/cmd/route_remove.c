@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/sending/route.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param route_remove_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the route"},
     {NULL},
 };
@@ -25,7 +25,7 @@ VERB(route_remove) = {
     .name = "route remove",
     .group = GROUP_SENDING,
     .help = "remove a route; queued mail follows the other routes from its next attempt on",
-    .params = params,
+    .params = route_remove_params,
     .missing = "there is no such route (see `pillarbox ctl route list`)",
     .run = route_remove_run,
     .route = "DELETE /v1/routes/{name}",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sieve/rules.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param rule_activate_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"instead_of", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the active script, which stops running and is kept",
      .label = "SCRIPT"},
@@ -36,7 +36,7 @@ VERB(rule_activate) = {
     .name = "rule activate",
     .group = GROUP_USERS,
     .help = "let a user's rules run; another active script gives way only if it is named",
-    .params = params,
+    .params = rule_activate_params,
     .fields = verb_rules_fields,
     .missing = "the user has no rules (see `pillarbox ctl rule set`)",
     .run = rule_activate_run,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/sieve/rules.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param rule_list_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -19,7 +19,7 @@ VERB(rule_list) = {
     .name = "rule list",
     .group = GROUP_USERS,
     .help = "list a user's rules for incoming mail, and say whether they run",
-    .params = params,
+    .params = rule_list_params,
     .fields = verb_rules_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sieve/rules.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param rule_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the rule's name"},
     {NULL},
@@ -31,7 +31,7 @@ VERB(rule_remove) = {
     .name = "rule remove",
     .group = GROUP_USERS,
     .help = "remove one of a user's rules",
-    .params = params,
+    .params = rule_remove_params,
     .fields = verb_rules_fields,
     .missing = VERB_NO_RULE,
     .run = rule_remove_run,

@@ -12,7 +12,7 @@
 
 #define PART (PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED)
 
-static const struct verb_param params[] = {
+static const struct verb_param rule_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the rule's name"},
     {"from", PARAM_TEXT, PART, "if the sender's name or address contains this", .label = "TEXT"},
@@ -174,7 +174,7 @@ VERB(rule_set) = {
     .group = GROUP_USERS,
     .help =
         "make or change a rule that moves, marks or forwards a user's incoming mail; the first that matches applies",
-    .params = params,
+    .params = rule_set_params,
     .fields = verb_rules_fields,
     .missing = VERB_NO_RULE,
     .run = rule_set_run,

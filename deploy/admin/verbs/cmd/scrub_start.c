@@ -7,7 +7,7 @@
 #define QUIET_POLLS 15   /* replicas take a second or two to find that their states differ */
 #define REPAIR_POLLS 300 /* a large replica's copy is not waited for */
 
-static const struct verb_param params[] = {
+static const struct verb_param scrub_start_params[] = {
     VERB_SCRUB_NODE_PARAM,
     {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the scrub ends, and show its status"},
     {"no_archive", PARAM_FLAG, PARAM_OPTION,
@@ -152,7 +152,7 @@ VERB(scrub_start) = {
     .group = GROUP_RUNNING,
     .help = "have each node read and check all that it stores, at storage.scrub_rate; what is damaged is repaired from "
             "other replicas",
-    .params = params,
+    .params = scrub_start_params,
     .fields = verb_scrub_cells,
     .forms = FORMS_TEXT,
     .run = scrub_start_run,

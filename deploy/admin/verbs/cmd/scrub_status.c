@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/scrub.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param scrub_status_params[] = {
     VERB_SCRUB_NODE_PARAM,
     {NULL},
 };
@@ -18,7 +18,7 @@ VERB(scrub_status) = {
     .help = "show each node's scrub, the damage that was found, and whose mail it concerns (exit status 1 while some "
             "is not repaired)",
     .summary = "show each node's scrub, the damage that was found, and whose mail it concerns",
-    .params = params,
+    .params = scrub_status_params,
     .fields = verb_scrub_cells,
     .forms = FORMS_ALL,
     .run = scrub_status_run,

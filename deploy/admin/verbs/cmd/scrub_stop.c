@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/scrub.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param scrub_stop_params[] = {
     VERB_SCRUB_NODE_PARAM,
     {NULL},
 };
@@ -34,7 +34,7 @@ VERB(scrub_stop) = {
     .name = "scrub stop",
     .group = GROUP_RUNNING,
     .help = "end the passes of the scrub that are under way; the next ones begin after storage.scrub_interval",
-    .params = params,
+    .params = scrub_stop_params,
     .run = scrub_stop_run,
     .route = "POST /v1/scrub/stop",
 };

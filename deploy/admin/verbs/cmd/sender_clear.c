@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sender_clear_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -26,7 +26,7 @@ VERB(sender_clear) = {
     .name = "sender clear",
     .group = GROUP_RECEIVING,
     .help = "empty a user's lists of blocked and allowed senders",
-    .params = params,
+    .params = sender_clear_params,
     .missing = VERB_NO_USER,
     .run = sender_clear_run,
     .route = "DELETE /v1/users/{address}/senders",

@@ -2,12 +2,12 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sender_list_params[] = {
     {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only this user's lists"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell sender_list_rows[] = {
     {"user", CELL_TEXT, "whose list it is on"},
     {"sender", CELL_TEXT, "an address, or @DOMAIN"},
     {"list", CELL_TEXT, "blocked or allowed"},
@@ -47,8 +47,8 @@ VERB(sender_list) = {
     .name = "sender list",
     .group = GROUP_RECEIVING,
     .help = "list the senders that a user, or each user, has blocked and allowed",
-    .params = params,
-    .rows = rows,
+    .params = sender_list_params,
+    .rows = sender_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = sender_list_run,

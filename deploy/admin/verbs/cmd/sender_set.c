@@ -7,7 +7,7 @@
 
 #define LIST_USE (PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED)
 
-static const struct verb_param params[] = {
+static const struct verb_param sender_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"blocked", PARAM_TEXT, LIST_USE, "the whole list of blocked senders", .label = "ADDRESS|@DOMAIN"},
     {"allowed", PARAM_TEXT, LIST_USE, "the whole list of allowed senders", .label = "ADDRESS|@DOMAIN"},
@@ -67,7 +67,7 @@ VERB(sender_set) = {
     .name = "sender set",
     .group = GROUP_RECEIVING,
     .help = "replace a user's list of blocked senders, that of allowed ones, or both",
-    .params = params,
+    .params = sender_set_params,
     .fields = verb_senders_fields,
     .forms = FORMS_ALL,
     .errors = {VERB_SENDERS_TOO_LARGE},

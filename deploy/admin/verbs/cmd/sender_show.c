@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sender_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -21,7 +21,7 @@ VERB(sender_show) = {
     .name = "sender show",
     .group = GROUP_RECEIVING,
     .help = "show a user's lists of blocked and allowed senders",
-    .params = params,
+    .params = sender_show_params,
     .fields = verb_senders_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

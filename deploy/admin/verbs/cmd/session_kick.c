@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/session.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param session_kick_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -43,7 +43,7 @@ VERB(session_kick) = {
     .name = "session kick",
     .group = GROUP_USERS,
     .help = "end a user's sessions on all frontends; the user may log in again",
-    .params = params,
+    .params = session_kick_params,
     .run = session_kick_run,
     .route = "DELETE /v1/users/{address}/sessions",
     .role = ROLE_USER,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/users/session.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param session_list_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's sessions"},
     {NULL},
 };
@@ -40,7 +40,7 @@ VERB(session_list) = {
     .name = "session list",
     .group = GROUP_USERS,
     .help = "show who is logged in on all frontends: protocol, client, TLS, since when, which frontend",
-    .params = params,
+    .params = session_list_params,
     .rows = verb_session_cells,
     .forms = FORMS_ALL,
     .run = session_list_run,

@@ -4,13 +4,13 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "proto/mail/queue.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_add_params[] = {
     {"count", PARAM_NUMBER, PARAM_POSITION, "how many are added", .otherwise = "1", .min = 1, .excludes = "total"},
     {"total", PARAM_NUMBER, PARAM_OPTION, "how many the cluster is to have", .label = "COUNT", .min = 1},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell shard_add_fields[] = {
     {"shards", CELL_NUMBER, "that the cluster has, without the directory"},
     {"added", CELL_NUMBER, "those of them that are new"},
     {NULL},
@@ -56,8 +56,8 @@ VERB(shard_add) = {
     .name = "shard add",
     .group = GROUP_CLUSTER,
     .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
-    .params = params,
-    .fields = fields,
+    .params = shard_add_params,
+    .fields = shard_add_fields,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_add_run,
     .route = "POST /v1/shards",

@@ -5,7 +5,7 @@
 #define POLLS_MAX 80
 #define VOTERS_MAX 16
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_move_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "the shard; 0 is the directory", .check = verb_shard_check},
     {"from_node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
     {"to_node", PARAM_NUMBER, PARAM_ARG, "the node that takes its place", .check = verb_node_check},
@@ -75,7 +75,7 @@ VERB(shard_move) = {
     .group = GROUP_CLUSTER,
     .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
     .summary = "let `to_node` take the place of `from_node` in a shard's group, and pin the group so; mail goes on",
-    .params = params,
+    .params = shard_move_params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,
     .run = shard_move_run,

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/cluster/damage.h"
 #include "deploy/admin/verbs/cluster/shards.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_repair_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
     {"from", PARAM_NUMBER, PARAM_OPTION | PARAM_REQUIRED, "the node whose replica is right", .label = "NODE",
      .check = verb_node_check},
@@ -72,7 +72,7 @@ VERB(shard_repair) = {
     .group = GROUP_RUNNING,
     .help = "replace all other replicas of a shard by copies of one, when they differ and no majority agrees; what "
             "only they have is lost",
-    .params = params,
+    .params = shard_repair_params,
     .run = shard_repair_run,
     .route = "POST /v1/shards/{shard}/repair",
     .traits = VERB_LONG,

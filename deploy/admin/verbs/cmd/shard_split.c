@@ -24,7 +24,7 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_split_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "the one to split", .excludes = "status|size|stop|resume",
      .check = split_shard_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the split", .needs = "shard"},
@@ -57,7 +57,7 @@ static const struct verb_cell large_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell shard_split_fields[] = {
     {"to", CELL_NUMBER, "the new shard, of a split that this run began; all others are of `status`", .only = FORM_DATA},
     {"shards", CELL_NUMBER, "that serve, without the directory"},
     {"wanted", CELL_NUMBER, "with those that are being added"},
@@ -201,9 +201,9 @@ VERB(shard_split) = {
     .group = GROUP_CLUSTER,
     .help = "move half of a shard to a new one; or show, stop or set the size of the splits that the cluster makes by "
             "itself",
-    .params = params,
+    .params = shard_split_params,
     .usage = "SHARD [--no-wait] | --status [--json] | [--size BYTES] [--stop | --resume]",
-    .fields = fields,
+    .fields = shard_split_fields,
     .forms = FORMS_ALL,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_split_run,

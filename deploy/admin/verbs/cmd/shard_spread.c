@@ -6,12 +6,12 @@
 #define GOAL_ROUNDS 8
 #define PARTS_MAX 4096 /* of ReadShardSize */
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_spread_params[] = {
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the moves"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell shard_spread_rows[] = {
     {"from", CELL_NUMBER, "a shard that gives accounts"},
     {"to", CELL_NUMBER, "the shard that gets them"},
     {NULL},
@@ -156,8 +156,8 @@ VERB(shard_spread) = {
     .name = "shard spread",
     .group = GROUP_CLUSTER,
     .help = "move accounts until all shards are about equally large, as after `shard add`",
-    .params = params,
-    .rows = rows,
+    .params = shard_spread_params,
+    .rows = shard_spread_rows,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_spread_run,
     .route = "POST /v1/balance/spread",

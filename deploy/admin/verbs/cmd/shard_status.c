@@ -7,7 +7,7 @@ static enum err shard_check(struct verb *v, const struct verb_param *p, const ch
     return verb_shard_check(v, p, text, out);
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_status_params[] = {
     {"shard", PARAM_NUMBER, PARAM_POSITION, "only this shard; 0 is the directory", .check = shard_check},
     {NULL},
 };
@@ -40,7 +40,7 @@ VERB(shard_status) = {
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
             "status 1 unless all are settled, up and sound)",
     .summary = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind",
-    .params = params,
+    .params = shard_status_params,
     .rows = verb_shard_cells,
     .forms = FORMS_ALL,
     .run = shard_status_run,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 #include "deploy/admin/verbs/cluster/shards.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_transfer_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
     {"node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the transfer"},
@@ -36,7 +36,7 @@ VERB(shard_transfer) = {
     .name = "shard transfer",
     .group = GROUP_CLUSTER,
     .help = "let a voter lead a shard, now and whenever it is up",
-    .params = params,
+    .params = shard_transfer_params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,
     .run = shard_transfer_run,

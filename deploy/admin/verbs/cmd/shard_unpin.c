@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param shard_unpin_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
     {NULL},
 };
@@ -17,7 +17,7 @@ VERB(shard_unpin) = {
     .name = "shard unpin",
     .group = GROUP_CLUSTER,
     .help = "return a moved or transferred shard to automatic placement",
-    .params = params,
+    .params = shard_unpin_params,
     .run = shard_unpin_run,
     .route = "POST /v1/shards/{shard}/unpin",
 };

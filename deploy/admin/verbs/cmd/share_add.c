@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param share_add_params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
     {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user of the owner's domain, or anyone for all of them"},
     {"folder", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "its full name", .excludes = "all"},
@@ -25,7 +25,7 @@ VERB(share_add) = {
     .name = "share add",
     .group = GROUP_USERS,
     .help = "give a user, or anyone of the domain, rights on another's folder, in place of earlier ones; default: read",
-    .params = params,
+    .params = share_add_params,
     .run = share_add_run,
     .route = "PUT /v1/users/{address}/shares/{grantee}",
     .role = ROLE_USER,

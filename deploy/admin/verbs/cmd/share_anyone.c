@@ -7,7 +7,7 @@
 
 #define SHARING PB__SETTING_KIND__SETTING_SHARING
 
-static const struct verb_param params[] = {
+static const struct verb_param share_anyone_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only in this domain"},
     {"max", PARAM_NUMBER, PARAM_OPTION, "how many users of a domain may share with anyone; 0 forbids it", .label = "N",
      .max = SHARE_ANYONE_MAX},
@@ -15,7 +15,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell share_anyone_fields[] = {
     {"max", CELL_NUMBER, "how many users may share with anyone", .zero = "forbidden"},
     {"owners", CELL_TEXTS, "those of the domain who do", .optional = true},
     {NULL},
@@ -94,8 +94,8 @@ VERB(share_anyone) = {
     .help = "show or limit how many users of a domain may share with all the others; without DOMAIN, of each domain "
             "that has no limit of its own",
     .summary = "limit how many users of a domain may share with all the others",
-    .params = params,
-    .fields = fields,
+    .params = share_anyone_params,
+    .fields = share_anyone_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = share_anyone_run,

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param share_list_params[] = {
     {"user", PARAM_USER, PARAM_SUBJECT, "an owner or a grantee", .member = "address"},
     {NULL},
 };
@@ -26,7 +26,7 @@ VERB(share_list) = {
     .name = "share list",
     .group = GROUP_USERS,
     .help = "list the rights that a user has given, and then those that others have given the user or anyone",
-    .params = params,
+    .params = share_list_params,
     .rows = verb_share_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

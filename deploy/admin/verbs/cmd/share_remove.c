@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param share_remove_params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
     {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user, or anyone"},
     {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this folder"},
@@ -23,7 +23,7 @@ VERB(share_remove) = {
     .group = GROUP_USERS,
     .help = "take a grantee's rights away, also in running sessions; without FOLDER, on all of the owner's folders",
     .summary = "take a grantee's rights away, also in running sessions; without `folder`, on all folders",
-    .params = params,
+    .params = share_remove_params,
     .run = share_remove_run,
     .route = "DELETE /v1/users/{address}/shares/{grantee}",
     .role = ROLE_USER,

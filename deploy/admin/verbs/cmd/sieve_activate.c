@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_activate_params[] = {
     VERB_SIEVE_USER_PARAM,
     {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION, "the script; without it, the only one"},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
@@ -27,6 +27,6 @@ VERB(sieve_activate) = {
     .name = "sieve activate",
     .group = GROUP_USERS,
     .help = "choose the Sieve script that runs for a user's mail; for a user's first script that takes up to 5 s",
-    .params = params,
+    .params = sieve_activate_params,
     .run = sieve_activate_run,
 };

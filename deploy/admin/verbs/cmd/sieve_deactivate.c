@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_deactivate_params[] = {
     VERB_SIEVE_USER_PARAM,
     {NULL},
 };
@@ -24,6 +24,6 @@ VERB(sieve_deactivate) = {
     .name = "sieve deactivate",
     .group = GROUP_USERS,
     .help = "let none of a user's Sieve scripts run; they are kept",
-    .params = params,
+    .params = sieve_deactivate_params,
     .run = sieve_deactivate_run,
 };

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_delete_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION | PARAM_UNSCOPED, "the script"},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have dropped a global script"},
@@ -45,7 +45,7 @@ VERB(sieve_delete) = {
     .name = "sieve delete",
     .group = GROUP_USERS,
     .help = "delete a Sieve script: a global one, or one of a user that is not active",
-    .params = params,
+    .params = sieve_delete_params,
     .run = sieve_delete_run,
     .route = "DELETE /v1/users/{address}/scripts/{name}",
     .role = ROLE_USER,

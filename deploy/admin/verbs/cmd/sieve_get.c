@@ -3,14 +3,14 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_get_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION | PARAM_UNSCOPED,
      "the script; without it, the active or the only one"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell sieve_get_fields[] = {
     {"name", CELL_TEXT, "the script's name"},
     {"text", CELL_TEXT, "as it was put"},
     {"active", CELL_BOOL, "whether it runs at each delivery"},
@@ -50,8 +50,8 @@ VERB(sieve_get) = {
     .group = GROUP_USERS,
     .help = "print a Sieve script as it was put; without a name the active one, or the only one",
     .summary = "get a Sieve script as it was put",
-    .params = params,
-    .fields = fields,
+    .params = sieve_get_params,
+    .fields = sieve_get_fields,
     .run = sieve_get_run,
     .route = "GET /v1/users/{address}/scripts/{name}",
     .role = ROLE_USER,

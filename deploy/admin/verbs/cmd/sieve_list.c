@@ -2,12 +2,12 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_list_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell sieve_list_rows[] = {
     {"name", CELL_TEXT, "the script's name"},
     {"bytes", CELL_BYTES, "the size of its text"},
     {"active", CELL_BOOL, "whether it runs at each delivery", .title = "state"},
@@ -32,8 +32,8 @@ VERB(sieve_list) = {
     .name = "sieve list",
     .group = GROUP_USERS,
     .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
-    .params = params,
-    .rows = rows,
+    .params = sieve_list_params,
+    .rows = sieve_list_rows,
     .forms = FORMS_ALL,
     .run = sieve_list_run,
     .route = "GET /v1/users/{address}/scripts",

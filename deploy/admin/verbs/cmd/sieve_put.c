@@ -5,7 +5,7 @@
 
 #define NAME_DEFAULT "main"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_put_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-", .member = "text"},
     {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
@@ -17,7 +17,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell sieve_put_fields[] = {
     {"name", CELL_TEXT, "under which it is stored"},
     {"text", CELL_TEXT, "as it was put", .optional = true},
     {"active", CELL_BOOL, "whether it runs at each delivery"},
@@ -145,8 +145,8 @@ VERB(sieve_put) = {
     .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
             "delivery",
     .summary = "check a Sieve script, and store it",
-    .params = params,
-    .fields = fields,
+    .params = sieve_put_params,
+    .fields = sieve_put_fields,
     .run = sieve_put_run,
     .route = "PUT /v1/users/{address}/scripts/{name}",
     .role = ROLE_USER,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/sieve/sieve_running.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_redirects_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -27,7 +27,7 @@ VERB(sieve_redirects) = {
     .name = "sieve redirects",
     .group = GROUP_USERS,
     .help = "show where a user's active script, and scripts that IMAPSIEVE runs, can send mail",
-    .params = params,
+    .params = sieve_redirects_params,
     .rows = verb_running_script_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

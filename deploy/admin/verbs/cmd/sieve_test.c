@@ -10,7 +10,7 @@
 
 #define WHY_BYTES_MAX 8192
 
-static const struct verb_param params[] = {
+static const struct verb_param sieve_test_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"file", PARAM_INPUT, PARAM_POSITION, "the message", .otherwise = "-"},
     {"script", PARAM_INPUT, PARAM_OPTION, "runs in place of the user's active script", .label = "FILE"},
@@ -142,7 +142,7 @@ VERB(sieve_test) = {
     .name = "sieve test",
     .group = GROUP_USERS,
     .help = "say what the Sieve scripts would do with the message in FILE or on stdin, and why; nothing is changed",
-    .params = params,
+    .params = sieve_test_params,
     .fields = verb_sieve_test_fields,
     .forms = FORMS_ALL,
     .run = sieve_test_run,

@@ -22,7 +22,7 @@
 #define CA_BYTES_MAX (48 * 1024)
 #define REASON_BYTES_MAX 8192
 
-static const struct verb_param params[] = {
+static const struct verb_param source_add_params[] = {
     {"name", PARAM_TEXT, PARAM_SUBJECT, "the source's name, for `account import --source`",
      .summary = "the source's name, for `source` of an import"},
     {"imap", PARAM_TEXT, PARAM_OPTION, "its IMAP server", .label = "HOST:PORT"},
@@ -381,7 +381,7 @@ VERB(source_add) = {
     .group = GROUP_MOVING_IN,
     .help = "describe an old server from which accounts move in, by its servers, its Maildirs or both, and try the "
             "servers; one that does not answer gives a warning",
-    .params = params,
+    .params = source_add_params,
     .usage = "NAME [--imap HOST:PORT] [--pop3 HOST:PORT] [--managesieve HOST:PORT] [--lmtp HOST:PORT] "
              "[--tls verify|require|may|off] [--ca-file FILE] [--user MASTER --password-file FILE "
              "[--login-format FORMAT | --token-url URL [--token-scope SCOPE]] [--try USER]] [--estimated-sizes] "

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/directory/source.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell source_list_rows[] = {
     {"name", CELL_TEXT, "the source's name"},
     {"options", CELL_TEXT, "the other cells, as options of `source add`", .only = FORMS_TEXT, .before = " "},
     {"imap", CELL_TEXT, "its IMAP server; empty without one", .only = FORM_JSON},
@@ -58,7 +58,7 @@ VERB(source_list) = {
     .name = "source list",
     .group = GROUP_MOVING_IN,
     .help = "list the old servers from which accounts move in, without passwords",
-    .rows = rows,
+    .rows = source_list_rows,
     .forms = FORMS_ALL,
     .run = source_list_run,
     .route = "GET /v1/sources",

@@ -9,7 +9,7 @@
 
 #define PACKED_SOURCE_BYTES_MAX (128 * 1024) /* more than any setting has */
 
-static const struct verb_param params[] = {
+static const struct verb_param source_remove_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the source"},
     {NULL},
 };
@@ -94,7 +94,7 @@ VERB(source_remove) = {
     .name = "source remove",
     .group = GROUP_MOVING_IN,
     .help = "forget an old server, once all its accounts are switched",
-    .params = params,
+    .params = source_remove_params,
     .missing = VERB_NO_SOURCE,
     .errors = {{ERR_INVAL, VERB_NO_SOURCE}},
     .run = source_remove_run,

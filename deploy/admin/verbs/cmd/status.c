@@ -3,7 +3,7 @@
 
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell status_field_cells[] = {
     {"version", CELL_TEXT, "of the node's program"},
     {"node", CELL_NUMBER, "its id"},
     {"uptime_seconds", CELL_NUMBER, "since its start", .title = "uptime"},
@@ -18,15 +18,15 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-struct totals {
+struct status_totals {
     uint64_t accounts;
     uint64_t messages;
     size_t leads;
 };
 
-static struct totals totals_of(const Pb__ReadStatusResult *r)
+static struct status_totals totals_of(const Pb__ReadStatusResult *r)
 {
-    struct totals t = {.leads = 0};
+    struct status_totals t = {.leads = 0};
     for (size_t i = 0; i < r->n_shards; i++) {
         t.accounts += r->shards[i]->accounts;
         t.messages += r->shards[i]->messages;
@@ -35,7 +35,7 @@ static struct totals totals_of(const Pb__ReadStatusResult *r)
     return t;
 }
 
-static void status_lines(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
+static void status_lines(struct verb *v, const Pb__ReadStatusResult *r, const struct status_totals *t)
 {
     verb_say(v, "version   %s\nnode      %" PRIu64 "\nuptime    %" PRIu64 " s\nshards    %zu, leads %zu", r->version,
              r->node, r->uptime_ms / 1000, r->n_shards, t->leads);
@@ -44,7 +44,7 @@ static void status_lines(struct verb *v, const Pb__ReadStatusResult *r, const st
              r->map_bytes >> 20, r->file_bytes >> 20, r->read_only ? ", FULL: mail is refused" : "");
 }
 
-static void status_fields(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
+static void status_fields(struct verb *v, const Pb__ReadStatusResult *r, const struct status_totals *t)
 {
     const uint64_t s = r->uptime_ms / 1000;
     char uptime[48];
@@ -64,7 +64,7 @@ static enum err status_run(struct verb *v)
     const Pb__ReadMapResult *map;
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &req.base, &reply));
     const Pb__ReadStatusResult *r = (const Pb__ReadStatusResult *)(const void *)reply;
-    const struct totals t = totals_of(r);
+    const struct status_totals t = totals_of(r);
     if (verb_form(v) == FORM_LINES) {
         status_lines(v, r, &t);
     } else {
@@ -85,7 +85,7 @@ VERB(status) = {
     .group = GROUP_RUNNING,
     .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
     .summary = "show what the node holds",
-    .fields = fields,
+    .fields = status_field_cells,
     .forms = FORMS_ALL,
     .run = status_run,
     .route = "GET /v1/status",

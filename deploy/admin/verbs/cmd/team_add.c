@@ -17,7 +17,7 @@
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/name.h"
 
-static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err team_add_folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     struct name_path path;
     *out = 0;
@@ -27,19 +27,19 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param team_add_params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the team's address"},
     {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user of the same domain",
      .member = "members"},
     {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "a folder to create besides the usual ones",
-     .label = "NAME", .check = folder_check, .member = "folders"},
+     .label = "NAME", .check = team_add_folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
     {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},
     {"only_new", PARAM_FLAG, PARAM_OPTION, "fail if the address has a mailbox, whose mail the members would get"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell team_add_fields[] = {
     {"team", CELL_TEXT, "its address"},
     {"created", CELL_BOOL, "whether the account is new"},
     {"members", CELL_TEXTS, "those that were named"},
@@ -195,8 +195,8 @@ VERB(team_add) = {
     .group = GROUP_USERS,
     .help = "make a mailbox that its members share and may send as, or add members and folders to one; default "
             "rights: write",
-    .params = params,
-    .fields = fields,
+    .params = team_add_params,
+    .fields = team_add_fields,
     .missing = VERB_NO_DOMAIN,
     .errors = {{ERR_EXISTS, "it is an alias; remove that first (see `pillarbox ctl alias remove`)"}},
     .run = team_add_run,

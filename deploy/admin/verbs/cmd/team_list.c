@@ -6,12 +6,12 @@
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/users/team.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param team_list_params[] = {
     VERB_LIST_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell team_list_rows[] = {
     {"team", CELL_TEXT, "its address"},
     {"members", CELL_TEXTS, "the users who have all its folders"},
     {NULL},
@@ -60,8 +60,8 @@ VERB(team_list) = {
     .name = "team list",
     .group = GROUP_USERS,
     .help = "list teams' mailboxes, with their members",
-    .params = params,
-    .rows = rows,
+    .params = team_list_params,
+    .rows = team_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = team_list_run,

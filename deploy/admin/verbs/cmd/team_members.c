@@ -1,12 +1,12 @@
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/users/team.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param team_members_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell team_members_rows[] = {
     {"member", CELL_TEXT, "a user who has all the team's folders"},
     {"rights", CELL_TEXT, "as the letters of RFC 4314"},
     {"sends", CELL_BOOL, "whether the member is granted to send as the team", .before = "\tsends="},
@@ -40,8 +40,8 @@ VERB(team_members) = {
     .name = "team members",
     .group = GROUP_USERS,
     .help = "list a team's members, their rights, and who may send as it",
-    .params = params,
-    .rows = rows,
+    .params = team_members_params,
+    .rows = team_members_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = team_members_run,

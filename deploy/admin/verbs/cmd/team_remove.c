@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/team.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param team_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
     {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user who leaves it"},
     {NULL},
@@ -30,7 +30,7 @@ VERB(team_remove) = {
     .name = "team remove",
     .group = GROUP_USERS,
     .help = "take members out of a team: they lose its folders and may not send as it; the mailbox stays",
-    .params = params,
+    .params = team_remove_params,
     .run = team_remove_run,
     .route = "DELETE /v1/teams/{address}/members/{member}",
     .role = ROLE_DOMAIN,

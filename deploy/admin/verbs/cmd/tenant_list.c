@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/minmax.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_list_params[] = {
     {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose name or external id has this",
      .label = "TEXT"},
     {"external_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only those with this external id", .label = "ID"},
@@ -58,7 +58,7 @@ VERB(tenant_list) = {
     .name = "tenant list",
     .group = GROUP_CUSTOMERS,
     .help = "list tenants with what they have, and their limits",
-    .params = params,
+    .params = tenant_list_params,
     .rows = verb_tenant_cells,
     .forms = FORMS_ALL,
     .run = tenant_list_run,

@@ -17,7 +17,7 @@ static bool day_parse(struct slice text, uint64_t *out)
     return true;
 }
 
-static enum err day_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err tenant_records_day_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (day_parse(slice_str(text), out)) {
         return OK;
@@ -25,18 +25,19 @@ static enum err day_check(struct verb *v, const struct verb_param *p, const char
     return verb_refuse(v, p->name, "a day is written like 2030-01-31");
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_records_params[] = {
     {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT, "only the tenant that has this name now"},
     {"tenant_id", PARAM_NUMBER, PARAM_OPTION, "only the tenant with this id, also if it was removed", .label = "ID",
      .min = 1, .excludes = "tenant", .role = ROLE_PROVIDER},
     {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the first day, in UTC, such as 2030-01-01", .label = "DAY",
-     .check = day_check},
-    {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the last day", .label = "DAY", .check = day_check},
+     .check = tenant_records_day_check},
+    {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the last day", .label = "DAY",
+     .check = tenant_records_day_check},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell tenant_records_rows[] = {
     {"day", CELL_TEXT, "in UTC"},
     {"tenant_id", CELL_NUMBER, "is never given to another tenant"},
     {"tenant", CELL_TEXT, "its name, which a later tenant may have too"},
@@ -49,7 +50,7 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-static enum err tenant_choose(struct verb *v, uint64_t *out)
+static enum err records_tenant_choose(struct verb *v, uint64_t *out)
 {
     const Pb__Tenant *t;
     if (verb_is_scoped(v)) {
@@ -102,7 +103,7 @@ static enum err tenant_records_run(struct verb *v)
     Pb__ReadUsageRecords req = PB__READ_USAGE_RECORDS__INIT;
     TRY(days_choose(v, &req));
     TRY(verb_require(v, FEATURE_USAGE_RECORDS));
-    TRY(tenant_choose(v, &req.tenant));
+    TRY(records_tenant_choose(v, &req.tenant));
     for (size_t left = verb_page_limit(v); left > 0;) {
         ProtobufCMessage *reply = NULL;
         req.limit = (uint32_t)size_min(left, VERB_PAGE_ROWS_MAX);
@@ -127,8 +128,8 @@ VERB(tenant_records) = {
     .name = "tenant records",
     .group = GROUP_CUSTOMERS,
     .help = "list each tenant's mailboxes, size and mail for each day of the last 13 months",
-    .params = params,
-    .rows = rows,
+    .params = tenant_records_params,
+    .rows = tenant_records_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,
     .run = tenant_records_run,

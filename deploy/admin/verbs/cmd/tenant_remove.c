@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/tenants/write.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_remove_params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its domains, with all users and their mail"},
     {NULL},
@@ -63,7 +63,7 @@ VERB(tenant_remove) = {
     .name = "tenant remove",
     .group = GROUP_CUSTOMERS,
     .help = "remove a tenant, and end its tokens; --recursive: also its domains, users and mail",
-    .params = params,
+    .params = tenant_remove_params,
     .missing = VERB_NO_TENANT,
     .errors = {{ERR_NONEMPTY, "it still has domains; `recursive` removes them with all users and their mail"}},
     .run = tenant_remove_run,

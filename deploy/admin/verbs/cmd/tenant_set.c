@@ -27,7 +27,7 @@ static enum err external_id_check(struct verb *v, const struct verb_param *p, co
 
 #define LIMIT_USE (PARAM_OPTION | PARAM_NULLABLE)
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_set_params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name", .check = tenant_name_check},
     {"suspended", PARAM_BOOL, PARAM_OPTION, "refuse its users' logins and its changes; mail still arrives"},
     {"external_id", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE, "what a billing system calls it", .label = "ID",
@@ -99,7 +99,7 @@ VERB(tenant_set) = {
     .name = "tenant set",
     .group = GROUP_CUSTOMERS,
     .help = "make a tenant, change its limits, or suspend it",
-    .params = params,
+    .params = tenant_set_params,
     .fields = verb_tenant_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/tenants/cells.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_show_params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
     {NULL},
 };
@@ -19,7 +19,7 @@ VERB(tenant_show) = {
     .name = "tenant show",
     .group = GROUP_CUSTOMERS,
     .help = "show a tenant's limits, and what it has",
-    .params = params,
+    .params = tenant_show_params,
     .fields = verb_tenant_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,

@@ -4,7 +4,7 @@
 
 #define DOCUMENT_BYTES_MAX ((size_t)1 << 30)
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_state_params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "the tenant"},
     {NULL},
 };
@@ -64,7 +64,7 @@ VERB(tenant_state) = {
     .group = GROUP_CUSTOMERS,
     .help = "print a tenant with its domains, users, aliases and identities, as `apply` takes them; without passwords",
     .summary = "get a tenant with its domains, users, aliases and identities, as /v1/apply takes them; no passwords",
-    .params = params,
+    .params = tenant_state_params,
     .missing = VERB_NO_TENANT,
     .run = tenant_state_run,
     .route = "GET /v1/tenants/{tenant}/state",

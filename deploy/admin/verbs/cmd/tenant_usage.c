@@ -1,12 +1,12 @@
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param tenant_usage_params[] = {
     {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell tenant_usage_fields[] = {
     {"tenant", CELL_TEXT, "its name"},
     {"domains", CELL_NUMBER, "how many it has"},
     {"users", CELL_NUMBER, "how many it has"},
@@ -58,8 +58,8 @@ VERB(tenant_usage) = {
     .name = "tenant usage",
     .group = GROUP_CUSTOMERS,
     .help = "add up what a tenant has, with the mail of all its users",
-    .params = params,
-    .fields = fields,
+    .params = tenant_usage_params,
+    .fields = tenant_usage_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_TENANT,
     .run = tenant_usage_run,

@@ -3,12 +3,12 @@
 #include "frontend/report/report.h"
 #include "proto/schema/tls_report.pb-c.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param tls_results_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the results for this domain"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell tls_results_rows[] = {
     {"day", CELL_TEXT, "in UTC"},
     {"domain", CELL_TEXT, "of the recipients"},
     {"policy", CELL_TEXT, "its policy type (RFC 8460)"},
@@ -52,8 +52,8 @@ VERB(tls_results) = {
     .group = GROUP_SENDING,
     .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
             "host",
-    .params = params,
-    .rows = rows,
+    .params = tls_results_params,
+    .rows = tls_results_rows,
     .forms = FORMS_ALL,
     .run = tls_results_run,
     .route = "GET /v1/tls-results",

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/logins/options.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param token_add_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "what the audit log calls it", .check = verb_label_check},
     {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what it may do", .choices = VERB_ROLES},
     VERB_SCOPE_PARAMS,
@@ -14,7 +14,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell token_add_fields[] = {
     {"id", CELL_TEXT, "by which it is removed"},
     {"name", CELL_TEXT, "what the audit log calls it"},
     {"token", CELL_TEXT, "it is not shown again"},
@@ -50,8 +50,8 @@ VERB(token_add) = {
     .group = GROUP_CUSTOMERS,
     .help = "make a token for the HTTP API, and print it once",
     .summary = "make a token for this API; only this answer has it",
-    .params = params,
-    .fields = fields,
+    .params = token_add_params,
+    .fields = token_add_fields,
     .forms = FORMS_ALL,
     .errors = {{ERR_LIMIT, "a scope has up to 100 tokens, and a user 20; remove one first"}},
     .run = token_add_run,

@@ -2,12 +2,12 @@
 
 #include "deploy/admin/verbs/tokens/rights.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param token_list_params[] = {
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell token_list_rows[] = {
     {"id", CELL_TEXT, "by which it is removed"},
     {"name", CELL_TEXT, "what the audit log calls it"},
     VERB_RIGHTS_CELLS,
@@ -33,8 +33,8 @@ VERB(token_list) = {
     .name = "token list",
     .group = GROUP_CUSTOMERS,
     .help = "list the tokens of the HTTP API, without their secrets",
-    .params = params,
-    .rows = rows,
+    .params = token_list_params,
+    .rows = token_list_rows,
     .forms = FORMS_ALL,
     .run = token_list_run,
     .route = "GET /v1/tokens",

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param token_remove_params[] = {
     {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the token's id, from `token list`"},
     {NULL},
 };
@@ -14,7 +14,7 @@ VERB(token_remove) = {
     .name = "token remove",
     .group = GROUP_CUSTOMERS,
     .help = "revoke a token at once, with the links and sessions that it has made",
-    .params = params,
+    .params = token_remove_params,
     .missing = "there is no such token",
     .run = token_remove_run,
     .route = "DELETE /v1/tokens/{id}",

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/totp.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param totp_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -18,7 +18,7 @@ VERB(totp_remove) = {
     .name = "totp remove",
     .group = GROUP_CUSTOMERS,
     .help = "let a user who has lost the authenticator sign in to the console with the password alone",
-    .params = params,
+    .params = totp_remove_params,
     .missing = "the user has no authenticator",
     .run = totp_remove_run,
     .route = "DELETE /v1/users/{address}/totp",

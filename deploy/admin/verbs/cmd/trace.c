@@ -14,7 +14,7 @@ static enum err subject_check(struct verb *v, const struct verb_param *p, const 
 }
 
 /* A customer may search for any name, since storage gives only the events of its scope. */
-static const struct verb_param params[] = {
+static const struct verb_param trace_params[] = {
     {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED, "a message's id, or a sender or recipient",
      .label = "ID|ADDRESS", .check = subject_check},
     {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender, in the envelope or in the From field",
@@ -90,7 +90,7 @@ VERB(trace) = {
     .name = "trace",
     .group = GROUP_RUNNING,
     .help = "say what became of a message, or of all mail from and to an address; with --limit the newest come first",
-    .params = params,
+    .params = trace_params,
     .rows = verb_trace_cells,
     .forms = FORM_TABLE | FORM_JSON,
     .run = trace_run,

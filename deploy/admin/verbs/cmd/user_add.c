@@ -14,7 +14,7 @@ static enum err quota_check(struct verb *v, const struct verb_param *p, const ch
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param user_add_params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
     {"quota", PARAM_BYTES, PARAM_OPTION, "the user's quota, instead of the domain's default", .label = "BYTES",
      .check = quota_check},
@@ -44,7 +44,7 @@ VERB(user_add) = {
     .name = "user add",
     .group = GROUP_USERS,
     .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
-    .params = params,
+    .params = user_add_params,
     .missing = VERB_NO_DOMAIN,
     .run = user_add_run,
 };

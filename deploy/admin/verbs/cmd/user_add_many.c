@@ -5,14 +5,14 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/credentials.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_add_many_params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain of the users"},
     {"count", PARAM_NUMBER, PARAM_ARG, "the number of users", .min = 1, .max = 1000000},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_add_many_fields[] = {
     {"first", CELL_TEXT, "the first user's address"},
     {"last", CELL_TEXT, "the last one's"},
     {NULL},
@@ -70,8 +70,8 @@ VERB(user_add_many) = {
     .name = "user add-many",
     .group = GROUP_USERS,
     .help = "make u0001..uCOUNT with one password from stdin, for load tests",
-    .params = params,
-    .fields = fields,
+    .params = user_add_many_params,
+    .fields = user_add_many_fields,
     .missing = VERB_NO_DOMAIN,
     .run = user_add_many_run,
 };

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/scope.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_apple_profile_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -34,7 +34,7 @@ VERB(user_apple_profile) = {
     .group = GROUP_USERS,
     .help = "print a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
     .summary = "get a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
-    .params = params,
+    .params = user_apple_profile_params,
     .missing = VERB_NO_USER,
     .run = user_apple_profile_run,
     .route = "GET /v1/users/{address}/apple.mobileconfig",

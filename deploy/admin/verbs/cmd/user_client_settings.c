@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/public.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_client_settings_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -14,7 +14,7 @@ static const struct verb_cell servers[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_client_settings_fields[] = {
     {"user", CELL_TEXT, "the user's address"},
     {"username", CELL_TEXT, "the name to log in with"},
     {"servers", CELL_LIST, "the preferred ones first", .cells = servers},
@@ -42,8 +42,8 @@ VERB(user_client_settings) = {
     .name = "user client-settings",
     .group = GROUP_USERS,
     .help = "show what a user enters in a mail program",
-    .params = params,
-    .fields = fields,
+    .params = user_client_settings_params,
+    .fields = user_client_settings_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_client_settings_run,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_disable_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -17,6 +17,6 @@ VERB(user_disable) = {
     .name = "user disable",
     .group = GROUP_USERS,
     .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
-    .params = params,
+    .params = user_disable_params,
     .run = user_disable_run,
 };

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_enable_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -17,6 +17,6 @@ VERB(user_enable) = {
     .name = "user enable",
     .group = GROUP_USERS,
     .help = "let a disabled user log in again",
-    .params = params,
+    .params = user_enable_params,
     .run = user_enable_run,
 };

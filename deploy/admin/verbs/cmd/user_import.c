@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/verb.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_import_params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
     {"scheme", PARAM_TEXT, PARAM_OPTION, "the scheme of a hash without a prefix", .label = "NAME"},
     {"hash", PARAM_SECRET, 0, "of the user's password", .label = "Password hash"},
@@ -24,7 +24,7 @@ VERB(user_import) = {
     .name = "user import",
     .group = GROUP_MOVING_IN,
     .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
-    .params = params,
+    .params = user_import_params,
     .missing = VERB_NO_DOMAIN,
     .run = user_import_run,
 };

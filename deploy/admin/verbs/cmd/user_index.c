@@ -4,13 +4,13 @@
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/verbs/accounts/account.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_index_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"state", PARAM_CHOICE, PARAM_POSITION, "turn the user's text index on or off", .choices = "on|off"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_index_fields[] = {
     {"user", CELL_TEXT, "the user's address"},
     {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
     {NULL},
@@ -52,8 +52,8 @@ VERB(user_index) = {
     .name = "user index",
     .group = GROUP_USERS,
     .help = "show or set whether the nodes keep a full-text index of a user's mail; searches find the same without it",
-    .params = params,
-    .fields = fields,
+    .params = user_index_params,
+    .fields = user_index_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_index_run,

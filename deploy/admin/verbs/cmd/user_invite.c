@@ -2,14 +2,14 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_invite_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_LINK_TO_PARAM(PARAM_OPTION | PARAM_NULLABLE, "another address of this person, to which the link is mailed"),
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_invite_fields[] = {
     {"url", CELL_TEXT, "where the user chooses a password, once"},
     {"expires", CELL_TIME, "when it ends unused"},
     {NULL},
@@ -42,8 +42,8 @@ VERB(user_invite) = {
     .name = "user invite",
     .group = GROUP_USERS,
     .help = "make a link with which a user chooses a password; it replaces an earlier invitation",
-    .params = params,
-    .fields = fields,
+    .params = user_invite_params,
+    .fields = user_invite_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_invite_run,

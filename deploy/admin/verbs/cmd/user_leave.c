@@ -12,7 +12,7 @@
 #include "storage/mailbox/name.h"
 
 /* Mail programs empty Trash and Junk with all that lies below them. */
-static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err user_leave_folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     struct name_path path;
     (void)out;
@@ -23,7 +23,7 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param user_leave_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the person who leaves"},
     {"forward", PARAM_ADDRESS, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
      "where new mail goes; without it, the forward ends", .label = "ADDRESS"},
@@ -32,7 +32,7 @@ static const struct verb_param params[] = {
     {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
      "the colleague who gets a copy of all folders", .label = "ADDRESS"},
     {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the colleague's folder for them; by default the address",
-     .label = "NAME", .needs = "folders_to", .check = folder_check},
+     .label = "NAME", .needs = "folders_to", .check = user_leave_folder_check},
     {"remove", PARAM_FLAG, PARAM_OPTION, "then remove the mailbox; a forward stays as an alias"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and show what would be done"},
     {NULL},
@@ -43,7 +43,7 @@ static const struct verb_cell team_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_leave_fields[] = {
     {"user", CELL_TEXT, "the address, as it is stored"},
     {"dry_run", CELL_BOOL, "whether all was left as it is"},
     {"teams", CELL_LIST, "in which the user loses all rights", team_cells},
@@ -119,8 +119,8 @@ VERB(user_leave) = {
     .help =
         "shut out a person who leaves: take the user off lists and teams, forward and answer new mail, and copy the "
         "folders to a colleague",
-    .params = params,
-    .fields = fields,
+    .params = user_leave_params,
+    .fields = user_leave_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_leave_run,

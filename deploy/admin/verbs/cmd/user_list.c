@@ -1,14 +1,14 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/listing.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_list_params[] = {
     VERB_LIST_PARAMS,
     {"usage", PARAM_FLAG, PARAM_OPTION, "also each user's use, quota, state and last login; the API always gives them"},
     VERB_LISTING_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell user_list_rows[] = {
     {"user", CELL_TEXT, "the address, as it is stored"},
     {"account", CELL_NUMBER, "the account's id", .before = "\taccount="},
     {"shard", CELL_NUMBER, "where it lives", .before = "\tshard="},
@@ -75,8 +75,8 @@ VERB(user_list) = {
     .name = "user list",
     .group = GROUP_USERS,
     .help = "list users",
-    .params = params,
-    .rows = rows,
+    .params = user_list_params,
+    .rows = user_list_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = user_list_run,

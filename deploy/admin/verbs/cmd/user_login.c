@@ -16,7 +16,7 @@ static enum err login_name_check(struct verb *v, const struct verb_param *p, con
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param user_login_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "login names that replace the present ones",
      .check = login_name_check, .member = "login_names"},
@@ -24,7 +24,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_login_fields[] = {
     {"user", CELL_TEXT, "the user's address"},
     {"login_names", CELL_TEXTS, "under which the user also logs in"},
     {NULL},
@@ -105,8 +105,8 @@ VERB(user_login) = {
     .name = "user login",
     .group = GROUP_USERS,
     .help = "show or set further names under which a user logs in; they receive no mail",
-    .params = params,
-    .fields = fields,
+    .params = user_login_params,
+    .fields = user_login_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .errors = {{ERR_EXISTS, "another user has one of these names"}},

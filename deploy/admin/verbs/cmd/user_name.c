@@ -1,13 +1,13 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/properties.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_name_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", VERB_PARAM_OF_TEXT, .help = "the new name; the empty text removes it"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_name_fields[] = {
     {"name", CELL_TEXT, "what the person is called"},
     {NULL},
 };
@@ -34,8 +34,8 @@ VERB(user_name) = {
     .name = "user name",
     .group = GROUP_USERS,
     .help = "show or set what a person is called; users may change their own name",
-    .params = params,
-    .fields = fields,
+    .params = user_name_params,
+    .fields = user_name_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_name_run,

@@ -5,13 +5,13 @@
 
 #define NAMED_MAX 10
 
-static const struct verb_param params[] = {
+static const struct verb_param user_namespace_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     VERB_NAMESPACE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_namespace_fields[] = {
     VERB_NAMESPACE_CELLS,
     {NULL},
 };
@@ -69,8 +69,8 @@ VERB(user_namespace) = {
     .name = "user namespace",
     .group = GROUP_MOVING_IN,
     .help = "show or set the prefix and the separator of a user's folder names; a change ends the user's sessions",
-    .params = params,
-    .fields = fields,
+    .params = user_namespace_params,
+    .fields = user_namespace_fields,
     .forms = FORMS_ALL,
     .errors = {{ERR_NONEMPTY, "a folder was made below INBOX meanwhile; try again"}},
     .run = user_namespace_run,

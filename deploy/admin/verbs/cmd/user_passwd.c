@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_passwd_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"none", PARAM_FLAG, PARAM_OPTION, "leave only application passwords and tokens", .role = ROLE_DOMAIN},
     {"old_password", PARAM_SECRET, 0, "the present password; only the API asks for it", .label = "Old password"},
@@ -55,7 +55,7 @@ VERB(user_passwd) = {
     .group = GROUP_USERS,
     .help = "set a password from a prompt or stdin; sessions under the old one end",
     .summary = "set a password; sessions under the old one end",
-    .params = params,
+    .params = user_passwd_params,
     .missing = VERB_NO_USER,
     .run = user_passwd_run,
     .route = "POST /v1/users/{address}/password",

@@ -4,14 +4,14 @@
 #include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/users/change.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_quota_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the quota; 0: none"},
     {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_quota_fields[] = {
     VERB_USAGE_CELLS,
     {NULL},
 };
@@ -47,8 +47,8 @@ VERB(user_quota) = {
     .name = "user quota",
     .group = GROUP_USERS,
     .help = "show or set an account's quota in bytes (or 5GiB) and messages; 0: none",
-    .params = params,
-    .fields = fields,
+    .params = user_quota_params,
+    .fields = user_quota_fields,
     .forms = FORM_TABLE | FORM_JSON,
     .missing = VERB_NO_USER,
     .run = user_quota_run,

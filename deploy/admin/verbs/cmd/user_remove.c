@@ -12,14 +12,14 @@
 #include "storage/mailbox/key.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
-static const struct verb_param params[] = {
+static const struct verb_param user_remove_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
     {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
     {"from_aliases", PARAM_FLAG, PARAM_OPTION, "also take the address off its tenant's aliases and forwards"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_remove_fields[] = {
     {"kept", CELL_BOOL, "whether `user restore` can bring it back"},
     {"dropped_recipients", CELL_NUMBER, "of the user's mail that had not left yet"},
     {NULL},
@@ -85,8 +85,8 @@ VERB(user_remove) = {
     .group = GROUP_USERS,
     .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
             "`user restore`; --from-aliases: also take it off its tenant's aliases and forwards",
-    .params = params,
-    .fields = fields,
+    .params = user_remove_params,
+    .fields = user_remove_fields,
     .missing = VERB_NO_USER,
     .run = user_remove_run,
     .route = "DELETE /v1/users/{address}",

@@ -5,12 +5,12 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_removed_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"},
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell user_removed_rows[] = {
     {"user", CELL_TEXT, "the address that it had"},
     {"account", CELL_NUMBER, "its id, for `user restore`"},
     {"removed", CELL_TIME, "when it was removed"},
@@ -42,8 +42,8 @@ VERB(user_removed) = {
     .name = "user removed",
     .group = GROUP_RUNNING,
     .help = "list the removed accounts that `user restore` can bring back",
-    .params = params,
-    .rows = rows,
+    .params = user_removed_params,
+    .rows = user_removed_rows,
     .forms = FORMS_ALL,
     .run = user_removed_run,
     .route = "GET /v1/removed-users",

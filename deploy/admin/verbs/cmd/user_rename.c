@@ -10,20 +10,20 @@
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_rename_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
     {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG | PARAM_OWNED, "the new address and login", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "the old address gets no more mail"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_rename_fields[] = {
     {"from", CELL_TEXT, "the old address, as it was stored"},
     {"to", CELL_TEXT, "the new one"},
     {NULL},
 };
 
-struct renaming {
+struct user_rename_renaming {
     struct verb_rename names;
     struct shard_id shard;
     struct account_id account;
@@ -34,7 +34,7 @@ struct renaming {
 
 /* The account learns its new name last. So one that still knows itself by the old name is that of an earlier run, and a
  * plain alias of a user is not taken for one. */
-static enum err earlier_run_find(struct verb *v, struct renaming *r)
+static enum err earlier_run_find(struct verb *v, struct user_rename_renaming *r)
 {
     const Pb__ReadAccountResult *row;
     TRY(verb_account(v, r->names.to, &r->shard, &r->account));
@@ -45,7 +45,7 @@ static enum err earlier_run_find(struct verb *v, struct renaming *r)
     return OK;
 }
 
-static enum err directory_step(struct verb *v, struct renaming *r)
+static enum err directory_step(struct verb *v, struct user_rename_renaming *r)
 {
     const Pb__ResolvedTarget *user;
     enum err e = verb_account_find(v, r->names.from, &user);
@@ -69,7 +69,7 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     return verb_tenant_refusal(v, e, r->names.to, (struct verb_growth){.aliases = r->names.keep_old});
 }
 
-static enum err user_rename(struct verb *v, struct renaming *r)
+static enum err user_rename(struct verb *v, struct user_rename_renaming *r)
 {
     char *from;
     char *to;
@@ -92,7 +92,7 @@ static enum err user_rename(struct verb *v, struct renaming *r)
     return OK;
 }
 
-static enum err rename_explain(struct verb *v, const struct renaming *r, enum err e)
+static enum err rename_explain(struct verb *v, const struct user_rename_renaming *r, enum err e)
 {
     const char *to = verb_text(v, "new_address");
     if (r->begun) {
@@ -112,7 +112,7 @@ static enum err user_rename_run(struct verb *v)
 {
     const char *from = verb_text(v, "address");
     const char *to = verb_text(v, "new_address");
-    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
+    struct user_rename_renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
     if (verb_name_same(v, from, to)) {
         return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
     }
@@ -135,8 +135,8 @@ VERB(user_rename) = {
     .name = "user rename",
     .group = GROUP_USERS,
     .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
-    .params = params,
-    .fields = fields,
+    .params = user_rename_params,
+    .fields = user_rename_fields,
     .missing = VERB_NO_USER,
     .run = user_rename_run,
     .route = "POST /v1/users/{address}/rename",

@@ -19,7 +19,7 @@
 #define LOCKED_TRIES 600
 #define LOCKED_PAUSE_MS 100
 
-static const struct verb_param params[] = {
+static const struct verb_param user_restore_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the address of the removed user"},
     {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED, "the address that the user is to have",
      .label = "NEW-ADDRESS", .member = "to"},
@@ -27,7 +27,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_restore_fields[] = {
     {"user", CELL_TEXT, "the address that it has now"},
     {"account", CELL_NUMBER, "its id"},
     {"messages", CELL_NUMBER, "how many it has"},
@@ -282,8 +282,8 @@ VERB(user_restore) = {
     .name = "user restore",
     .group = GROUP_RUNNING,
     .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
-    .params = params,
-    .fields = fields,
+    .params = user_restore_params,
+    .fields = user_restore_fields,
     .missing = "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)",
     .run = user_restore_run,
     .route = "POST /v1/users/{address}/restore",

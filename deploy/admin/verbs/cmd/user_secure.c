@@ -18,7 +18,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_secure_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show what there is"},
     {"password", PARAM_SECRET, PARAM_OPTION, "the new password; ctl asks for it also without this",
@@ -26,7 +26,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_secure_fields[] = {
     {"user", CELL_TEXT, "the address, as it is stored"},
     {"dry_run", CELL_BOOL, "whether all was left as it is"},
     {"new_password", CELL_BOOL, "whether the user gets one; not if it is off, or only another server has it"},
@@ -173,8 +173,8 @@ VERB(user_secure) = {
     .group = GROUP_SENDING,
     .help = "take a stolen account back: set a new password, end all other ways in and all that passes mail on, and "
             "hold the queued mail",
-    .params = params,
-    .fields = fields,
+    .params = user_secure_params,
+    .fields = user_secure_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_secure_run,

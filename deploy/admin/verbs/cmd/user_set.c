@@ -10,7 +10,7 @@
 #include "deploy/admin/verbs/users/properties.h"
 #include "proto/message/mail_address.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_set_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
     {"password", PARAM_SECRET, PARAM_OPTION, "the password; without it or its hash the present one stays",
      .label = "Password", .excludes = "password_hash"},
@@ -23,7 +23,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_set_fields[] = {
     {"user", CELL_TEXT, "the address, as it is stored"},
     {"quota_bytes", CELL_BYTES, "the limit of the user's mail; 0: none", .title = "quota"},
     {"quota_messages", CELL_NUMBER, "that of the number of messages; 0: none", .title = "message quota"},
@@ -181,8 +181,8 @@ VERB(user_set) = {
     .name = "user set",
     .group = GROUP_USERS,
     .help = "make a user, or change one; the same password, or the same hash, ends no session",
-    .params = params,
-    .fields = fields,
+    .params = user_set_params,
+    .fields = user_set_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_set_run,

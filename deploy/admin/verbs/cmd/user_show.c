@@ -22,12 +22,12 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/users/properties.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param user_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
 
-static const struct verb_cell mailbox_cells[] = {
+static const struct verb_cell user_show_mailbox_cells[] = {
     {"mailbox", CELL_TEXT, "its name"},
     {"messages", CELL_NUMBER, "how many it has"},
     {"unseen", CELL_NUMBER, "of those, without \\Seen"},
@@ -41,7 +41,7 @@ static const struct verb_cell alias_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_show_fields[] = {
     VERB_USAGE_CELLS,
     {"account", CELL_NUMBER, "the account's id"},
     {"shard", CELL_NUMBER, "where it lives"},
@@ -69,7 +69,7 @@ static const struct verb_cell fields[] = {
     {"queued_since", CELL_TIME_MS, "when the oldest of it was accepted"},
     {"held", CELL_TEXT, "why the account is held; empty if it is not"},
     {"limits", CELL_LIST, "as `limit show` has them", verb_limit_cells},
-    {"mailboxes", CELL_LIST, "those that can hold mail", mailbox_cells},
+    {"mailboxes", CELL_LIST, "those that can hold mail", user_show_mailbox_cells},
     {"aliases", CELL_LIST, "that lead to the user, by however many steps", alias_cells},
     {"sessions", CELL_LIST, "as `session list` has them", verb_session_cells},
     {NULL},
@@ -259,8 +259,8 @@ VERB(user_show) = {
     .group = GROUP_USERS,
     .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
             "sessions",
-    .params = params,
-    .fields = fields,
+    .params = user_show_params,
+    .fields = user_show_fields,
     .forms = FORMS_ALL,
     .run = user_show_run,
     .route = "GET /v1/users/{address}",

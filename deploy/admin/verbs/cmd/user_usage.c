@@ -34,7 +34,7 @@ static enum err over_check(struct verb *v, const struct verb_param *p, const cha
     return verb_refuse(v, p->name, "--over takes a share of the quota or a size: 90%%, 5GiB");
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param user_usage_params[] = {
     {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "only this domain or user", .label = "DOMAIN | ADDRESS"},
     {"sort", PARAM_CHOICE, PARAM_OPTION, "the order; the largest come first", .choices = "name|size|messages|percent",
      .check = sort_check},
@@ -46,7 +46,7 @@ static const struct verb_param params[] = {
 
 static const struct verb_cell user_cells[] = {VERB_USAGE_CELLS, {NULL}};
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell user_usage_fields[] = {
     {"users", CELL_LIST, "those who were chosen: all of them, unless a page is asked for", .cells = user_cells},
     {"total_users", CELL_NUMBER, "their number"},
     {"total_used_bytes", CELL_BYTES, "the size of their mail", .title = "total used"},
@@ -61,7 +61,7 @@ struct user {
     struct verb_usage usage;
 };
 
-struct report {
+struct user_usage_report {
     int (*order)(const void *a, const void *b); /* NULL: the directory's, by domain and name */
     bool paged;
     bool by_percent;
@@ -71,7 +71,7 @@ struct report {
     struct arena names;
 };
 
-static void report_fini(struct report *r)
+static void report_fini(struct user_usage_report *r)
 {
     buf_fini(&r->users);
     buf_fini(&r->accounts);
@@ -110,7 +110,7 @@ static int by_percent(const void *a, const void *b)
     return descending(x, verb_usage_percent(&x->usage), y, verb_usage_percent(&y->usage));
 }
 
-static bool is_wanted(const struct report *r, const struct verb_usage *u)
+static bool is_wanted(const struct user_usage_report *r, const struct verb_usage *u)
 {
     if (r->by_percent) {
         return verb_usage_has_quota(u) && verb_usage_percent(u) >= r->over;
@@ -120,13 +120,13 @@ static bool is_wanted(const struct report *r, const struct verb_usage *u)
 
 /* --- reading --- */
 
-static struct user *users_of(const struct report *r, size_t *out_n)
+static struct user *users_of(const struct user_usage_report *r, size_t *out_n)
 {
     *out_n = r->users.len / sizeof(struct user);
     return (struct user *)(void *)(uintptr_t)buf_slice(&r->users).p; /* allocated, so aligned */
 }
 
-static enum err report_add(struct report *r, const char *name, uint32_t shard, uint64_t account)
+static enum err report_add(struct user_usage_report *r, const char *name, uint32_t shard, uint64_t account)
 {
     struct user user = {.name = arena_strdup(&r->names, name)};
     const struct verb_batch_item item = {{shard}, {account}, r->users.len / sizeof(user)};
@@ -141,7 +141,7 @@ static enum err item_add(struct verb *v, const Pb__DirectoryItem *item, void *re
     return report_add(report, item->name, item->shard, item->account);
 }
 
-static enum err users_find(struct verb *v, const char *name, struct report *r)
+static enum err users_find(struct verb *v, const char *name, struct user_usage_report *r)
 {
     const Pb__ResolvedTarget *user;
     const char *stored = "";
@@ -171,7 +171,7 @@ static enum err user_note(struct verb *v, size_t i, const Pb__ReadAccountResult 
 }
 
 /* Leaves the users that are wanted, in their order. */
-static enum err usage_read(struct verb *v, struct report *r)
+static enum err usage_read(struct verb *v, struct user_usage_report *r)
 {
     size_t n;
     size_t wanted = 0;
@@ -193,7 +193,7 @@ static enum err usage_read(struct verb *v, struct report *r)
 /* --- the verb --- */
 
 /* A page in another order than the directory's is cut from all users. Its cursor is the number of those before it. */
-static enum err sorted_page_cut(struct verb *v, struct report *r)
+static enum err sorted_page_cut(struct verb *v, struct user_usage_report *r)
 {
     char next[24];
     uint64_t before = 0;
@@ -216,7 +216,7 @@ static enum err sorted_page_cut(struct verb *v, struct report *r)
     return OK;
 }
 
-static void report_give(struct verb *v, const struct report *r)
+static void report_give(struct verb *v, const struct user_usage_report *r)
 {
     size_t n;
     const struct user *all = users_of(r, &n);
@@ -237,10 +237,10 @@ static enum err user_usage_run(struct verb *v)
 {
     static int (*const orders[])(const void *a, const void *b) = {NULL, by_size, by_messages, by_percent};
     SCOPED(report_fini)
-    struct report r = {.order = orders[verb_number(v, "sort")],
-                       .paged = verb_given(v, "limit") || verb_given(v, "after"),
-                       .by_percent = strchr(verb_text(v, "over"), '%') != NULL,
-                       .over = verb_number(v, "over")};
+    struct user_usage_report r = {.order = orders[verb_number(v, "sort")],
+                                  .paged = verb_given(v, "limit") || verb_given(v, "after"),
+                                  .by_percent = strchr(verb_text(v, "over"), '%') != NULL,
+                                  .over = verb_number(v, "over")};
     buf_init(&r.users, USERS_BYTES_MAX);
     buf_init(&r.accounts, USERS_BYTES_MAX);
     arena_init(&r.names, USERS_BYTES_MAX);
@@ -257,8 +257,8 @@ VERB(user_usage) = {
     .name = "user usage",
     .group = GROUP_USERS,
     .help = "report what users store, with totals; --over 90% or 5GiB: only those who use that much or more",
-    .params = params,
-    .fields = fields,
+    .params = user_usage_params,
+    .fields = user_usage_fields,
     .forms = FORMS_ALL,
     .missing = "there is no such user or domain",
     .run = user_usage_run,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/vacation.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param vacation_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -24,7 +24,7 @@ VERB(vacation_remove) = {
     .name = "vacation remove",
     .group = GROUP_USERS,
     .help = "end a user's automatic reply, and forget its text",
-    .params = params,
+    .params = vacation_remove_params,
     .missing = VERB_NO_USER,
     .run = vacation_remove_run,
     .route = "DELETE /v1/users/{address}/vacation",

@@ -13,7 +13,7 @@ static enum err moment_check(struct verb *v, const struct verb_param *p, const c
     return verb_type_check(v, p, text, out_ms);
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param vacation_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"enabled", PARAM_BOOL, PARAM_OPTION, "no keeps the text, and sends no replies; a new reply is enabled"},
     {"subject", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "the reply's subject; one line",
@@ -76,7 +76,7 @@ VERB(vacation_set) = {
     .name = "vacation set",
     .group = GROUP_USERS,
     .help = "have a user's mail answered automatically; each sender gets one reply in 7 days",
-    .params = params,
+    .params = vacation_set_params,
     .fields = verb_vacation_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/vacation.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param vacation_show_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {NULL},
 };
@@ -20,7 +20,7 @@ VERB(vacation_show) = {
     .name = "vacation show",
     .group = GROUP_USERS,
     .help = "show a user's automatic reply",
-    .params = params,
+    .params = vacation_show_params,
     .fields = verb_vacation_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/webhooks/webhook.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_remove_params[] = {
     VERB_WEBHOOK_PARAM,
     {NULL},
 };
@@ -19,7 +19,7 @@ VERB(webhook_remove) = {
     .name = "webhook remove",
     .group = GROUP_CUSTOMERS,
     .help = "remove a webhook with its events, also those that wait",
-    .params = params,
+    .params = webhook_remove_params,
     .missing = VERB_NO_WEBHOOK,
     .run = webhook_remove_run,
     .route = "DELETE /v1/webhooks/{name}",

@@ -6,13 +6,13 @@
 
 #define NO_EVENT "the webhook has no such event (see `pillarbox ctl webhook events`)"
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_resend_params[] = {
     VERB_WEBHOOK_PARAM,
     {"event", PARAM_WORD, PARAM_POSITION, "the id of an event in any state; without it, all that have failed"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell webhook_resend_fields[] = {
     {"events", CELL_NUMBER, "how many will be sent"},
     {NULL},
 };
@@ -65,8 +65,8 @@ VERB(webhook_resend) = {
     .name = "webhook resend",
     .group = GROUP_CUSTOMERS,
     .help = "send one of a webhook's events again now, or all that have failed",
-    .params = params,
-    .fields = fields,
+    .params = webhook_resend_params,
+    .fields = webhook_resend_fields,
     .traits = VERB_LONG,
     .missing = VERB_NO_WEBHOOK,
     .run = webhook_resend_run,

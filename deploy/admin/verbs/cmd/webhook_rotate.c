@@ -1,11 +1,11 @@
 #include "deploy/admin/verbs/webhooks/webhook.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_rotate_params[] = {
     VERB_WEBHOOK_PARAM,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell webhook_rotate_fields[] = {
     {"secret", CELL_TEXT, "the new key of the signatures"},
     {NULL},
 };
@@ -27,8 +27,8 @@ VERB(webhook_rotate) = {
     .name = "webhook rotate",
     .group = GROUP_CUSTOMERS,
     .help = "give a webhook a new secret, and show it once; the old one also signs for a day",
-    .params = params,
-    .fields = fields,
+    .params = webhook_rotate_params,
+    .fields = webhook_rotate_fields,
     .missing = VERB_NO_WEBHOOK,
     .run = webhook_rotate_run,
     .route = "POST /v1/webhooks/{name}/secret",

@@ -24,7 +24,7 @@ static enum err url_check(struct verb *v, const struct verb_param *p, const char
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_set_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT, "the webhook", .check = name_check},
     {"url", PARAM_WORD, PARAM_OPTION, "where events are posted; a new webhook needs it", .check = url_check},
     {"event", PARAM_CHOICE, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE, "a type that it gets; none: all",
@@ -91,7 +91,7 @@ VERB(webhook_set) = {
     .name = "webhook set",
     .group = GROUP_CUSTOMERS,
     .help = "make a webhook and show its secret once, or change where it posts which events",
-    .params = params,
+    .params = webhook_set_params,
     .fields = verb_webhook_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/webhooks/webhook.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_show_params[] = {
     VERB_WEBHOOK_PARAM,
     {NULL},
 };
@@ -17,7 +17,7 @@ VERB(webhook_show) = {
     .name = "webhook show",
     .group = GROUP_CUSTOMERS,
     .help = "show a webhook",
-    .params = params,
+    .params = webhook_show_params,
     .fields = verb_webhook_cells,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,

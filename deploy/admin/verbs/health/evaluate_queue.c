@@ -30,7 +30,7 @@ static void held_evaluate(const struct health_survey *s, struct findings *f)
     }
 }
 
-static void node_evaluate(const struct health_node *n, struct findings *f)
+static void queue_node_evaluate(const struct health_node *n, struct findings *f)
 {
     const Pb__Process *self = n->answer->self;
     const uint64_t messages = health_value(self, FIGURE_QUEUE_MESSAGES);
@@ -77,7 +77,7 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     }
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
         if (n->answer != NULL) {
-            node_evaluate(n, f);
+            queue_node_evaluate(n, f);
         }
     }
     held_evaluate(s, f);

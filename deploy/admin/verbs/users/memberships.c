@@ -20,7 +20,7 @@ struct name {
     const char *text;
 };
 
-struct search {
+struct memberships_search {
     struct arena names; /* of the lists; the verb's is reset */
     uint64_t tenant;
     struct detail_delimiters delimiters;
@@ -33,12 +33,12 @@ struct search {
     const char *alias; /* that is being edited */
 };
 
-static void search_fini(struct search *s)
+static void search_fini(struct memberships_search *s)
 {
     arena_fini(&s->names);
 }
 
-static enum err name_push(struct search *s, const struct name **io_list, const char *text)
+static enum err name_push(struct memberships_search *s, const struct name **io_list, const char *text)
 {
     const struct name name = {*io_list, arena_strdup(&s->names, text)};
     const struct name *copy = arena_dup(&s->names, &name, sizeof(name));
@@ -52,7 +52,7 @@ static enum err name_push(struct search *s, const struct name **io_list, const c
 /* --- which targets stand for an address --- */
 
 /* Whether the target has the address's local part, with or without a detail. */
-static bool has_local_part(const struct search *s, const char *target, const char *address)
+static bool has_local_part(const struct memberships_search *s, const char *target, const char *address)
 {
     struct dir_name given;
     struct dir_name wanted;
@@ -110,7 +110,8 @@ static enum err domain_leads_to(struct verb *v, const char *domain, const char *
 
 /* A target stands for an address also with a detail, and in an alias domain, unless somebody has a longer name in it,
  * or the whole. */
-static enum err stands_for(struct verb *v, const struct search *s, const char *target, const char *address, bool *out)
+static enum err stands_for(struct verb *v, const struct memberships_search *s, const char *target, const char *address,
+                           bool *out)
 {
     const char *there;
     const Pb__ReadResolveResult *r;
@@ -133,7 +134,7 @@ static enum err stands_for(struct verb *v, const struct search *s, const char *t
     return OK;
 }
 
-static enum err is_leaving(struct verb *v, const struct search *s, const char *target, bool *out)
+static enum err is_leaving(struct verb *v, const struct memberships_search *s, const char *target, bool *out)
 {
     *out = false;
     for (const struct name *n = s->leaving; n != NULL && !*out; n = n->next) {
@@ -147,7 +148,7 @@ static enum err is_leaving(struct verb *v, const struct search *s, const char *t
 /* The user's own forward goes and comes back with the account. */
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void *user)
 {
-    struct search *s = user;
+    struct memberships_search *s = user;
     const Pb__HostedDomain *domain;
     bool names_one = false;
     for (size_t i = 0; i < alias->n_targets && !names_one; i++) {
@@ -167,7 +168,7 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void
 }
 
 /* None if they are too many to ask for. */
-static struct verb_texts leaving_list(const struct search *s, char *room[DIR_REFERRER_SEARCH_MAX])
+static struct verb_texts leaving_list(const struct memberships_search *s, char *room[DIR_REFERRER_SEARCH_MAX])
 {
     const struct name *name = s->leaving;
     size_t n = 0;
@@ -177,7 +178,7 @@ static struct verb_texts leaving_list(const struct search *s, char *room[DIR_REF
     return (struct verb_texts){room, name == NULL ? n : 0};
 }
 
-static enum err search_run(struct verb *v, struct search *s)
+static enum err search_run(struct verb *v, struct memberships_search *s)
 {
     char *room[DIR_REFERRER_SEARCH_MAX];
     const struct verb_texts leaving = leaving_list(s, room);
@@ -188,7 +189,7 @@ static enum err search_run(struct verb *v, struct search *s)
     return verb_view_referrers_visit(v, leaving, alias_check, s);
 }
 
-static enum err search_begin(struct verb *v, const char *address, struct search *s)
+static enum err search_begin(struct verb *v, const char *address, struct memberships_search *s)
 {
     const Pb__HostedDomain *domain;
     char *name;
@@ -204,7 +205,7 @@ static enum err search_begin(struct verb *v, const char *address, struct search 
 
 static enum err targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
-    struct search *s = user;
+    struct memberships_search *s = user;
     for (size_t i = 0; i < old->n; i++) {
         bool leaves;
         TRY(is_leaving(v, s, old->list[i], &leaves));
@@ -221,7 +222,7 @@ static enum err targets_edit(struct verb *v, const struct verb_targets *old, str
 }
 
 /* A user whose forward ends keeps the address. */
-static enum err alias_leave(struct verb *v, struct search *s, const char *alias)
+static enum err alias_leave(struct verb *v, struct memberships_search *s, const char *alias)
 {
     bool taken = true;
     arena_reset(&v->arena);
@@ -270,8 +271,9 @@ static enum err address_check(struct verb *v, const char *address)
 }
 
 /* Searches again for the aliases that `leave` has removed. */
-static enum err aliases_leave(struct verb *v, struct search *s,
-                              enum err (*leave)(struct verb *v, struct search *s, const char *alias), size_t *out_n)
+static enum err aliases_leave(struct verb *v, struct memberships_search *s,
+                              enum err (*leave)(struct verb *v, struct memberships_search *s, const char *alias),
+                              size_t *out_n)
 {
     size_t n = 0;
     for (const struct name *searched = NULL; searched != s->leaving;) {
@@ -287,7 +289,7 @@ static enum err aliases_leave(struct verb *v, struct search *s,
 
 enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_changed)
 {
-    SCOPED(search_fini) struct search s = {.tenant = 0};
+    SCOPED(search_fini) struct memberships_search s = {.tenant = 0};
     TRY(search_begin(v, address, &s));
     TRY(address_check(v, address));
     return aliases_leave(v, &s, alias_leave, out_changed);
@@ -301,7 +303,7 @@ const struct verb_cell verb_membership_cells[] = {
     {NULL},
 };
 
-static enum err alias_row(struct verb *v, struct search *s, const char *alias)
+static enum err alias_row(struct verb *v, struct memberships_search *s, const char *alias)
 {
     for (const struct name *n = s->shown; n != NULL; n = n->next) {
         if (strcmp(n->text, alias) == 0 && !s->emptied) {
@@ -313,7 +315,7 @@ static enum err alias_row(struct verb *v, struct search *s, const char *alias)
     return name_push(s, &s->shown, alias);
 }
 
-static enum err alias_leave_shown(struct verb *v, struct search *s, const char *alias)
+static enum err alias_leave_shown(struct verb *v, struct memberships_search *s, const char *alias)
 {
     const Pb__ResolvedTarget *forwarder = NULL;
     arena_reset(&v->arena);
@@ -332,7 +334,7 @@ static enum err alias_leave_shown(struct verb *v, struct search *s, const char *
 
 enum err verb_memberships_leave(struct verb *v, const char *address, struct verb_memberships_leave how)
 {
-    SCOPED(search_fini) struct search s = {.how = how};
+    SCOPED(search_fini) struct memberships_search s = {.how = how};
     size_t n;
     TRY(search_begin(v, address, &s));
     return aliases_leave(v, &s, alias_leave_shown, &n);
@@ -351,7 +353,7 @@ static enum err found_describe(const void *of, struct buf *out)
 
 void verb_memberships_advise(struct verb *v, const char *address)
 {
-    SCOPED(search_fini) struct search s = {.tenant = 0};
+    SCOPED(search_fini) struct memberships_search s = {.tenant = 0};
     if (search_begin(v, address, &s) != OK || search_run(v, &s) != OK || s.found == NULL) {
         return; /* the removal is done, and does not fail for its advice */
     }

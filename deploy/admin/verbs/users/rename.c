@@ -291,7 +291,8 @@ static bool renames_aside(const struct verb *v)
     return !verb_is_scoped(v) && verb_principal(v)->scope != NULL;
 }
 
-static enum err targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+static enum err rename_targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
+                                    void *user)
 {
     for (size_t i = 0; i < old->n; i++) {
         const char *target;
@@ -312,7 +313,7 @@ static enum err alias_follow(struct verb *v, const Pb__DirectoryItem *item, void
         }
         if (target != item->targets[i]) {
             enum err e = referrer_check(v, user, item->name);
-            return e == OK ? verb_alias_follow(v, item->name, targets_edit, user) : store_optional(e);
+            return e == OK ? verb_alias_follow(v, item->name, rename_targets_edit, user) : store_optional(e);
         }
     }
     return OK;

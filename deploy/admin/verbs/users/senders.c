@@ -15,7 +15,7 @@ struct change {
     Pb__Senders value;
 };
 
-static struct verb_senders senders_of(const Pb__Setting *setting)
+static struct verb_senders senders_from_setting(const Pb__Setting *setting)
 {
     if (setting == NULL || setting->senders == NULL) {
         return (struct verb_senders){.blocked.n = 0};
@@ -31,7 +31,7 @@ enum err verb_senders_get(struct verb *v, const char *user, struct verb_senders 
     if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
         TRY(e);
     }
-    *out = senders_of(setting);
+    *out = senders_from_setting(setting);
     return OK;
 }
 
@@ -78,7 +78,7 @@ static const char *difference_words(struct verb *v, const struct verb_senders *l
 static enum err setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct change *ch = user;
-    const struct verb_senders old = senders_of(op->setting);
+    const struct verb_senders old = senders_from_setting(op->setting);
     struct verb_senders made = old;
     TRY(ch->edit(v, ch->given, &made));
     if (verb_set_same(&old.blocked, &made.blocked) && verb_set_same(&old.allowed, &made.allowed)) {

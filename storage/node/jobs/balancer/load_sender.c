@@ -16,7 +16,7 @@
 #define CALL_MS 1500
 #define PAGE_SHARDS 1024 /* so many fit into a frame, whatever their groups */
 
-static const struct shard_id directory = {0};
+static const struct shard_id load_sender_directory = {0};
 
 struct window {
     uint64_t term;     /* in which the shard was led when the window began; 0: it was not */
@@ -129,7 +129,7 @@ static enum err page_send(const struct load_sender *l, struct node_id to, const 
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
     TRY(pb_pack(&page->base, &meta));
     struct rpc_call call = {.head = {.method = METHOD_LOAD_REPORT,
-                                     .shard = directory,
+                                     .shard = load_sender_directory,
                                      .request_id = rng_u128(c->node->rng),
                                      .issue_ms = conditions_wall_ms(c->conditions),
                                      .budget_ms = CALL_MS},
@@ -140,7 +140,8 @@ static enum err page_send(const struct load_sender *l, struct node_id to, const 
     return e;
 }
 
-static enum err load_stats_send(const struct load_sender *l, struct node_id to, const Pb__ReadLoadReport *load_stats)
+static enum err sender_load_stats_send(const struct load_sender *l, struct node_id to,
+                                       const Pb__ReadLoadReport *load_stats)
 {
     Pb__ReadLoadReport page = *load_stats;
     size_t at = 0;
@@ -162,10 +163,10 @@ const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l)
     if (now_ms - l->window_ms >= LOAD_STATS_WINDOW_MS) {
         window_rotate(l, now_ms);
     }
-    const bool here = volume_leads(n->volume, directory, &term);
+    const bool here = volume_leads(n->volume, load_sender_directory, &term);
     struct node_id to = n->self;
     if (!here) {
-        to = leaders_get(l->by.cluster->leaders, directory, &term);
+        to = leaders_get(l->by.cluster->leaders, load_sender_directory, &term);
     }
     if (to.v == 0 || (to.v == n->self.v && !here) || draft_make(l, fresh) != OK) {
         return NULL;
@@ -180,7 +181,7 @@ const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l)
     if (here) {
         return &fresh->load_stats;
     }
-    if (load_stats_send(l, to, &fresh->load_stats) != OK) {
+    if (sender_load_stats_send(l, to, &fresh->load_stats) != OK) {
         l->sent_term = 0;
     }
     return NULL;

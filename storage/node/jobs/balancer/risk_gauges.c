@@ -28,7 +28,7 @@ static void domains_set(const struct failure_domains *d, struct metric_top *shar
     metric_set(redundant, d->redundant);
 }
 
-static void gauges_set(const struct shards_at_risk *r)
+static void risk_metrics_set(const struct shards_at_risk *r)
 {
     domains_set(&r->zones, &metric_zones, &metric_over_zones);
     domains_set(&r->hosts, &metric_hosts, &metric_over_hosts);
@@ -46,12 +46,12 @@ enum err risk_gauges_set(const struct cluster *c, const struct shard_voters *sha
     }
     const struct shards_at_risk_input in = {map.nodes, map.n_nodes, down, shards, n};
     TRY(shards_at_risk_count(&in, a, &risk));
-    gauges_set(&risk);
+    risk_metrics_set(&risk);
     return OK;
 }
 
 void risk_gauges_clear(void)
 {
     static const struct shards_at_risk none;
-    gauges_set(&none);
+    risk_metrics_set(&none);
 }

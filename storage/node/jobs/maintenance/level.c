@@ -7,13 +7,13 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 
-static const struct shard_id directory = {0};
+static const struct shard_id level_directory = {0};
 
 /* Whether this node may raise the cluster's level. */
 static bool is_due(const struct worker *by)
 {
     uint64_t term;
-    return volume_leads(by->node->volume, directory, &term) &&
+    return volume_leads(by->node->volume, level_directory, &term) &&
            node_table_cluster(by->cluster->table).level < by->node->level_known;
 }
 
@@ -37,7 +37,7 @@ static void level_raise(const struct worker *by, uint8_t level, uint32_t first_r
     if (node_table_cluster(by->cluster->table).level == LEVEL_FIRST && first_replicas != DIR_REPLICAS_MAX) {
         set.replicas = first_replicas;
     }
-    struct proposal_spec spec = {.shard = directory, .method = METHOD_CLUSTER_SET, .raises_level = true};
+    struct proposal_spec spec = {.shard = level_directory, .method = METHOD_CLUSTER_SET, .raises_level = true};
     if (propose_op_and_wait(by, &spec, &set.base) != OK) {
         return; /* the next second tries again */
     }

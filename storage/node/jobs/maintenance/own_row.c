@@ -7,7 +7,7 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 
-static const struct shard_id directory = {0};
+static const struct shard_id own_row_directory = {0};
 
 static bool differs(const char *configured, const char *row)
 {
@@ -18,7 +18,7 @@ static bool row_is_due(const struct own_row *r, const struct worker *by)
 {
     struct node_table_row row;
     uint64_t term;
-    if (r->peer[0] == '\0' || !volume_leads(by->node->volume, directory, &term)) {
+    if (r->peer[0] == '\0' || !volume_leads(by->node->volume, own_row_directory, &term)) {
         return false;
     }
     if (node_table_get(by->cluster->table, by->node->self, &row) != OK) {
@@ -35,7 +35,7 @@ static enum err row_propose(const struct own_row *r, const struct worker *by)
     set.peer = r->peer;
     set.rpc = r->rpc;
     set.events = r->events;
-    struct proposal_spec spec = {.shard = directory, .method = METHOD_NODE_SET};
+    struct proposal_spec spec = {.shard = own_row_directory, .method = METHOD_NODE_SET};
     return propose_op_and_wait(by, &spec, &set.base);
 }
 
