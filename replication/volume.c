@@ -17,10 +17,10 @@
 
 /* --- the volume's own rows --- */
 
-static enum err volume_corrupt(const char *what)
+static enum err volume_corrupt(enum err e, const char *what)
 {
-    log_error("volume.corrupt", "the volume cannot be opened", LOG_STR("row", what));
-    return ERR_CORRUPT;
+    log_error("volume.corrupt", "the volume cannot be opened", LOG_STR("row", what), LOG_ERR(e));
+    return e;
 }
 
 static enum err load_volume_row(struct volume *v, struct kv_txn *t)
@@ -28,7 +28,7 @@ static enum err load_volume_row(struct volume *v, struct kv_txn *t)
     struct repl_key k = key_head(0, 'V');
     struct slice row;
     bool found;
-    TRY(row_optional(kv_get(t, key_slice(&k), &row), &found));
+    TRY(row_optional(kv_get(t, repl_key_slice(&k), &row), &found));
     if (!found) {
         v->next_replica = 1;
         v->row_dirty = true;
@@ -36,7 +36,7 @@ static enum err load_volume_row(struct volume *v, struct kv_txn *t)
     }
     enum err e = replicas_next_decode(row, &v->next_replica);
     if (e == ERR_CORRUPT) {
-        return volume_corrupt("0 'V' (volume row): checksum");
+        return volume_corrupt(e, "0 'V' (volume row): checksum");
     }
     if (e == ERR_UNSUPPORTED) {
         log_error("volume.version", "the volume was written by another version", LOG_U64("format", get_le32(row.p)));
@@ -77,7 +77,7 @@ static enum err find_replicas(struct volume *v, struct kv_txn *t)
     while (w.more) {
         struct volume_found found = {.replica = w.row.n == 4 ? get_be32(w.row.p) : 0};
         if (w.key.n != KEY_HEAD_BYTES + 4 || found.replica == 0 || found.replica >= v->next_replica) {
-            return volume_corrupt("0 'R' (replica of a shard)");
+            return volume_corrupt(ERR_HERE(ERR_CORRUPT), "0 'R' (replica of a shard)");
         }
         found.shard.v = get_be32(w.key.p + KEY_HEAD_BYTES);
         found.empty = is_empty(t, &found);

@@ -83,7 +83,7 @@ void volume_reload(struct volume *v, struct group *g)
     } else if (e == ERR_IO) {
         v->dead = true;
     } else {
-        volume_quarantine(v, g);
+        volume_quarantine(v, g, e);
     }
     volume_publish_health(g);
 }
@@ -100,10 +100,11 @@ void volume_stop(struct volume *v, struct group *g)
     volume_publish_health(g);
 }
 
-void volume_quarantine(struct volume *v, struct group *g)
+void volume_quarantine(struct volume *v, struct group *g, enum err e)
 {
     log_error("replica.corrupt", "a row is corrupt: the shard stops here until its replica is repaired",
-              LOG_U64("shard", g->shard.v), LOG_U64("replica", g->replica), LOG_U64("applied", g->meta.applied));
+              LOG_U64("shard", g->shard.v), LOG_U64("replica", g->replica), LOG_U64("applied", g->meta.applied),
+              LOG_ERR(e));
     volume_stop(v, g);
     volume_want_rebuild(v, g, clock_mono_ms(v->cfg.clock));
 }

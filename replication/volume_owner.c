@@ -10,7 +10,7 @@ enum err volume_owner_decode(struct slice row, struct volume_owner *out)
 {
     if (row.n != OWNER_ROW_BYTES || get_le32(row.p + 28) != crc32c(0, row.p, 28) || get_le32(row.p) != OWNER_VERSION ||
         get_le64(row.p + 20) == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out->cluster.b, row.p + 4, sizeof(out->cluster.b));
     out->node.v = get_le64(row.p + 20);
@@ -21,7 +21,7 @@ enum err volume_owner_get(struct kv_txn *t, struct volume_owner *out)
 {
     struct repl_key k = key_head(0, 'I');
     struct slice row;
-    TRY(kv_get(t, key_slice(&k), &row));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
     return volume_owner_decode(row, out);
 }
 
@@ -33,7 +33,7 @@ enum err volume_owner_put(struct kv_txn *t, const struct volume_owner *o)
     memcpy(row + 4, o->cluster.b, sizeof(o->cluster.b));
     put_le64(row + 20, o->node.v);
     put_le32(row + 28, crc32c(0, row, 28));
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 enum err volume_replicas_stored(struct kv_txn *t, uint32_t *out)

@@ -28,7 +28,7 @@ enum err health_message_get(const struct repl_message *outer, struct health_mess
 {
     const uint8_t *p = outer->rows.p;
     if (outer->rows.n < FIELDS_BYTES || p[0] < HEALTH_DIGEST_ASK || p[0] > HEALTH_REBUILD) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct health_message){.kind = (enum health_kind)p[0],
                                    .flags = p[1],

@@ -154,7 +154,7 @@ static void scrub_exchange(struct volume_scrub_shared *shared, struct volume_scr
     key_rest_set(&shared->read, key_without_replica(slice_make(s->at, s->at_n)));
     shared->walked = s->walked;
     if (s->walked) {
-        s->obstacle = shared->obstacle;
+        s->obstacle = ERR_RECEIVED(shared->obstacle);
         if (shared->has_summed) {
             s->stalled_ms = 0;
         }

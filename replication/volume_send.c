@@ -178,7 +178,7 @@ static enum err add_entries(const struct volume_step *s, struct appends *a, size
 static void log_if_corrupt(const struct volume_step *s, enum err e)
 {
     if (e == ERR_CORRUPT && s->v->health.store == NULL) { /* else the repair says so, once */
-        log_error("replica.log", "an entry to be sent is corrupt", LOG_U64("shard", s->g->shard.v));
+        log_error("replica.log", "an entry to be sent is corrupt", LOG_U64("shard", s->g->shard.v), LOG_ERR(e));
     }
 }
 
@@ -216,8 +216,8 @@ static enum err send_snapshot(const struct volume_step *s, const struct repl_mes
     struct kv_txn *t;
     struct slice row;
     TRY(volume_reader(s->v, &t));
-    TRY(kv_get(t, key_slice(&k), &row));
-    TRY(log_configuration_decode(key_slice(&k), row, &change));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
+    TRY(log_configuration_decode(repl_key_slice(&k), row, &change));
     m.configuration = change.configuration;
     return send_plain(s, &m);
 }

@@ -72,7 +72,7 @@ static enum err take_entry(const struct volume_step *s, const struct raft_driver
 static enum err take_entries(const struct volume_step *s, const struct raft_driver_update *u, struct source *from)
 {
     if (u->append_first <= s->g->meta.applied) {
-        return ERR_CORRUPT; /* after a start the library knows less of what is committed than the disk */
+        return ERR_HERE(ERR_CORRUPT); /* after a start the library knows less of what is committed than the disk */
     }
     group_pending_cut(s->g, u->append_first);
     for (size_t i = 0; i < u->append_n; i++) {
@@ -156,7 +156,7 @@ static enum err skip_compacted(const struct group *g, struct repl_message *m, co
     m->index = base;
     m->index_term = g->meta.snapshot_term;
     if (m->n_entries > 0 && (*entries)[0].head.term < m->index_term) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

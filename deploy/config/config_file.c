@@ -198,7 +198,7 @@ enum err config_file_load(struct config_loader *l, const char *file)
     FILE *f = fd < 0 ? NULL : fdopen(fd, "r");
     if (f == NULL) {
         config_problem(l, file, strerror(errno));
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (is_lost(l, file, f)) {
         fclose(f);

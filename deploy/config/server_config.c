@@ -47,12 +47,12 @@ static enum err note_write(const struct config *c, const char *path)
     TRY(config_print(c, &text));
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     ssize_t written = write(fd, buf_slice(&text).p, text.len);
     if (close(fd) != 0 || written != (ssize_t)text.len) {
         unlink(path);
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

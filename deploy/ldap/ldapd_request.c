@@ -18,7 +18,7 @@ static enum err request_body_read(struct slice body, struct arena *arena, struct
     const char *user = json_string_value(json_object_get(json, "user"));
     const char *password = json_string_value(json_object_get(json, "password"));
     if (user == NULL || user[0] == '\0' || password == NULL) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     io->user = arena_strdup(arena, user);
     io->password = arena_strdup(arena, password);
@@ -53,7 +53,7 @@ enum err ldapd_request_parse(struct slice input, struct arena *arena, struct lda
     }
     if (request.complete) {
         if (!slice_eq_str(http.method, "POST")) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         TRY(request_bearer_read(http_request_field(&http, "Authorization"), arena, &request));
         TRY(request_body_read(buf_slice(&http.body), arena, &request));

@@ -180,7 +180,7 @@ enum err ldapd_server_start(struct ldapd_server *s, const struct ldapd_config *c
     if (s->listener < 0 || setsockopt(s->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         bind(s->listener, (const struct sockaddr *)&c->address, sizeof(c->address)) != 0 ||
         listen(s->listener, BACKLOG) != 0) {
-        return EXPLAIN(why, ERR_IO, "cannot listen on %s: %s", c->listen, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "cannot listen on %s: %s", c->listen, strerror(errno));
     }
     TRY(ldapd_failover_open(c, &s->failover));
     for (size_t i = 0; i < LDAPD_THREADS; i++) {

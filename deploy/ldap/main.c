@@ -5,6 +5,7 @@
 
 #include "deploy/ldap/ldapd_connection.h"
 #include "deploy/ldap/ldapd_server.h"
+#include "proto/base/crash.h"
 #include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -51,6 +52,7 @@ static int ldapd_run(const char *path)
     SCOPED_ARENA(arena, 8 * CONFIG_BYTES_MAX);
     SCOPED_BUF(why, CONFIG_BYTES_MAX);
     log_journal_detect();
+    crash_handlers_install();
     enum err e = configure(path, &arena, &config, &why);
     if (e == OK) {
         status = 1;

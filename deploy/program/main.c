@@ -14,6 +14,7 @@
 #include "deploy/program/roles/roles.h"
 #include "deploy/program/scaling/prestop.h"
 #include "deploy/program/setup/setup.h"
+#include "proto/base/crash.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
 #include "proto/base/version.h"
@@ -146,6 +147,7 @@ int main(int argc, char **argv)
 {
     standard_fds_open();
     log_journal_detect();
+    crash_handlers_install();
     signal(SIGXFSZ, SIG_IGN); /* so that a file at its size limit (ulimit -f) is handled like a full disk */
     if (faults_arm() != OK) {
         return 2;

@@ -79,7 +79,7 @@ static enum err page_read(struct client_records_sync *s, enum client_record_kind
     TRY(abuse_calls_send(s->backend, shard, METHOD_GUARD_RECALL, &req.base, &arena, &reply));
     const Pb__ReadGuardRecallResult *page = (const Pb__ReadGuardRecallResult *)(const void *)reply;
     if (page->n_at_ms != page->n_keys || page->n_withdrawn != page->n_keys) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < page->n_keys; i++) {
         client_records_learn(s->records, kind,

@@ -69,7 +69,7 @@ static enum err expect_success(struct acme_client *c)
         c->acme->urls.account[0] = '\0'; /* the next order finds out whether it is the account that is refused */
     }
     c->failure_scope = failure_scope_of(c);
-    enum err e = EXPLAIN(c->why, ERR_PROTOCOL, "HTTP status %llu, ", (unsigned long long)c->response.status);
+    enum err e = EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "HTTP status %llu, ", (unsigned long long)c->response.status);
     acme_problem_describe(c->json, c->why);
     return e;
 }
@@ -86,7 +86,7 @@ static enum err nonce_fetch(struct acme_client *c)
     TRY(acme_client_get(c, c->urls.new_nonce));
     if (c->nonce[0] == '\0') {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
-        return EXPLAIN(c->why, ERR_PROTOCOL, "it gives no nonce");
+        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "it gives no nonce");
     }
     return OK;
 }
@@ -118,7 +118,7 @@ enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP
     struct http_url url;
     if (http_url_parse(text, &url) != OK) {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
-        return EXPLAIN(c->why, ERR_PROTOCOL, "its reply is not ACME: a URL is missing, or not HTTPS");
+        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "its reply is not ACME: a URL is missing, or not HTTPS");
     }
     (void)snprintf(out, HTTP_URL_BYTES, "%.*s", (int)text.n, (const char *)text.p);
     return OK;

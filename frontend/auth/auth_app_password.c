@@ -9,12 +9,12 @@ static bool app_password_counts(const Pb__AppPassword *p, enum login_protocol pr
     return (p->protocols & protocol) != 0 && (p->expires_s == 0 || clock_wall_s(clock_system()) < p->expires_s);
 }
 
-static enum err app_password_try(struct attempt *t, struct slice password, bool *out_found)
+static enum err app_password_try(struct auth_attempt *t, struct slice password, bool *out_found)
 {
     TRY(attempt_read(t, 0));
     const Pb__Credentials *c = t->state->credentials;
     if (c == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const Pb__AppPassword *p = app_password_find(c->app_passwords, c->n_app_passwords, password);
     if (p == NULL) {
@@ -30,7 +30,7 @@ static enum err app_password_try(struct attempt *t, struct slice password, bool 
     return attempt_admit(t);
 }
 
-enum err auth_app_password_check(struct attempt *t, bool *out_found)
+enum err auth_app_password_check(struct auth_attempt *t, bool *out_found)
 {
     char password[APP_PASSWORD_BYTES + 1];
     enum err e = OK;

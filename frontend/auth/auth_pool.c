@@ -37,6 +37,7 @@ struct auth_job {
     struct arena *arena;
     Pb__Credentials *made;
     enum err result;
+    struct err_origin origin;
     bool done;
     struct fiber *fiber;
     struct loop *loop;
@@ -64,6 +65,7 @@ static void hash_job_run(void *owner, void *memory, void *work)
     if (j->shortcut == NULL || !j->shortcut->answered(j->shortcut->user, &j->result)) {
         j->result = j->verify != NULL ? credentials_verify(j->verify, j->password)
                                       : credentials_make(j->password, rng_system(), j->arena, j->made);
+        j->origin = err_origin_of(j->result);
         metric_inc(&metric_hashes);
     }
     loop_post(j->loop, &j->task);
@@ -151,7 +153,7 @@ static enum err auth_pool_submit(struct auth_pool *p, struct auth_job *j)
     while (!j->done) {
         fiber_park();
     }
-    return j->result;
+    return err_adopt(j->result, j->origin);
 }
 
 enum err auth_pool_verify(struct auth_pool *p, const Pb__Credentials *c, struct slice password,

@@ -140,7 +140,7 @@ enum err attempt_wait(struct attempt *a)
     }
     attempt_end(a);
     if (a->call.status != OK) {
-        return a->call.status;
+        return ERR_RECEIVED(a->call.status);
     }
-    return a->call.reply.head.status;
+    return ERR_RECEIVED(a->call.reply.head.status);
 }

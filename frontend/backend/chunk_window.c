@@ -127,13 +127,13 @@ static void chunks_wait(struct chunk_window *w, unsigned left_max)
 enum err chunk_window_send(struct chunk_window *w, const struct backend_request *req)
 {
     chunks_wait(w, WINDOW_CHUNKS_MAX - 1);
-    TRY(w->failed);
+    TRY(ERR_RECEIVED(w->failed));
     if (window_chunk_start(w, req) == OK) {
         fiber_yield(); /* compressing a whole window takes milliseconds */
         return OK;
     }
     chunks_wait(w, 0);
-    TRY(w->failed);
+    TRY(ERR_RECEIVED(w->failed));
     w->failed = chunk_call_in_turn(w, *req);
     return w->failed;
 }

@@ -205,7 +205,7 @@ static enum err copy_between(struct backend *b, const struct copy_request *req, 
     }
     TRY(err_from_wire(c.decision->refusal));
     if (c.decision->copied == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = c.decision->copied;
     return OK;

@@ -70,7 +70,7 @@ static enum err gateway_probe(struct gateways *g, struct rpc_client *client)
     message.since = &nothing;
     TRY(backend_request_pack(&message.base, &arena, &call.meta));
     TRY(rpc_client_call(client, &call));
-    TRY(backend_reply_take(&call, call.reply.head.status, &arena, &reply));
+    TRY(backend_reply_take(&call, ERR_RECEIVED(call.reply.head.status), &arena, &reply));
     return map_take(g, (const Pb__ReadMapResult *)(const void *)reply.message);
 }
 

@@ -37,7 +37,7 @@ static enum err lease_read(const struct lease *l, struct stored_lease *out)
     }
     const Pb__Lease *value = *value_of(found->settings[0], l->kind);
     if (value == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct stored_lease){found->settings[0]->version, value->holder, value->duration_ms};
     return OK;

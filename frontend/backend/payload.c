@@ -50,7 +50,7 @@ enum err backend_reply_take(const struct rpc_call *call, enum err status, struct
     }
     out->message = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
     if (out->message == NULL && status == OK) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return status;
 }

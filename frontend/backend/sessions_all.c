@@ -57,7 +57,7 @@ static enum err page_send(struct session_registry *r, struct shard_id shard, con
     TRY(backend_query(r->backend, shard, METHOD_SESSIONS, &req.base, &arena, &reply));
     const Pb__ReadSessionsResult *answer = (const Pb__ReadSessionsResult *)(const void *)reply;
     if (answer->versions.len != p->n * 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     bool moved = answer->shards.len == p->n * 4; /* empty when no account has moved */
     for (size_t i = 0; i < p->n; i++) {

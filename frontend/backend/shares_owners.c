@@ -73,7 +73,7 @@ static enum err locate(struct backend *b, struct locating *l, struct arena *aren
     }
     const Pb__ReadLocateResult *found = (const Pb__ReadLocateResult *)(const void *)reply.message;
     if (found->n_accounts != l->req.n_accounts) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (l->mode != LOCATE_FRESH) {
         reply_cache_put(b->owners, key, reply.raw.meta, 0);

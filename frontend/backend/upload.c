@@ -308,7 +308,7 @@ static enum err mail_end(struct upload *u)
     for (uint32_t i = 0; i < u->n_commit_shards; i++) {
         struct commit_shard *h = &u->commit_shards[i];
         chunk_window_wait(&h->window);
-        commit_shard_fail(u, h, chunk_error_of(h->window.failed));
+        commit_shard_fail(u, h, chunk_error_of(ERR_RECEIVED(h->window.failed)));
     }
     if (u->pending.len > 0) {
         TRY(piece_make(u, u->pending.len));

@@ -368,7 +368,7 @@ static enum err library_start(struct dns_channel *c, struct buf *why)
 #endif
     int status = ares_init_options(&c->ares, &options, given);
     if (status != ARES_SUCCESS) {
-        return EXPLAIN(why, ERR_IO, "the DNS client cannot start: %s", ares_strerror(status));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the DNS client cannot start: %s", ares_strerror(status));
     }
     return OK;
 }
@@ -379,7 +379,7 @@ static enum err channel_start(struct dns_channel *c, const struct dns_config *cf
     c->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     struct epoll_event event = {.events = EPOLLIN, .data.fd = c->wake_fd};
     if (c->epoll_fd < 0 || c->wake_fd < 0 || epoll_ctl(c->epoll_fd, EPOLL_CTL_ADD, c->wake_fd, &event) != 0) {
-        return EXPLAIN(why, ERR_IO, "the DNS client cannot start: %s", strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the DNS client cannot start: %s", strerror(errno));
     }
     TRY(library_start(c, why));
     TRY(servers_set(c, slice_str(cfg->servers), why));

@@ -75,7 +75,7 @@ static bool socket_open(struct exchange *x, enum transport t, int family)
     return x->fds[t] >= 0 && socket_watch(x, t, EPOLL_CTL_ADD, t == TCP ? EPOLLOUT : EPOLLIN);
 }
 
-static socklen_t address_bytes(const struct sockaddr_storage *address)
+static socklen_t dns_direct_address_bytes(const struct sockaddr_storage *address)
 {
     return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
 }
@@ -88,7 +88,8 @@ static void tcp_begin(struct exchange *x, const struct sockaddr_storage *server)
     x->tries = TRIES;
     x->due_ms = clock_mono_ms(clock_system()) + x->owner->timeout_ms;
     if (!socket_open(x, TCP, server->ss_family) ||
-        (connect(x->fds[TCP], (const struct sockaddr *)server, address_bytes(server)) != 0 && errno != EINPROGRESS)) {
+        (connect(x->fds[TCP], (const struct sockaddr *)server, dns_direct_address_bytes(server)) != 0 &&
+         errno != EINPROGRESS)) {
         exchange_fail(x, ERR_UNAVAILABLE);
     }
 }
@@ -122,7 +123,8 @@ static void tcp_ready(struct exchange *x)
         exchange_fail(x, e);
     } else if (in.n >= LENGTH_BYTES && in.n - LENGTH_BYTES >= get_be16(in.p)) {
         struct slice packet = slice_sub(in, LENGTH_BYTES, (size_t)LENGTH_BYTES + get_be16(in.p));
-        exchange_end(x, dns_packet_reply(query_of(x), packet) == DNS_REPLY_FOREIGN ? ERR_CORRUPT : OK, packet);
+        exchange_end(x, dns_packet_reply(query_of(x), packet) == DNS_REPLY_FOREIGN ? ERR_HERE(ERR_CORRUPT) : OK,
+                     packet);
     }
 }
 
@@ -141,14 +143,14 @@ static void udp_try(struct exchange *x, enum err why_last_failed)
     x->due_ms = clock_mono_ms(clock_system()) + d->timeout_ms / TRIES + 1;
     if (x->fds[t] >= 0 || socket_open(x, t, server->ss_family)) {
         (void)sendto(x->fds[t], query_of(x).p, x->query_bytes, 0, (const struct sockaddr *)server,
-                     address_bytes(server));
+                     dns_direct_address_bytes(server));
     }
 }
 
 static bool is_server(const struct dns_direct *d, const struct sockaddr_storage *from)
 {
     for (size_t i = 0; i < d->n_servers; i++) {
-        if (memcmp(from, &d->servers[i], address_bytes(from)) == 0) {
+        if (memcmp(from, &d->servers[i], dns_direct_address_bytes(from)) == 0) {
             return true;
         }
     }

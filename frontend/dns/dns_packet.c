@@ -145,7 +145,7 @@ static uint32_t read_ttl(struct reader *r)
 static enum err read_status(const struct reader *r)
 {
     if (r->failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -156,7 +156,7 @@ static enum err name_append(struct name *name, size_t *length, struct slice labe
         name->text[(*length)++] = '.';
     }
     if (label.n > LABEL_BYTES_MAX || *length + label.n > DNS_NAME_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < label.n; i++) {
         uint8_t c = ascii_lower(label.p[i]);
@@ -181,7 +181,7 @@ static enum err read_name(struct slice packet, struct reader *r, struct name *na
         }
         size_t offset = (size_t)(n & 0x3f) << 8 | reader_u8(r);
         if (r->failed || ++pointers > POINTERS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         elsewhere = reader_make(slice_sub(packet, offset, packet.n));
         r = &elsewhere;
@@ -218,7 +218,7 @@ static enum err read_question(struct message *m, enum dns_type type)
     m->n_answers = get_be16(header.p + 6);
     m->n_authorities = get_be16(header.p + 8);
     if ((m->flags & (FLAG_RESPONSE | FLAG_TRUNCATED)) != FLAG_RESPONSE || get_be16(header.p + 4) != 1) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (!is_answered(m)) {
         return ERR_UNAVAILABLE;
@@ -228,7 +228,7 @@ static enum err read_question(struct message *m, enum dns_type type)
     }
     TRY(read_name(m->packet, &m->rest, &m->name));
     if (read_be16(&m->rest) != type || read_be16(&m->rest) != CLASS_IN) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -311,7 +311,7 @@ static enum err decode(struct slice packet, enum dns_type type, struct reader *r
     case DNS_HOST:
         break;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err read_records(struct message *m, enum dns_type type, struct arena *arena, struct dns_answer *a)
@@ -325,7 +325,7 @@ static enum err read_records(struct message *m, enum dns_type type, struct arena
         struct reader data = reader_make(rr.data);
         TRY(decode(m->packet, type, &data, arena, &a->records[a->n_records++]));
         if (data.failed || reader_left(&data) > 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         m->ttl_s = u32_min(m->ttl_s, rr.ttl_s);
     }

@@ -135,6 +135,7 @@ void lookup_cache_fill(struct lookup_cache_item *item, enum err result)
     struct lookup_cache *m = item->cache;
     pthread_mutex_lock(&m->lock);
     item->result = result;
+    item->origin = err_origin_of(result);
     item->expires_ms = clock_mono_ms(m->clock) + item->ttl_ms;
     __atomic_store_n(&item->filled, true, __ATOMIC_RELEASE);
     while (!list_empty(&item->waiters)) {
@@ -177,7 +178,7 @@ enum err lookup_cache_wait(struct lookup_cache_item *item)
 {
     struct lookup_cache *m = item->cache;
     if (lookup_cache_filled(item)) {
-        return item->result;
+        return err_adopt(item->result, item->origin);
     }
     pthread_mutex_lock(&m->lock);
     while (!item->filled) {
@@ -188,7 +189,7 @@ enum err lookup_cache_wait(struct lookup_cache_item *item)
         }
     }
     pthread_mutex_unlock(&m->lock);
-    return item->result;
+    return err_adopt(item->result, item->origin);
 }
 
 enum err lookup_cache_get(struct lookup_cache *m, struct slice key, lookup_cache_make_fn make, const void *arg,

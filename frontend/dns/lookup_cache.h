@@ -33,6 +33,7 @@ struct lookup_cache_item {
     unsigned holders;
     bool filled;
     enum err result;
+    struct err_origin origin; /* where the result arose, if it is an error */
     uint64_t expires_ms;
 };
 

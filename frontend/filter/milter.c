@@ -73,7 +73,7 @@ static enum err follow(struct dialogue *d, const struct milter_packet *answer)
     } else if (answer->reply == MILTER_DISCARD) {
         d->out->action = FILTER_DISCARD;
     } else if (answer->reply != MILTER_ACCEPT) {
-        return EXPLAIN(d->link.why, ERR_PROTOCOL, "it has sent a packet out of turn");
+        return EXPLAIN(d->link.why, ERR_HERE(ERR_PROTOCOL), "it has sent a packet out of turn");
     }
     return OK;
 }

@@ -119,11 +119,11 @@ enum err milter_packet_take(struct slice *io_input, struct milter_packet *out)
     uint32_t bytes = 0;
     bool sized = take_number(&rest, &bytes);
     if (sized && (bytes == 0 || bytes > MILTER_PACKET_BYTES_MAX)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (sized && bytes <= rest.n) {
         if (!read_packet(slice_sub(rest, 0, bytes), &p)) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         *io_input = slice_sub(rest, bytes, rest.n);
     }

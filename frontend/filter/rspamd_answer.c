@@ -242,7 +242,7 @@ static enum err refusal(uint64_t status, const json_t *answer, struct buf *why)
 {
     char words[FILTER_TEXT_BYTES];
     filter_text_set(words, member_text(answer, "error"));
-    return EXPLAIN(why, ERR_PROTOCOL, "status %u: %s", (unsigned)status,
+    return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "status %u: %s", (unsigned)status,
                    words[0] != '\0' ? words : "not Rspamd's answer");
 }
 

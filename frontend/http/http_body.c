@@ -30,13 +30,13 @@ static enum err on_chunk_size(struct http_body *b, struct slice line)
         digits = slice_trim(digits);
     }
     if (digits.n == 0 || digits.n > 16) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     b->left_bytes = 0;
     for (size_t i = 0; i < digits.n; i++) {
         int digit = hex_value(digits.p[i]);
         if (digit < 0) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         b->left_bytes = b->left_bytes * 16 + (unsigned)digit;
     }
@@ -53,7 +53,7 @@ static enum err on_chunk_size(struct http_body *b, struct slice line)
 static enum err on_chunk_end(struct http_body *b, struct slice line)
 {
     if (line.n > 0) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     b->stage = HTTP_CHUNK_SIZE;
     return OK;
@@ -64,7 +64,7 @@ static enum err on_trailer(struct http_body *b, struct slice line)
     if (line.n == 0) {
         b->stage = HTTP_BODY_COMPLETE;
     } else if (!http_field_line_valid(line)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     return OK;
 }
@@ -85,7 +85,7 @@ static enum err body_take_line(struct http_body *b, struct slice *input,
         return handle(b, slice_trim(line));
     }
     if (n == 0 || line.p[n - 1] != '\r' || !http_field_value_valid(slice_sub(line, 0, n - 1))) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     return handle(b, slice_sub(line, 0, n - 1));
 }

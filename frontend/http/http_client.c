@@ -247,7 +247,7 @@ static enum err write_source(struct fetch *f, const struct http_source *source)
         struct slice piece;
         TRY(source->read(source->user, offset, &piece));
         if (piece.n == 0 || piece.n > source->bytes - offset) {
-            return EXPLAIN(f->why, ERR_CORRUPT, "the content has another length than was announced");
+            return EXPLAIN(f->why, ERR_HERE(ERR_CORRUPT), "the content has another length than was announced");
         }
         TRY(dial_write(f->dial, piece));
         offset += piece.n;
@@ -325,7 +325,7 @@ static enum err fetch_run_keeping(struct fetch *f, bool *out_reusable)
     TRY(exchange(f));
     const bool sent = f->unwritten_bytes == 0 && !dial_sending(f->dial);
     if (!sent && response->status / 100 == 2) {
-        return EXPLAIN(f->why, ERR_PROTOCOL, "the server confirmed a request that it had not read");
+        return EXPLAIN(f->why, ERR_HERE(ERR_PROTOCOL), "the server confirmed a request that it had not read");
     }
     *out_reusable = sent && !response->closing && response->stage == HTTP_COMPLETE && dial_quiet(f->dial);
     return OK;

@@ -27,7 +27,7 @@ static enum err request_refuse(struct http_request *r, unsigned status, const ch
     if (status == 413 || status == 414 || status == 431) {
         return ERR_LIMIT;
     }
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 /* --- the head, when all of it is there --- */

@@ -12,7 +12,7 @@ static enum err on_status_line(struct http_response *h, struct slice line)
 {
     h->closing = !slice_istarts_with(line, "HTTP/1.1");
     if (!slice_istarts_with(piece_take(&line, ' '), "HTTP/1.") || slice_u64(piece_take(&line, ' '), &h->status) != OK) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (h->fields != NULL) {
         buf_reset(h->fields); /* those of an interim response */
@@ -51,7 +51,7 @@ static enum err on_length(struct http_response *h, struct slice value)
 {
     uint64_t length = 0;
     if (slice_u64(value, &length) != OK || (h->has_length && length != h->length)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     h->has_length = true;
     h->length = length;
@@ -79,7 +79,7 @@ static enum err on_field(struct http_response *h, struct slice line)
     }
     if (slice_ieq_str(name, "Transfer-Encoding")) {
         if (!slice_ieq_str(value, "chunked")) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         h->chunked = true;
     }

@@ -36,7 +36,7 @@ enum err spool_folder_check(const char *folder, struct buf *why)
 {
     int fd = file_open(folder);
     if (fd < 0) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", folder, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", folder, strerror(errno));
     }
     close(fd);
     return OK;
@@ -70,7 +70,7 @@ static enum err failure_log(const struct spool *s, int number)
     if (number == ENOSPC || number == EDQUOT || number == EFBIG || number == EMFILE || number == ENFILE) {
         return ERR_FULL;
     }
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 static enum err file_append(struct spool *s, struct slice bytes)
@@ -140,7 +140,7 @@ enum err spool_read(const struct spool *s, uint64_t offset, struct buf *scratch,
     TRY(buf_reserve(scratch, wanted, &p));
     ssize_t n = pread(s->fd, p, wanted, (off_t)offset);
     if (n <= 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     buf_commit(scratch, (size_t)n);
     *out = buf_slice(scratch);

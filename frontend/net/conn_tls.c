@@ -59,7 +59,7 @@ enum err conn_starttls(struct conn *c)
     if (c->in.len > 0 || c->raw.len > 0) {
         buf_reset(&c->in);
         buf_reset(&c->raw);
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     /* From here on every byte that arrives is ciphertext. Plaintext that was pipelined but is still in the kernel meets
      * the TLS parser and fails there: it is never taken for a command. */

@@ -69,6 +69,7 @@ struct fiber {
     enum fiber_state state;
     bool woken; /* a wake that came while running: the next park returns at once */
     bool trimmed;
+    struct err_origins origins;
     void *fake_stack;
     void *tsan;
 };
@@ -246,9 +247,11 @@ static void fiber_resume(struct loop *l, struct fiber *f)
     f->state = FIBER_RUNNING;
     pool->running = f;
     pool->until_ms = 0;
+    err_origins_use(&f->origins);
     before_switch_to_fiber(pool, f);
     fiber_switch_to(&pool->loop_switch, &f->sw);
     after_switch_to_loop(pool);
+    err_origins_use(NULL);
     pool->running = NULL;
     if (f->state == FIBER_IDLE) {
         pool_put(l, f);
@@ -307,6 +310,7 @@ enum err fiber_pool_spawn(struct loop *loop, fiber_fn fn, void *arg, bool operat
     f->fn = fn;
     f->arg = arg;
     f->woken = false;
+    f->origins = (struct err_origins){0};
     f->fake_stack = NULL;
     fiber_switch_init(&f->sw, f->map + page_bytes(), STACK_BYTES, fiber_main);
     if (pool->running == NULL && loop_current() == loop) {

@@ -21,7 +21,7 @@ enum err io_init(struct io *io, const struct io_ops *ops, int *out_errno)
     io->wake_fd = eventfd(0, EFD_CLOEXEC);
     if (io->wake_fd < 0) {
         *out_errno = errno;
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -138,7 +138,7 @@ enum err io_attach(struct io *io, int fd, const struct io_sink *sink, void *user
     if (io->ops->attach != NULL && !io->ops->attach(io, i)) {
         s->fd = -1;
         io_slot_release(io, i);
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out_sock = (struct io_sock){.slot = i, .generation = s->generation};
     return OK;

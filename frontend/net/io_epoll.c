@@ -226,7 +226,7 @@ static enum err epoll_make(struct epoll *ep, int *out_errno)
     }
     if (ep->fd < 0 || epoll_ctl(ep->fd, EPOLL_CTL_ADD, ep->io.wake_fd, &ev) != 0) {
         *out_errno = errno;
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

@@ -24,7 +24,7 @@ static enum err listen_explain(struct buf *why, const char *what, const char *te
         return ERR_INVAL;
     }
     (void)!buf_printf(why, "%s: %s: %s (errno %d)", text, what, strerror(error), error);
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 /* --- text --- */

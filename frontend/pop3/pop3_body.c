@@ -70,7 +70,7 @@ static enum err use_reply(struct sender *t, const struct backend_reply *reply)
     const Pb__ReadBodyResult *r = (const Pb__ReadBodyResult *)reply->message;
     bool more = r != NULL && t->offset < r->size;
     if (r == NULL || (more && reply->attach.n == 0)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     t->size = r->size;
     const bool first = t->offset == 0;

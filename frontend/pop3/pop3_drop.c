@@ -66,7 +66,7 @@ static enum err select_inbox(struct pop3_drop *d, struct backend *b, struct acco
     TRY(backend_account_call(b, a, METHOD_SELECT, &req.base, slice_make(NULL, 0), &arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r == NULL || r->info == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     d->mailbox = r->info->mailbox;
     d->uidvalidity = r->info->uidvalidity;
@@ -114,7 +114,7 @@ static void drop_sort(struct pop3_drop *d)
 static enum err take_page(struct pop3_drop *d, const Pb__ReadFetchResult *r)
 {
     if (r == NULL || !fetch_columns_complete(r, PAGE_COLUMNS)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint32_t i = 0, entry = 0; i < r->rows && d->n < d->cap; i++) {
         d->uids[d->n] = get_le32(fetch_column_value(r, FETCH_UID, i));
@@ -145,7 +145,7 @@ static enum err fetch_page(struct pop3_drop *d, struct backend *b, struct accoun
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     TRY(take_page(d, r));
     if (r->next_uid != 0 && r->next_uid <= *io_from) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     *io_from = r->next_uid;
     return OK;

@@ -20,7 +20,7 @@ static enum err lock_call(struct backend *b, struct account_ref *a, struct slice
     TRY(backend_account_call(b, a, METHOD_POP3_LOCK, &req.base, slice_make(NULL, 0), &arena, &reply));
     const Pb__ReadPop3LockResult *r = (const Pb__ReadPop3LockResult *)reply.message;
     if (r == NULL || r->token.len != sizeof(out->token.b)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out->token.b, r->token.data, sizeof(out->token.b));
     out->term = r->term;

@@ -95,7 +95,7 @@ static enum err page_call(struct pop3_session *s, const struct uidset *uids, str
                              &p->reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)p->reply.message;
     if (r == NULL || !fetch_columns_complete(r, req.columns)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     p->answer = r;
     return OK;

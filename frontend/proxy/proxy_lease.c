@@ -163,7 +163,7 @@ static enum err lease_page_send(struct lease_shard *shard, const struct lease_pa
     TRY(backend_query(shard->all->backend, shard->id, METHOD_PROXY_LEASES, &page->request.base, arena, &reply));
     const Pb__ReadProxyLeasesResult *r = (const Pb__ReadProxyLeasesResult *)(const void *)reply;
     if (r->n_verdicts != page->request.n_wanted || r->n_shards != r->n_verdicts) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < r->n_verdicts; i++) {
         struct proxy_lease *lease = page->wanted[i];

@@ -84,7 +84,7 @@ static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay
     TRY(backend_call(r->config.backend, &request, &arena, &reply));
     const Pb__OpQueueReportResult *answer = (const Pb__OpQueueReportResult *)reply.message;
     if (answer->n_receipts != n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < n; i++) {
         receipt_read(&d[i], answer->receipts[i]);

@@ -14,7 +14,7 @@ static enum err check_work(const struct relay *r, const Pb__QueueWork *work)
 {
     if (work->ref == NULL || work->message == NULL || work->parcel == NULL || work->parcel->n_rcpts == 0 ||
         work->parcel->n_rcpts > QUEUE_PARCEL_RCPTS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (r->config.router == NULL && !relay_is_notice(work) && !relay_is_local(work)) {
         return ERR_UNSUPPORTED;

@@ -54,7 +54,7 @@ static enum err read_rows(const struct report_source *from, const Pb__Report *wh
         const Pb__ReadDmarcCountsResult *page;
         TRY(read_page(from, which, after, arena, &page));
         if (page->n_reports != 1) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         r->head = page->reports[0];
         TRY(buf_append(&rows, page->rows, page->n_rows * sizeof(void *)));

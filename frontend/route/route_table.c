@@ -37,7 +37,7 @@ static enum err table_add(struct route_table *table, const Pb__Setting *setting,
 {
     struct route_rule rule;
     if (setting->route == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const char *name = arena_printf(arena, "route:%s", setting->name);
     TRY_ALLOC(name);

@@ -25,10 +25,10 @@ static enum err get_document(struct router *r, const struct route_server *server
     }
     TRY(http_fetch(&request, &response, why));
     if (response.status != 200) {
-        return EXPLAIN(why, ERR_PROTOCOL, "HTTP status %" PRIu64, response.status);
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "HTTP status %" PRIu64, response.status);
     }
     if (!response.plain_text) {
-        return EXPLAIN(why, ERR_PROTOCOL, "the Content-Type is not text/plain");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the Content-Type is not text/plain");
     }
     return OK;
 }

@@ -29,7 +29,7 @@ static enum err check_confirmation(void *ctx, const struct http_response *respon
 {
     (void)ctx;
     if ((response->status != 200 && response->status != 204) || slice_trim(buf_slice(response->body)).n > 0) {
-        return EXPLAIN(why, ERR_IO, "the answer is no confirmation of S3 (check the URL's endpoint)");
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer is no confirmation of S3 (check the URL's endpoint)");
     }
     return OK;
 }
@@ -38,7 +38,7 @@ static enum err check_whole_object(void *ctx, const struct http_response *respon
 {
     (void)ctx;
     if (response->status != 200) {
-        return EXPLAIN(why, ERR_IO, "HTTP %" PRIu64 " instead of the object", response->status);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "HTTP %" PRIu64 " instead of the object", response->status);
     }
     if (response->stage != HTTP_COMPLETE) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, so it may be incomplete");
@@ -65,7 +65,7 @@ static enum err check_range(void *ctx, const struct http_response *response, str
         return OK;
     }
     if (response->status == 200 && range->offset > 0 && response->body->len > 0) {
-        return EXPLAIN(why, ERR_IO, S3_RANGE_IGNORED);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), S3_RANGE_IGNORED);
     }
     if (response->status != 206) {
         return check_whole_object(NULL, response, why);
@@ -76,7 +76,7 @@ static enum err check_range(void *ctx, const struct http_response *response, str
     if (response->stage != HTTP_COMPLETE) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, and is not the whole range");
     }
-    return EXPLAIN(why, ERR_IO, "the answer's Content-Range is not the range that was asked for");
+    return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer's Content-Range is not the range that was asked for");
 }
 
 static enum err s3_bucket_put(struct bucket *b, const char *key, struct slice bytes, struct buf *why)

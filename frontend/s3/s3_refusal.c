@@ -127,5 +127,5 @@ enum err s3_refusal_explain(const struct http_response *response, const struct s
     if (refusal.advice != NULL) {
         TRY(buf_printf(why, " (%s)", refusal.advice));
     }
-    return refusal.err;
+    return ERR_HERE(refusal.err);
 }

@@ -125,7 +125,7 @@ enum err s3_request_attempt(const struct s3_client *c, const struct s3_session *
     const bool refused = response.status >= 300;
     if (e == ERR_LIMIT && r->range.n > 0 && response.status == 200 && !r->reports_limit) {
         buf_truncate(why, why_bytes);
-        return EXPLAIN(why, ERR_IO, S3_RANGE_IGNORED);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), S3_RANGE_IGNORED);
     }
     if (e != OK && !(refused && e == ERR_LIMIT)) { /* the status of a huge error page still counts */
         return request_classify_failure(e, &response, why);

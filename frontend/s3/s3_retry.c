@@ -68,7 +68,8 @@ static enum err attempts_run(struct retries *t, struct s3_client *c, const struc
 {
     const struct slice key = slice_str(r->key);
     if (key.n >= BUCKET_KEY_BYTES || (r->query.n == 0 && !s3_url_path_valid(key))) {
-        return EXPLAIN(reason, ERR_IO, "the key is too long, or has a segment that is empty, \".\" or \"..\"");
+        return EXPLAIN(reason, ERR_HERE(ERR_IO),
+                       "the key is too long, or has a segment that is empty, \".\" or \"..\"");
     }
     while (!retries_cancelled(t)) {
         SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(c);
@@ -111,7 +112,7 @@ enum err s3_retry(struct s3_client *c, const struct s3_request *r, struct buf *w
     if (e == ERR_EXPIRED) {
         e = ERR_PERM;
     } else if (e == ERR_NOTFOUND || e == ERR_LIMIT) {
-        e = ERR_IO;
+        e = ERR_HERE(ERR_IO);
     }
     return explain_error(attempts_describe(&t, &c->url, r, buf_slice(&reason), why), e);
 }

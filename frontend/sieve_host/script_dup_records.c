@@ -31,7 +31,7 @@ enum err script_dup_records_read(struct backend *b, struct account_ref *a, struc
     TRY(backend_account_call(b, a, METHOD_MARKS, &req.base, slice_str(""), &arena, &reply));
     const Pb__ReadMarksResult *r = (const Pb__ReadMarksResult *)reply.message;
     if (r->n_counts != 1) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out_count = r->counts[0];
     return OK;

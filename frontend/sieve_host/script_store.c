@@ -91,7 +91,7 @@ static enum err reading_extend(struct script_reading *r, const Pb__ReadScript *r
 {
     const Pb__ScriptInfo *info = ((const Pb__ReadScriptResult *)(const void *)reply->message)->script;
     if (info == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (req->offset > 0 && info->version != r->version) {
         return ERR_STALE;

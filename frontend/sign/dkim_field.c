@@ -66,7 +66,7 @@ static enum err put_signature(const struct writing *w, const SHA256_CTX *before,
     struct dkim_header_field own;
     SCOPED_BUF(base64, DKIM_FIELD_BYTES_MAX);
     if (!dkim_header_next(&rest, &own)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     dkim_header_hash_own(&own, rest, DKIM_RELAXED, &sha);
     SHA256_Final(hash, &sha);
@@ -148,7 +148,7 @@ enum err dkim_field_write(const struct dkim_field *f, const Pb__DkimKey *key, EV
 {
     const struct writing w = {.f = f, .key = key, .parsed = parsed};
     if (!dkim_selector_valid(key->selector)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (f->arc != NULL) {
         return write_set(&w, out);

@@ -219,7 +219,7 @@ enum err dkim_key_parse(const Pb__DkimKey *key, EVP_PKEY **out)
     SCOPED_PKEY(k);
     k = parse_pkcs8(slice_make(key->private_key.data, key->private_key.len));
     if (k == NULL || !fits(k, key->algorithm)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     EVP_PKEY_up_ref(k);
     *out = k;
@@ -250,7 +250,7 @@ static enum err sign_rsa(EVP_PKEY *key, struct slice hash, struct buf *out)
     uint8_t signature[RSA_BITS_MAX / 8];
     unsigned n = 0;
     if (!RSA_sign(NID_sha256, hash.p, (unsigned)hash.n, signature, &n, EVP_PKEY_get0_RSA(key))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return b64_encode(out, slice_make(signature, n));
 }

@@ -40,6 +40,7 @@ struct sign_job {
     const Pb__DkimKeys *ring;
     struct buf *out;
     enum err result;
+    struct err_origin origin;
     bool done;
     struct fiber *fiber;
     struct loop *loop;
@@ -104,6 +105,7 @@ static void job_run(void *owner, void *memory, void *work)
     struct sign_job *j = work;
     (void)owner;
     j->result = sign_all(j, memory);
+    j->origin = err_origin_of(j->result);
     loop_post(j->loop, &j->task);
 }
 
@@ -166,7 +168,7 @@ enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, con
     while (!j.done) {
         fiber_park();
     }
-    return j.result;
+    return err_adopt(j.result, j.origin);
 }
 
 enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool **out)

@@ -65,7 +65,7 @@ static enum err imap_listed_after(struct source_dialogue *d, struct slice respon
         return OK;
     }
     if (d->capabilities.len == 0) {
-        return source_fail(d, ERR_PROTOCOL, "named no capabilities", response);
+        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "named no capabilities", response);
     }
     return imap_conclude(d);
 }
@@ -219,7 +219,7 @@ static enum err imap_greeted(struct source_dialogue *d, struct slice response)
     struct imap_response r;
     TRY(imap_response_read(d, response, &r));
     if (!slice_eq_str(r.tag, "*") || !r.ok) {
-        return source_fail(d, ERR_PROTOCOL, "sent no greeting of IMAP", response);
+        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no greeting of IMAP", response);
     }
     if (!r.capabilities) {
         return imap_capabilities_ask(d);

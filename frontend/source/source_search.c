@@ -29,7 +29,7 @@ static struct source_search_dialogue *search_of(struct source_dialogue *d)
 static enum err append_quoted(struct buf *out, struct slice text)
 {
     if (!source_fits_line(text)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     return quoted_append(out, text);
 }
@@ -118,7 +118,7 @@ static enum err folder_keep(struct source_search_dialogue *s, struct slice rest)
     imap_cursor_init(&c, rest, &arena, &imap_limits_default);
     if (!imap_parse_sp(&c) || !loose_astring_parse(&c, &separator) || !imap_parse_sp(&c) ||
         !response_list_name_parse(&c, &name)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (source_has_word(flags, "\\Noselect") || source_has_word(flags, "\\NonExistent") ||
         slice_ieq_str(name, "INBOX")) {

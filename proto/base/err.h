@@ -2,6 +2,8 @@
  * it to its own replies by an exhaustive switch (deploy/docs/ARCHITECTURE.md, section 10). */
 #pragma once
 
+#include <stdbool.h>
+
 /* X(NAME, number on the wire, text). Numbers are part of the RPC protocol: never renumber, only append. */
 #define ERR_LIST(X)                                                                                                    \
     X(OK, 0, "ok")                                                                                                     \
@@ -69,5 +71,60 @@ enum err {
 const char *err_text(enum err e);
 /* Static symbolic name ("ERR_QUOTA"), for log fields and metrics. */
 const char *err_name(enum err e);
-/* A number from the wire or from disk as an error; unknown numbers become ERR_CORRUPT. */
-enum err err_from_wire(unsigned number);
+
+/* --- origins ---
+ *
+ * ERR_CORRUPT, ERR_IO and ERR_PROTOCOL each have hundreds of sources. Every fiber and thread therefore remembers where
+ * each of the three last arose, and LOG_ERR prints that place. Origins are never part of a reply or of stored data. */
+
+struct err_origin {
+    const char *file; /* relative to the repository; NULL if the origin is unknown */
+    int line;
+    bool received; /* the error arose elsewhere, and this fiber or thread received it at this place */
+};
+
+/* Evaluates to the error, and records this line as its origin: `return ERR_HERE(ERR_CORRUPT);`. tests/tidy requires it
+ * wherever one of the three errors is created. Any other value passes through without a record. */
+#define ERR_HERE(e) err_mark((e), __FILE__, __LINE__, false)
+/* Like ERR_HERE, for an error that comes without an origin from another process, thread or fiber, or from a stored
+ * answer. Without this mark, the log could attribute the error to an earlier one with the same number. */
+#define ERR_RECEIVED(e) err_mark((e), __FILE__, __LINE__, true)
+
+/* Converts a number from the wire or from disk to an error; unknown numbers become ERR_CORRUPT. */
+#define err_from_wire(number) ERR_RECEIVED(err_from_number(number))
+
+/* Returns where `e` last arose on this fiber or thread. */
+struct err_origin err_origin_of(enum err e);
+
+/* Only the macros above and the functions below call these two. */
+enum err err_from_number(unsigned number);
+__attribute__((cold)) void err_origin_set(enum err e, const char *file, int line, bool received);
+
+static inline bool err_has_origin(enum err e)
+{
+    return e == ERR_CORRUPT || e == ERR_IO || e == ERR_PROTOCOL;
+}
+
+static inline enum err err_mark(enum err e, const char *file, int line, bool received)
+{
+    if (err_has_origin(e)) {
+        err_origin_set(e, file, line, received);
+    }
+    return e;
+}
+
+/* Returns `e`, and adopts the origin that another thread or fiber has saved with err_origin_of. */
+static inline enum err err_adopt(enum err e, struct err_origin origin)
+{
+    return err_mark(e, origin.file, origin.line, origin.received);
+}
+
+/* The origins that one fiber or thread remembers. */
+struct err_origins {
+    struct err_origin corrupt;
+    struct err_origin io;
+    struct err_origin protocol;
+};
+
+/* Makes this thread use a fiber's origins, or its own again if `origins` is NULL. */
+void err_origins_use(struct err_origins *origins);

@@ -24,7 +24,7 @@ static enum err read_all(int fd, struct buf *out)
             return OK;
         }
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
         if (n > 0) {
             buf_commit(out, (size_t)n);
@@ -36,7 +36,7 @@ enum err file_read(const char *path, struct buf *out, struct buf *why)
 {
     int fd = file_open_read(path);
     if (fd < 0) {
-        return file_explain(why, path, strerror(errno), ERR_IO);
+        return file_explain(why, path, strerror(errno), ERR_HERE(ERR_IO));
     }
     enum err e = read_all(fd, out);
     (void)close(fd); /* only read from */

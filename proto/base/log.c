@@ -17,6 +17,7 @@
 
 #define LINE_ROOM (LOG_LINE_BYTES_MAX - 2) /* "}\n" always fits */
 #define VALUE_BYTES_MAX 1024
+#define ORIGIN_BYTES_MAX 256
 #define UNIT_BYTES_MAX 8
 #define CUT_MARK "..."
 #define CUT_MARK_BYTES 3
@@ -324,6 +325,15 @@ static void put_field(struct line *l, struct log_field f)
     }
 }
 
+static void put_origin(struct line *l, struct err_origin origin)
+{
+    char place[ORIGIN_BYTES_MAX];
+    if (origin.file != NULL) {
+        (void)snprintf(place, sizeof(place), "%s:%d", origin.file, origin.line);
+        put_field(l, log_field_str(origin.received ? "err_via" : "err_at", place));
+    }
+}
+
 /* RFC 3339 in UTC. */
 static void format_time(char out[25], uint64_t ms)
 {
@@ -347,6 +357,9 @@ size_t log_line_make(char out[LOG_LINE_BYTES_MAX], enum log_level level, const c
     put_field(&l, log_field_str("msg", text));
     for (size_t i = 0; i < n; i++) {
         put_field(&l, fields[i]);
+        if (fields[i].type == LOG_FIELD_ERR) {
+            put_origin(&l, err_origin_of((enum err)fields[i].u64));
+        }
     }
     l.b[l.n] = '}';
     l.b[l.n + 1] = '\n';

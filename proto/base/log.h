@@ -30,6 +30,7 @@ struct log_field {
 #define LOG_SLICE(k, v) log_field_slice((k), (v))
 #define LOG_U64(k, v) log_field_u64((k), (v))
 #define LOG_I64(k, v) log_field_i64((k), (v))
+/* An error that has an origin (err.h) also gets the field err_at, or err_via if it was received from elsewhere. */
 #define LOG_ERR(v) log_field_u64_err("err", (v))
 
 struct log_field log_field_str(const char *key, const char *v);
@@ -52,8 +53,9 @@ const char *log_priority(enum log_level level);
 
 /* Before log_start the thread that logs writes to stderr, and waits for its reader. After it a thread of its own
  * writes, from 1 MiB of memory, and no other thread waits. Lines that find the memory full are dropped and counted
- * (pillarbox_log_dropped_total), and a line log.dropped says so as soon as there is room. What was logged before
- * abort() or another fatal signal is still written, if it is read within a second. A forked child writes by itself. */
+ * (pillarbox_log_dropped_total), and a line log.dropped says so as soon as there is room. It also installs the
+ * handlers of crash.h, so what was logged before a fatal signal is still written, if it is read within a second. A
+ * forked child writes by itself. */
 void log_start(void);
 /* Writes what is left, within two seconds, and ends the thread. */
 void log_stop(void);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/crash.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/thread.h"
@@ -84,14 +85,14 @@ static void log_dropped(uint64_t room)
     }
 }
 
-/* The oldest lines, as many as one write may have. */
-static size_t front(char part[LOG_LINE_BYTES_MAX])
+/* Copies the first lines between two positions of the ring, as many as one write may have. */
+static size_t ring_copy_lines(uint64_t from, uint64_t to, char part[LOG_LINE_BYTES_MAX])
 {
-    size_t n = size_min(bytes_in_ring(), LOG_LINE_BYTES_MAX);
+    size_t n = size_min(to - from, LOG_LINE_BYTES_MAX);
     for (size_t i = 0; i < n; i++) {
-        part[i] = out.ring[(out.written + i) % RING_BYTES];
+        part[i] = out.ring[(from + i) % RING_BYTES];
     }
-    while (part[n - 1] != '\n') { /* each line fits */
+    while (n > 0 && part[n - 1] != '\n') { /* each line fits */
         n--;
     }
     return n;
@@ -131,7 +132,7 @@ static void *write_lines(void *ctx)
             (void)pthread_cond_wait(&out.changed, &out.lock);
             continue;
         }
-        size_t n = front(part);
+        size_t n = ring_copy_lines(out.written, out.given, part);
         (void)pthread_mutex_unlock(&out.lock);
         taken = write_all(part, n);
         (void)pthread_mutex_lock(&out.lock);
@@ -187,26 +188,39 @@ static void wait_written(unsigned ms)
     }
 }
 
-/* Installed with SA_RESETHAND: the signal that is raised here is delivered when this returns, and ends the process. */
-static void on_crash(int sig)
+static bool stderr_is_writable(int wait_ms)
 {
-    if (is_running() && !pthread_equal(out.thread, pthread_self())) {
-        wait_written(CRASH_MS);
-    }
-    (void)raise(sig);
+    struct pollfd fd = {.fd = STDERR_FILENO, .events = POLLOUT};
+    return poll(&fd, 1, wait_ms) == 1 && fd.revents == POLLOUT;
 }
 
-static void on_crashes(void)
+/* The log's thread makes no progress if it has crashed, or if the crashed thread holds the lock. The lines are then
+ * written from here, without the lock. A few of them may appear twice. */
+static void ring_flush_after_crash(void)
 {
-    static const int signals[] = {SIGABRT, SIGSEGV, SIGBUS, SIGILL, SIGFPE};
-    struct sigaction flush = {.sa_handler = on_crash, .sa_flags = (int)SA_RESETHAND};
-    sigemptyset(&flush.sa_mask);
-    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
-        struct sigaction now;
-        if (sigaction(signals[i], NULL, &now) == 0 &&
-            now.sa_handler == SIG_DFL) { /* otherwise a sanitizer handles the signal */
-            (void)sigaction(signals[i], &flush, NULL);
+    char part[LOG_LINE_BYTES_MAX];
+    uint64_t from = __atomic_load_n(&out.written, __ATOMIC_ACQUIRE);
+    const uint64_t to = __atomic_load_n(&out.given, __ATOMIC_ACQUIRE);
+    wait_written(CRASH_MS);
+    if (__atomic_load_n(&out.written, __ATOMIC_ACQUIRE) != from) {
+        return;
+    }
+    while (from < to && stderr_is_writable(0)) {
+        const size_t n = ring_copy_lines(from, to, part);
+        if (n == 0 || !write_all(part, n)) {
+            return;
         }
+        from += n;
+    }
+}
+
+void log_out_last(const char *line, size_t n)
+{
+    if (is_running()) {
+        ring_flush_after_crash();
+    }
+    if (stderr_is_writable(CRASH_MS)) {
+        (void)write_all(line, n);
     }
 }
 
@@ -219,23 +233,18 @@ static void in_forked_child(void)
 void log_start(void)
 {
     static bool prepared;
-    sigset_t all;
     sigset_t before;
     if (is_running() || (!prepared && pthread_atfork(NULL, NULL, in_forked_child) != 0)) {
         return;
     }
     prepared = true;
+    crash_handlers_install();
     metric_register(&metric_dropped);
     out.closing = false;
-    sigfillset(&all);
-    (void)sigdelset(&all, SIGSYS);                     /* a confined process handles it on each thread */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
+    thread_signals_block(&before);
     bool made = thread_create("pb-log", write_lines, NULL, &out.thread) == OK;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     __atomic_store_n(&out.running, made, __ATOMIC_RELEASE);
-    if (made) {
-        on_crashes();
-    }
 }
 
 void log_stop(void)

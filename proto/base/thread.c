@@ -3,13 +3,41 @@
 #include <string.h>
 
 #include "proto/base/assert.h"
+#include "proto/base/crash.h"
+
+/* The new thread finds this at the bottom of its alternate stack, so it need not call the allocator. */
+struct thread_entry {
+    void *(*run)(void *arg);
+    void *arg;
+};
+
+static void *thread_enter(void *crash_stack)
+{
+    const struct thread_entry entry = *(const struct thread_entry *)crash_stack;
+    crash_stack_use(crash_stack);
+    void *result = entry.run(entry.arg);
+    crash_stack_free(crash_stack);
+    return result;
+}
 
 enum err thread_create(const char *name, void *(*run)(void *arg), void *arg, pthread_t *out)
 {
     ASSERT(name != NULL && strncmp(name, "pb-", 3) == 0 && strlen(name) < THREAD_NAME_BYTES);
-    if (pthread_create(out, NULL, run, arg) != 0) {
+    void *crash_stack = crash_stack_new();
+    TRY_ALLOC(crash_stack);
+    *(struct thread_entry *)crash_stack = (struct thread_entry){run, arg};
+    if (pthread_create(out, NULL, thread_enter, crash_stack) != 0) {
+        crash_stack_free(crash_stack);
         return ERR_NOMEM;
     }
     (void)pthread_setname_np(*out, name); /* fails only without /proc, or if the thread has ended */
     return OK;
+}
+
+void thread_signals_block(sigset_t *out_before)
+{
+    sigset_t blocked;
+    (void)sigfillset(&blocked);
+    crash_signals_remove(&blocked);
+    (void)pthread_sigmask(SIG_SETMASK, &blocked, out_before);
 }

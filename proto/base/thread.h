@@ -3,6 +3,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <signal.h>
 
 #include "proto/base/err.h"
 
@@ -11,3 +12,8 @@
 /* The name begins with "pb-", and deploy/docs/operating/trouble.md lists it. The caller joins or detaches the thread.
  * ERR_NOMEM: the system gives no thread. */
 MUST_CHECK enum err thread_create(const char *name, void *(*run)(void *arg), void *arg, pthread_t *out);
+
+/* Blocks signals in the calling thread, so that the threads it then creates leave them to the main thread. The fatal
+ * signals of crash.h stay unblocked. They include SIGSYS, which a confined process handles on each thread. The caller
+ * restores the mask `out_before`. */
+void thread_signals_block(sigset_t *out_before);

@@ -418,17 +418,17 @@ static enum err decode_runs(struct uidset *s, struct reader *r, uint64_t n)
         uint64_t more = reader_varint(r);
         /* Runs that touch are not the canonical form. */
         if (r->failed || gap < (i == 0 ? 1U : 2U) || gap > UINT32_MAX || more > UINT32_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         uint64_t first = end + gap;
         end = first + more;
         if (end > UINT32_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         uidset_push(s, (uint32_t)first, (uint32_t)end);
     }
     if (reader_left(r) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -439,14 +439,14 @@ enum err uidset_decode(struct uidset *s, struct slice in, size_t runs_max)
     struct uidset out;
     uint64_t n = reader_varint(&r);
     if (r.failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (n > runs_max) {
         return ERR_LIMIT;
     }
     /* A run takes two bytes at least: nothing is allocated for a count that the input cannot hold. */
     if (n > reader_left(&r) / 2) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uidset_init(&out);
     enum err e = uidset_reserve(&out, (size_t)n);

@@ -76,7 +76,7 @@ void tables_fini(struct tables *t)
 static enum err row_insert(struct tables *t, size_t at, Pb__TableKind kind, uint64_t id, struct slice value)
 {
     if (t->n == TABLES_ROWS_MAX || value.n > TABLES_VALUE_BYTES_MAX || kind == PB__TABLE_KIND__TABLE_NONE) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (t->n == t->cap) {
         const size_t cap = size_max(16, t->cap * 2);
@@ -108,7 +108,7 @@ static void row_remove(struct tables *t, size_t at)
 enum err tables_append(struct tables *t, Pb__TableKind kind, uint64_t id, struct slice value)
 {
     if (t->n > 0 && key_compare(&t->rows[t->n - 1], kind, id) >= 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return row_insert(t, t->n, kind, id, value);
 }
@@ -302,7 +302,7 @@ static enum err row_take(struct tables_fetch *f, const Pb__TableRow *r)
 {
     const struct tables_row last = {.kind = f->after_kind, .id = f->after_id};
     if (r->kind == PB__TABLE_KIND__TABLE_NONE || key_compare(&last, r->kind, r->id) >= 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     f->after_kind = r->kind;
     f->after_id = r->id;
@@ -321,7 +321,7 @@ static enum err row_take(struct tables_fetch *f, const Pb__TableRow *r)
 static enum err pass_again(struct tables_fetch *f, const Pb__MapChanges *answer)
 {
     if (f->first_version == answer->tables_version && f->since == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     f->since = f->first_version < answer->tables_version ? f->first_version : 0;
     f->after_kind = PB__TABLE_KIND__TABLE_NONE;
@@ -334,7 +334,7 @@ static enum err page_take(struct tables_fetch *f, const struct tables *have, con
 {
     const Pb__TablesPage *page = answer->tables;
     if (page == NULL || (page->more && page->n_rows == 0)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (f->after_kind == PB__TABLE_KIND__TABLE_NONE) {
         TRY(pass_begin(f, have, answer));

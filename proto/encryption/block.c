@@ -46,13 +46,13 @@ enum err encryption_block_decrypt(const uint8_t *key, uint32_t number, struct bu
     size_t n;
     SCOPED(cipher_fini) struct cipher c = {.nonce = {0}};
     if (io->len < ENCRYPTION_TAG_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(cipher_init(&c, key, number));
     uint8_t *block = io->base + io->off;
     if (!EVP_AEAD_CTX_open(&c.aead, block, &n, io->len, c.nonce, sizeof(c.nonce), block, io->len, NULL, 0)) {
         ERR_clear_error(); /* this thread's TLS would take the error for its own */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     buf_truncate(io, n);
     return OK;

@@ -133,7 +133,7 @@ static enum err blocks_decrypt(struct encryption *x, struct buf *io)
         if (!EVP_AEAD_CTX_open(x->aead, all + at, &n, stored, nonce, sizeof(nonce), all + at, stored, x->head,
                                sizeof(x->head))) {
             ERR_clear_error(); /* this thread's TLS would take the error for its own */
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         memmove(all + content_bytes, all + at, n);
         content_bytes += n;
@@ -147,7 +147,7 @@ enum err encryption_decrypt(const struct keyring *keys, const char *name, struct
 {
     SCOPED(encryption_fini) struct encryption x = {.aead = NULL};
     if (io->len < encryption_bytes(0) || !slice_eq_str(slice_sub(buf_slice(io), 0, KEY_ID_AT), MAGIC)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(x.head, io->base + io->off, sizeof(x.head));
     *out_key_id = get_be64(x.head + KEY_ID_AT);

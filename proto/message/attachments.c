@@ -44,7 +44,7 @@ enum err msg_attachments_find(const struct msg_record *r, struct msg_attachments
             continue;
         }
         if (part.body_off <= end || (uint64_t)part.body_off + part.body_bytes > r->size_bytes) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         end = (uint64_t)part.body_off + part.body_bytes;
         out->ranges[2 * (size_t)out->n] = part.body_off;

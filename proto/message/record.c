@@ -133,13 +133,13 @@ enum err msg_record_decode(struct slice record, struct msg_record *out)
     struct reader in = reader_make(record);
     const uint8_t *p = reader_bytes(&in, RECORD_FIXED_BYTES).p;
     if (in.failed || p[0] != RECORD_VERSION) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct msg_record r;
     memset(&r, 0, sizeof(r));
     decode_fixed(p, &r);
     if (r.n_parts == 0 || r.n_parts > UINT16_MAX || r.header_bytes > r.size_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct slice *const sections[LENGTHS_N] = {&r.envelope, &r.body, &r.bodystructure, &r.headers};
     r.references = reader_bytes(&in, 8u * get_le16(p + 52));
@@ -148,7 +148,7 @@ enum err msg_record_decode(struct slice record, struct msg_record *out)
         *sections[i] = reader_bytes(&in, get_le32(p + LENGTHS_OFF + 4 * i));
     }
     if (in.failed || reader_left(&in) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = r;
     return OK;
@@ -221,7 +221,7 @@ static bool is_sound(const struct msg_record *r, const struct msg_part *part)
 enum err msg_part_at(const struct msg_record *r, uint32_t index, struct msg_part *out)
 {
     if (index >= r->n_parts || r->parts.n < (size_t)r->n_parts * RECORD_PART_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const uint8_t *p = r->parts.p + (size_t)index * RECORD_PART_BYTES;
     struct msg_part part;
@@ -237,7 +237,7 @@ enum err msg_part_at(const struct msg_record *r, uint32_t index, struct msg_part
     part.body_lines = get_le32(p + 16);
     part.body_off = part.header_off + part.header_bytes;
     if (!is_sound(r, &part) || !decode_charset(r, get_le16(p + 20), part.charset)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = part;
     return OK;

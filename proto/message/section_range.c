@@ -38,7 +38,7 @@ enum err msg_section_range(const struct msg_record *r, struct msg_section_path p
         TRY(part_range(r, path, &range));
     }
     if (range.from > r->size_bytes || range.length > r->size_bytes - range.from) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = range;
     return OK;

@@ -16,7 +16,7 @@ static enum err parse_frame(struct reader *in, struct pack_frame *out)
     uint64_t payload = coding == CODING_PLAIN ? raw : reader_varint(in);
     if (in->failed || (coding >= CODINGS && coding != CODING_SPLIT) || raw > PACK_FRAME_RAW_MAX || payload == 0 ||
         payload > raw) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->coding = coding;
     out->raw_bytes = (uint32_t)raw;
@@ -29,7 +29,7 @@ enum err pack_blob_parse(struct slice first, size_t blob_bytes, struct pack_blob
     struct reader in = reader_make(first);
     struct pack_blob b = {.n_frames = reader_u8(&in) - FORM_BODY};
     if (b.n_frames == 0 || b.n_frames > PACK_BLOB_FRAMES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint32_t i = 0; i < b.n_frames; i++) {
         TRY(parse_frame(&in, &b.frames[i]));
@@ -42,7 +42,7 @@ enum err pack_blob_parse(struct slice first, size_t blob_bytes, struct pack_blob
         off += b.frames[i].stored_bytes;
     }
     if (off != blob_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = b;
     return OK;

@@ -66,12 +66,12 @@ static bool payload_decode(struct pack_decoder *d, struct pack_block payload, ui
 enum err pack_frame_decode(struct pack_decoder *d, const struct pack_frame *frame, struct slice stored, uint8_t *out)
 {
     if (stored.n != frame->stored_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct pack_block payload = {frame->coding, {stored.p, stored.n - CHECKSUM_BYTES}};
     if (!payload_decode(d, payload, out, frame->raw_bytes) ||
         crc32c(0, out, frame->raw_bytes) != get_le32(stored.p + payload.stored.n)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

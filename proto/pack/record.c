@@ -64,7 +64,7 @@ static bool blocks_are_sound(const struct head *h)
 static enum err head_parse(struct slice packed, struct head *h)
 {
     if (packed.n <= (size_t)2 * CHECKSUM_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct slice inner = slice_sub(packed, CHECKSUM_BYTES, packed.n - CHECKSUM_BYTES);
     struct reader in = reader_make(inner);
@@ -72,7 +72,7 @@ static enum err head_parse(struct slice packed, struct head *h)
         h->numbers[i] = read_number(&in);
     }
     if (in.failed || !numbers_are_sound(h->numbers) || h->numbers[NUMBER_FRONT_BYTES] > reader_left(&in)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     h->front = slice_make(in.p, h->numbers[NUMBER_FRONT_BYTES]);
     h->back = slice_make(in.p + h->front.n, reader_left(&in) - h->front.n);
@@ -83,7 +83,7 @@ static enum err head_parse(struct slice packed, struct head *h)
     }
     h->front_crc = crc32c(0, inner.p, inner.n - h->back.n);
     if (h->front_crc != get_le32(packed.p) || !blocks_are_sound(h)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -91,7 +91,7 @@ static enum err head_parse(struct slice packed, struct head *h)
 static enum err back_check(const struct head *h)
 {
     if (crc32c(h->front_crc, h->back.p, h->back.n) != get_le32(h->back.p + h->back.n)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -127,7 +127,7 @@ enum err pack_record_check(struct slice packed, struct msg_record *out, size_t *
 enum err pack_threading_parse(struct slice threading, struct msg_record *io_record)
 {
     if (threading.n < THREADING_FIXED_BYTES || threading.n > (size_t)PACK_THREADING_BYTES_MAX || threading.n % 8 != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     io_record->message_id = get_le64(threading.p);
     io_record->base_subject = get_le64(threading.p + 8);
@@ -202,7 +202,7 @@ static enum err sections_get(const struct head *h, size_t n_sections, struct buf
     }
     TRY(room_behind_dictionary(h, scratch, &p));
     if (!sections_decode(h, n_sections, p)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = p;
     return OK;

@@ -29,7 +29,7 @@ static enum err send_and_wait(struct rpc_client *c, struct rpc_call *call, sem_t
     TRY(rpc_client_send(c, call));
     while (sem_wait(sem) != 0) {
     }
-    return call->status;
+    return ERR_RECEIVED(call->status);
 }
 
 enum err rpc_client_call(struct rpc_client *c, struct rpc_call *call)

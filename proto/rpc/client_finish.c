@@ -32,7 +32,7 @@ static enum err reply_decode(nng_msg *m, const struct u128 *id, struct rpc_reply
     memset(&r, 0, sizeof(r));
     enum err e = rpc_frame_decode(slice_make(nng_msg_body(m), nng_msg_len(m)), &r.head, &r.meta, &r.attach);
     if (e != OK || !r.head.reply || !u128_eq(&r.head.request_id, id)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     r.msg = m;
     *out = r;

@@ -1,10 +1,15 @@
 /* A request and its reply, whatever the transport. */
+#include <pthread.h>
 #include <string.h>
 
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
+#include "proto/base/log.h"
 #include "proto/rpc/server_internal.h"
+
+#define FAILURE_LOG_SLOTS 64
+#define FAILURE_LOG_PAUSE_MS 60000
 
 static void reply_head(const struct server_request *r, enum err status, uint64_t hint, size_t meta_n, size_t attach_n,
                        uint8_t *out)
@@ -19,8 +24,46 @@ static void reply_head(const struct server_request *r, enum err status, uint64_t
     rpc_head_encode(&h, out);
 }
 
+/* Returns true at most once a minute for each origin, and for at most FAILURE_LOG_SLOTS origins in that time. */
+static bool reply_failure_is_due(struct err_origin origin)
+{
+    static pthread_mutex_t slots_lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct failure_slot {
+        struct err_origin origin;
+        uint64_t until_ms;
+    } slots[FAILURE_LOG_SLOTS];
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    struct failure_slot *vacant = NULL;
+    (void)pthread_mutex_lock(&slots_lock);
+    for (size_t i = 0; i < FAILURE_LOG_SLOTS; i++) {
+        if (now_ms >= slots[i].until_ms) {
+            vacant = &slots[i];
+        } else if (slots[i].origin.file == origin.file && slots[i].origin.line == origin.line) {
+            vacant = NULL;
+            break;
+        }
+    }
+    if (vacant != NULL) {
+        *vacant = (struct failure_slot){origin, now_ms + FAILURE_LOG_PAUSE_MS};
+    }
+    (void)pthread_mutex_unlock(&slots_lock);
+    return vacant != NULL;
+}
+
+/* A reply carries only the error's number, so the origin is logged here. */
+static void reply_failure_log(const struct rpc_request *req, enum err status)
+{
+    if (reply_failure_is_due(err_origin_of(status))) {
+        log_warn("rpc.failed", "a request was answered with an error", LOG_U64("method", req->head.method),
+                 LOG_U64("shard", req->head.shard.v), LOG_ERR(status));
+    }
+}
+
 static void reply_announce(struct rpc_request *req, enum err status)
 {
+    if (err_has_origin(status)) {
+        reply_failure_log(req, status);
+    }
     if (req->on_reply != NULL) {
         req->on_reply(req->on_reply_user, req, status);
     }
@@ -107,14 +150,14 @@ static void request_refuse_corrupt(struct server_request *r)
         struct rpc_head h;
         memset(&h, 0, sizeof(h));
         h.reply = true;
-        h.status = ERR_CORRUPT;
+        h.status = ERR_HERE(ERR_CORRUPT);
         r->send(r, rpc_nng_msg(&h, slice_make(NULL, 0), slice_make(NULL, 0)));
         return;
     }
     const uint8_t *p = nng_msg_body(m);
     r->req.head.method = get_le16(p + 6);
     memcpy(r->req.head.request_id.b, p + 16, 16);
-    reply_bare(r, ERR_CORRUPT, 0);
+    reply_bare(r, ERR_HERE(ERR_CORRUPT), 0);
 }
 
 void server_request_run(struct server_request *r)

@@ -104,7 +104,7 @@ enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows
         struct slice value = reader_bytes(&r, value_n);
         uint64_t n;
         if (r.failed || key.n == 0 || key.n > KEY_REST_BYTES_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (flags == ROW_CURSOR) {
             key_rest_set(&out->cursor, key);
@@ -127,7 +127,7 @@ enum err copy_range_get(struct reader *r, struct slice from, struct copy_range *
     uint64_t digest = reader_le64(r);
     struct slice end = reader_bytes(r, reader_le16(r));
     if (r->failed || end.n == 0 || end.n > KEY_REST_BYTES_MAX || slice_cmp(end, from) <= 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct copy_range){.digest = digest, .end = end};
     return OK;

@@ -38,7 +38,7 @@ enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice 
     *out_value = reader_bytes(r, value_n);
     *out_gone = (flags & COPY_ROW_GONE) != 0;
     if (r->failed || out_key->n == 0 || out_key->n > KEY_REST_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -47,7 +47,7 @@ enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out
 {
     TRY(copy_row_get_any(r, out_key, out_value, out_gone));
     if (!copy_has_letter(out_key->p[0])) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

@@ -108,7 +108,7 @@ static enum err add_row(struct copy_out *c, struct kv_txn *t, struct slice rest,
     if (kv_checked_skips(t, key) || (store != NULL && damage_is_at(&store->damage, key, DAMAGE_LOST))) {
         return OK;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 /* The end of a backup tells of damage that its walk has passed over or cannot meet. */
@@ -229,7 +229,7 @@ static enum err last_fields(const struct group *g, struct kv_txn *t, struct repl
     TRY(kv_cursor_open(t, &c));
     TRY(row_before(c, &past, &key, &row));
     if (!key_under(key, g->replica, 'C')) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(log_configuration_decode(key, row, &change));
     m->configuration_index = change.index;

@@ -69,7 +69,7 @@ static enum err check_last_entry(const struct group_config *cfg, struct kv_txn *
 {
     struct log_entry entry;
     TRY(row_required(log_entry_get(t, cfg->replica, m->log_last, &entry, scratch)));
-    return entry.term == m->last_term ? OK : ERR_CORRUPT;
+    return entry.term == m->last_term ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 /* First and last entry, term ranges, configurations. The whole log is `ctl check`'s to verify. */

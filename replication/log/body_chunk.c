@@ -20,7 +20,7 @@ static uint64_t chunk_offset(uint32_t chunk)
 static bool is_chunk(struct slice key, uint32_t replica, uint64_t index, uint16_t ordinal, uint32_t chunk)
 {
     struct repl_key want = key_chunk(replica, index, ordinal, chunk);
-    return slice_eq(key, key_slice(&want));
+    return slice_eq(key, repl_key_slice(&want));
 }
 
 static enum err chunks_write(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, uint32_t chunk,
@@ -31,7 +31,7 @@ static enum err chunks_write(struct kv_txn *t, uint32_t replica, uint64_t index,
         struct slice part = slice_sub(bytes, at, at + full);
         struct repl_key k = key_chunk(replica, index, ordinal, chunk++);
         uint8_t *row;
-        TRY(kv_reserve(t, key_slice(&k), CRC_BYTES + part.n, &row));
+        TRY(kv_reserve(t, repl_key_slice(&k), CRC_BYTES + part.n, &row));
         put_le32(row, row_chunk_crc(k.b, part));
         memcpy(row + CRC_BYTES, part.p, part.n);
     }
@@ -57,11 +57,11 @@ enum err body_write_entry(struct kv_txn *t, uint32_t replica, const struct repl_
 enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out_data)
 {
     if (key.n != KEY_BODY_BYTES + 4 || row.n <= CRC_BYTES || row.n - CRC_BYTES > body_chunk_full(chunk_of(key))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct slice data = slice_sub(row, CRC_BYTES, row.n);
     if (get_le32(row.p) != row_chunk_crc(key.p, data)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_data = data;
     return OK;
@@ -88,7 +88,7 @@ void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index,
     uint32_t sound_chunks;
     enum body_condition condition;
     const enum err e = body_examine(t, get_be32(prefix), index, ordinal, &condition, &sound_chunks);
-    kv_checked_report_missing(t, key_slice(&k), e == OK ? sound_chunks : UINT32_MAX);
+    kv_checked_report_missing(t, repl_key_slice(&k), e == OK ? sound_chunks : UINT32_MAX);
 }
 
 /* The cursor stands at the first of them. */
@@ -98,7 +98,7 @@ static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice
     struct repl_key next = {.n = (uint8_t)key.n};
     size_t n = 0;
     memcpy(next.b, key.p, key.n);
-    for (bool more = true; more && slice_eq(key, key_slice(&next));) {
+    for (bool more = true; more && slice_eq(key, repl_key_slice(&next));) {
         struct slice data;
         TRY(body_chunk_read(c->txn, key, row, &data));
         memcpy(scratch + n, data.p, data.n);
@@ -122,11 +122,11 @@ enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t ind
     struct slice row;
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
-    TRY(kv_cursor_seek(c, key_slice(&first), &key, &row));
+    TRY(kv_cursor_seek(c, repl_key_slice(&first), &key, &row));
     if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
         return gather_short(c, key, row, scratch, out);
     }
-    if (!slice_eq(key, key_slice(&first))) {
+    if (!slice_eq(key, repl_key_slice(&first))) {
         return ERR_NOTFOUND;
     }
     return body_chunk_read(t, key, row, out);
@@ -153,7 +153,7 @@ enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint64_t index, 
     struct repl_key want = key_chunk(replica, index, ordinal, chunk);
     struct slice key;
     struct slice row;
-    TRY(kv_cursor_seek(c, key_slice(&want), &key, &row));
+    TRY(kv_cursor_seek(c, repl_key_slice(&want), &key, &row));
     if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
         chunk = BODY_SHORT_FIRST;
     } else if (is_chunk(key, replica, index, ordinal, chunk)) {
@@ -188,7 +188,7 @@ enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index,
     }
     if (row.n <= CRC_BYTES || row.n > KV_CHUNK_BYTES) {
         kv_checked_report(c->txn, DAMAGE_ROW, key);
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_bytes = chunk_offset(chunk_of(key)) + row.n - CRC_BYTES;
     return OK;
@@ -246,5 +246,5 @@ enum err body_is_dead(struct kv_txn *t, uint32_t replica, uint64_t index, uint16
 {
     struct repl_key k = key_body(replica, 'Q', index, ordinal);
     struct slice row;
-    return row_optional(kv_get(t, key_slice(&k), &row), out_dead);
+    return row_optional(kv_get(t, repl_key_slice(&k), &row), out_dead);
 }

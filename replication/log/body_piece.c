@@ -25,7 +25,7 @@ size_t body_piece_put(const struct body_piece *p, uint8_t out[BODY_PIECE_BYTES_M
 enum err body_piece_get(struct slice data, struct body_piece *out)
 {
     if (data.n != BODY_PIECE_BYTES && data.n != BODY_PIECE_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct body_piece){.staged = get_le64(data.p), .offset = get_le64(data.p + 8)};
     if (data.n == BODY_PIECE_BYTES_MAX) {
@@ -43,7 +43,7 @@ enum err body_piece_row_decode(struct slice key, struct slice row, struct repl_p
 {
     if (key.n != KEY_PIECE_BYTES || (row.n != PLAIN_ROW_BYTES && row.n != PACKED_ROW_BYTES) ||
         get_le32(row.p + row.n - CRC_BYTES) != row_crc(key.p, row.p, row.n) || get_le32(row.p + 8) == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct repl_piece){
         .offset = get_be64(key.p + KEY_INDEX_BYTES), .index = get_le64(row.p), .bytes = get_le32(row.p + 8)};
@@ -71,8 +71,8 @@ static enum err piece_at(struct kv_cursor *c, uint32_t replica, uint64_t staged,
     struct slice key;
     struct slice row;
     bool found;
-    TRY(row_optional(kv_cursor_seek(c, key_slice(&want), &key, &row), &found));
-    if (!found || !slice_eq(key, key_slice(&want))) {
+    TRY(row_optional(kv_cursor_seek(c, repl_key_slice(&want), &key, &row), &found));
+    if (!found || !slice_eq(key, repl_key_slice(&want))) {
         TRY(kv_cursor_prev(c, &key, &row));
     }
     if (!body_piece_is_of(key, replica, staged)) {
@@ -142,7 +142,7 @@ enum err body_piece_store(struct kv_txn *t, uint32_t replica, uint64_t index, co
         n = PACKED_ROW_BYTES;
     }
     put_le32(row + n - CRC_BYTES, row_crc(k.b, row, n));
-    return kv_put(t, key_slice(&k), slice_make(row, n));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, n));
 }
 
 /* Compares the piece with those that the body has: it continues them, repeats one, or is refused. A repetition covers

@@ -29,7 +29,7 @@ static enum err purge_pieces(struct kv_cursor *c, uint32_t replica, uint64_t sta
             return OK;
         }
         TRY(body_chunks_delete(c, replica, piece.index, REPL_ORDINAL_PIECE, rows_left, deleted));
-        TRY(kv_cursor_seek(c, key_slice(&from), &w.key, &w.row));
+        TRY(kv_cursor_seek(c, repl_key_slice(&from), &w.key, &w.row));
         TRY(kv_cursor_del(c));
         (*deleted)++;
     }
@@ -50,7 +50,7 @@ static enum err purge_one(struct kv_txn *t, struct kv_cursor *c, uint32_t replic
         return OK;
     }
     (*deleted)++;
-    return kv_del(t, key_slice(&dead));
+    return kv_del(t, repl_key_slice(&dead));
 }
 
 /* The next dead body at or after the purge's position and below log_first. ERR_NOTFOUND: none. */
@@ -60,12 +60,12 @@ static enum err next_dead(struct kv_cursor *c, uint32_t replica, const struct bo
     struct repl_key from = key_body(replica, 'Q', p->index, p->ordinal);
     struct slice key;
     struct slice row;
-    TRY(kv_cursor_seek(c, key_slice(&from), &key, &row));
+    TRY(kv_cursor_seek(c, repl_key_slice(&from), &key, &row));
     if (!key_under(key, replica, 'Q')) {
         return ERR_NOTFOUND;
     }
     if (key.n != KEY_BODY_BYTES || row.n != BODY_DEAD_ROW_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->index = get_be64(key.p + KEY_HEAD_BYTES);
     out->ordinal = get_be16(key.p + KEY_INDEX_BYTES);

@@ -17,7 +17,7 @@ static struct kv_checked *store_of(struct kv *kv)
 static enum err progress_get(struct checked_txn *t)
 {
     const struct repl_key k = key_head(0, 'K');
-    struct stored_row r = {.key = key_slice(&k)};
+    struct stored_row r = {.key = repl_key_slice(&k)};
     bool found;
     t->upto.n = 0;
     TRY(row_optional(kv_get(t->inner, r.key, &r.bytes), &found));
@@ -25,7 +25,7 @@ static enum err progress_get(struct checked_txn *t)
         return OK;
     }
     if (!row_is_sound(&r) || r.bytes.n > KV_KEY_BYTES_MAX + ROW_TRAILER_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     t->upto.n = (uint16_t)(r.bytes.n - ROW_TRAILER_BYTES);
     memcpy(t->upto.b, r.bytes.p, t->upto.n);
@@ -38,8 +38,8 @@ static enum err progress_put(struct kv_txn *inner, struct slice upto)
     const struct repl_key k = key_head(0, 'K');
     uint8_t row[KV_KEY_BYTES_MAX + ROW_TRAILER_BYTES];
     memcpy(row, upto.p, upto.n);
-    row_trailer_make(row + upto.n, key_slice(&k), upto);
-    return kv_put(inner, key_slice(&k), slice_make(row, upto.n + ROW_TRAILER_BYTES));
+    row_trailer_make(row + upto.n, repl_key_slice(&k), upto);
+    return kv_put(inner, repl_key_slice(&k), slice_make(row, upto.n + ROW_TRAILER_BYTES));
 }
 
 /* --- transactions --- */
@@ -115,7 +115,7 @@ static enum err commit_by(struct kv_txn *base, enum err (*commit)(struct kv_txn 
     struct checked_txn *t = checked_txn_of(base);
     if (t->failed) {
         checked_abort(base);
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (t->write) {
         (void)kv_checked_take_change(t->store);
@@ -240,7 +240,7 @@ static enum err own_rows_correct(struct kv_checked *s)
         TRY(row_required(kv_checked_correct(s, &f)));
         log_warn("replica.repaired", "a wrong bit in one of the volume's own rows is corrected");
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err store_load(struct kv_checked *s)
@@ -252,7 +252,7 @@ static enum err store_load(struct kv_checked *s)
     if (s->begun == (s->complete || checked_txn_of(t)->upto.n > 0)) {
         return OK;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 enum err kv_checked_open(struct kv *inner, struct kv **out)

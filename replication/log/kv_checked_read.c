@@ -31,7 +31,7 @@ enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice
         t->failed = true;
         t->store->refused++;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 enum err checked_result(struct checked_txn *t, struct slice key, enum err e)
@@ -275,7 +275,7 @@ static enum err locate(struct checked_txn *t, struct kv_cursor *c, struct slice 
 {
     struct stored_row before;
     if (t->failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(checked_result(t, key, row_optional(kv_cursor_seek(c, key, &out->at.key, &out->at.bytes), &out->found)));
     out->is_key = out->found && slice_eq(out->at.key, key);

@@ -131,7 +131,7 @@ enum err checked_cursor_del(struct kv_cursor *base)
     struct checked_txn *t = checked_txn_of(base->txn);
     end_pending(t->store);
     if (t->failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (c->writes != t->writes) {
         TRY(checked_result(t, slice_make(c->head, sizeof(c->head)), row_refresh(c)));

@@ -40,7 +40,7 @@ enum err log_meta_put(struct kv_txn *t, uint32_t replica, const struct repl_meta
         put_le64(row + 4 + 8 * i, fields[i]);
     }
     put_le32(row + META_BYTES(n) - 4, crc32c(0, row, META_BYTES(n) - 4));
-    return kv_put(t, key_slice(&k), slice_make(row, META_BYTES(n)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, META_BYTES(n)));
 }
 
 /* Fields of a row of its version and size; 0: it is none. */
@@ -80,17 +80,17 @@ enum err log_meta_get(struct kv_txn *t, uint32_t replica, struct repl_meta *out)
         &m.log_bytes, &m.floor_index, &m.floor_term};
     struct slice row;
     struct repl_key k = key_head(replica, 'M');
-    TRY(kv_get(t, key_slice(&k), &row));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
     const size_t n = meta_fields(row);
     if (n == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memset(&m, 0, sizeof(m));
     for (size_t i = 0; i < n; i++) {
         *fields[i] = get_le64(row.p + 4 + 8 * i);
     }
     if (!meta_is_sane(&m)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = m;
     return OK;
@@ -98,7 +98,7 @@ enum err log_meta_get(struct kv_txn *t, uint32_t replica, struct repl_meta *out)
 
 /* --- entries --- */
 
-static uint32_t row_crc(uint64_t index, const uint8_t *head)
+static uint32_t log_row_crc(uint64_t index, const uint8_t *head)
 {
     uint8_t place[8];
     put_be64(place, index);
@@ -111,20 +111,20 @@ enum err log_entry_put(struct kv_txn *t, uint32_t replica, const struct log_entr
     struct repl_key k = key_index(replica, 'L', e->index);
     uint8_t *row;
     ASSERT(e->data.n <= REPL_ENTRY_BYTES_MAX);
-    TRY(kv_reserve(t, key_slice(&k), ROW_HEAD_BYTES + first, &row));
+    TRY(kv_reserve(t, repl_key_slice(&k), ROW_HEAD_BYTES + first, &row));
     memset(row, 0, ROW_HEAD_BYTES);
     put_le64(row, e->term);
     row[8] = (uint8_t)e->type;
     put_le32(row + 12, e->body_bytes);
     put_le32(row + 16, (uint32_t)e->data.n);
-    put_le32(row + ROW_CRC_AT, crc32c(row_crc(e->index, row), e->data.p, e->data.n));
+    put_le32(row + ROW_CRC_AT, crc32c(log_row_crc(e->index, row), e->data.p, e->data.n));
     if (first > 0) {
         memcpy(row + ROW_HEAD_BYTES, e->data.p, first);
     }
     uint16_t chunk = 1;
     for (size_t at = first; at < e->data.n; at += PART_BYTES) {
         k = key_log_chunk(replica, e->index, chunk++);
-        TRY(kv_put(t, key_slice(&k), slice_sub(e->data, at, at + PART_BYTES)));
+        TRY(kv_put(t, repl_key_slice(&k), slice_sub(e->data, at, at + PART_BYTES)));
     }
     return OK;
 }
@@ -138,14 +138,14 @@ struct row_head {
 static enum err row_head_decode(struct slice row, uint64_t index, struct row_head *out)
 {
     if (row.n < ROW_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint8_t type = row.p[8];
     uint32_t data_bytes = get_le32(row.p + 16);
     size_t first = u64_min(data_bytes, ROW_DATA_MAX);
     if (type < REPL_ENTRY_COMMAND || type > REPL_ENTRY_TYPE_MAX || data_bytes > REPL_ENTRY_BYTES_MAX ||
         row.n != ROW_HEAD_BYTES + first) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memset(out, 0, sizeof(*out));
     out->entry.index = index;
@@ -162,9 +162,9 @@ static enum err read_continuations(struct kv_txn *t, uint32_t replica, uint64_t 
     for (uint16_t chunk = 1; data->len < data_bytes; chunk++) {
         struct repl_key k = key_log_chunk(replica, index, chunk);
         struct slice part;
-        TRY(row_required(kv_get(t, key_slice(&k), &part)));
+        TRY(row_required(kv_get(t, repl_key_slice(&k), &part)));
         if (part.n == 0 || part.n > data_bytes - data->len) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append_slice(data, part));
     }
@@ -176,16 +176,16 @@ enum err log_entry_get(struct kv_txn *t, uint32_t replica, uint64_t index, struc
     struct repl_key k = key_index(replica, 'L', index);
     struct row_head head;
     struct slice row;
-    TRY(kv_get(t, key_slice(&k), &row));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
     TRY(row_head_decode(row, index, &head));
     uint32_t stored = get_le32(row.p + ROW_CRC_AT);
-    uint32_t crc = row_crc(index, row.p);
+    uint32_t crc = log_row_crc(index, row.p);
     buf_reset(scratch);
     TRY(buf_append_slice(scratch, slice_sub(row, ROW_HEAD_BYTES, row.n)));
     TRY(read_continuations(t, replica, index, head.data_bytes, scratch));
     head.entry.data = buf_slice(scratch);
     if (crc32c(crc, head.entry.data.p, head.entry.data.n) != stored) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = head.entry;
     return OK;
@@ -205,7 +205,7 @@ static enum err trim_older(struct kv_txn *t, struct kv_cursor *c, uint32_t repli
     TRY(row_walk_seek(&w, &from));
     while (w.more) {
         if (w.key.n != KEY_INDEX_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         uint64_t index = get_be64(w.key.p + KEY_HEAD_BYTES);
         if (index >= below) {
@@ -213,7 +213,7 @@ static enum err trim_older(struct kv_txn *t, struct kv_cursor *c, uint32_t repli
         }
         if (kept != 0) {
             struct repl_key older = key_index(replica, letter, kept);
-            TRY(kv_del(t, key_slice(&older)));
+            TRY(kv_del(t, repl_key_slice(&older)));
         }
         kept = index;
         from = key_index(replica, letter, index + 1);
@@ -234,7 +234,7 @@ enum err log_row_make_trimmable(struct kv_txn *t, uint32_t replica, uint64_t ind
     TRY(kv_cursor_open(t, &c));
     TRY(row_required(row_before(c, &past, &key, &value)));
     if (n < ROW_HEAD_BYTES || n > KV_CHUNK_BYTES || !key_under(key, replica, 'T')) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(log_range_decode(key, value, &range));
     put_le64(row, range.term);
@@ -250,7 +250,7 @@ static enum err trim_head(struct repl_meta *m, uint64_t index, struct slice row)
 {
     struct row_head head;
     if (index != m->log_first) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(row_head_decode(row, index, &head));
     m->log_bytes = u64_minus(m->log_bytes, (uint64_t)head.data_bytes + head.entry.body_bytes);
@@ -279,7 +279,7 @@ static enum err trim_entries(struct kv_cursor *c, uint32_t replica, struct repl_
         (*rows)++;
         TRY(row_walk_next(&w));
     }
-    return ERR_CORRUPT; /* the log's last entry always stays: the walk ends in front of it */
+    return ERR_HERE(ERR_CORRUPT); /* the log's last entry always stays: the walk ends in front of it */
 }
 
 enum err log_trim(struct kv_txn *t, uint32_t replica, struct repl_meta *m, uint64_t last_index, size_t rows_max,
@@ -298,7 +298,7 @@ enum err log_trim(struct kv_txn *t, uint32_t replica, struct repl_meta *m, uint6
     TRY(trim_older(t, c, replica, 'T', m->log_first + 1, &kept));
     TRY(trim_older(t, c, replica, 'C', m->log_first, &kept));
     if (kept == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     m->snapshot_configuration = kept;
     return OK;

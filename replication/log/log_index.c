@@ -14,14 +14,14 @@ enum err log_range_put(struct kv_txn *t, uint32_t replica, struct log_range rang
     uint8_t row[12];
     put_le64(row, range.term);
     put_le32(row + 8, crc32c(crc32c(0, k.b + KEY_HEAD_BYTES, 8), row, 8));
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 enum err log_range_decode(struct slice key, struct slice row, struct log_range *out)
 {
     if (key.n != KEY_INDEX_BYTES || row.n != 12 ||
         get_le32(row.p + 8) != crc32c(crc32c(0, key.p + KEY_HEAD_BYTES, 8), row.p, 8)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->first = get_be64(key.p + KEY_HEAD_BYTES);
     out->term = get_le64(row.p);
@@ -32,7 +32,7 @@ enum err log_configuration_put(struct kv_txn *t, uint32_t replica, uint64_t inde
 {
     struct repl_key k = key_index(replica, 'C', index);
     uint8_t *row;
-    TRY(kv_reserve(t, key_slice(&k), 4 + conf.n, &row));
+    TRY(kv_reserve(t, repl_key_slice(&k), 4 + conf.n, &row));
     put_le32(row, crc32c(crc32c(0, k.b + KEY_HEAD_BYTES, 8), conf.p, conf.n));
     memcpy(row + 4, conf.p, conf.n);
     return OK;
@@ -42,7 +42,7 @@ enum err log_configuration_decode(struct slice key, struct slice row, struct log
 {
     if (key.n != KEY_INDEX_BYTES || row.n < 4 ||
         get_le32(row.p) != crc32c(crc32c(0, key.p + KEY_HEAD_BYTES, 8), row.p + 4, row.n - 4)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->index = get_be64(key.p + KEY_HEAD_BYTES);
     out->configuration = slice_sub(row, 4, row.n);
@@ -68,7 +68,7 @@ static enum err add_range(struct log_index *x, const struct repl_meta *m, struct
     const struct log_range *before = x->n_ranges == 0 ? NULL : &x->ranges[x->n_ranges - 1];
     if (range.first == 0 || range.first > m->log_last || range.term == 0 || range.term > m->last_term ||
         (before == NULL && range.first > m->log_first) || (before != NULL && range.term <= before->term)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(grow_array((void **)&x->ranges, x->n_ranges, sizeof(x->ranges[0])));
     x->ranges[x->n_ranges++] = range;
@@ -90,7 +90,7 @@ static enum err load_ranges(struct kv_cursor *c, uint32_t replica, const struct 
         return OK; /* an empty log has none, or the one that its end was cut off from */
     }
     if (x->n_ranges == 0 || x->ranges[x->n_ranges - 1].term != m->last_term) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -113,7 +113,7 @@ static enum err load_changes(struct kv_cursor *c, uint32_t replica, const struct
         struct log_change change;
         TRY(log_configuration_decode(w.key, w.row, &change));
         if (change.index > m->log_last) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (change.index >= m->log_first || change.index == m->snapshot_configuration) {
             TRY(add_change(x, &change));
@@ -134,12 +134,12 @@ static enum err point_changes(const struct repl_meta *m, struct log_index *x)
     }
     if (m->snapshot_configuration == 0) {
         if (m->log_last > 0 && (x->n_changes == 0 || x->changes[0].index != 1)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         return OK;
     }
     if (x->n_changes == 0 || x->changes[0].index != m->snapshot_configuration) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     x->snapshot_configuration = x->changes[0].configuration;
     if (x->changes[0].index < m->log_first) {

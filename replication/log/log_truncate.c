@@ -13,8 +13,8 @@ static const char letters[] = {'C', 'L', 'T'}; /* of the rows that make up a log
 static enum err entry_row(struct kv_txn *t, uint32_t replica, uint64_t index, struct slice *out)
 {
     struct repl_key k = key_index(replica, 'L', index);
-    TRY(row_required(kv_get(t, key_slice(&k), out)));
-    return out->n < ROW_HEAD_BYTES ? ERR_CORRUPT : OK;
+    TRY(row_required(kv_get(t, repl_key_slice(&k), out)));
+    return out->n < ROW_HEAD_BYTES ? ERR_HERE(ERR_CORRUPT) : OK;
 }
 
 enum err log_term_of(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, uint64_t index, uint64_t *out_term)

@@ -15,13 +15,13 @@ enum err replicas_next_put(struct kv_txn *t, uint32_t next)
     put_le32(row, FORMAT_VERSION);
     put_le32(row + 4, next);
     put_le32(row + 8, crc32c(0, row, 8));
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 enum err replicas_next_decode(struct slice row, uint32_t *out_next)
 {
     if (row.n != VOLUME_ROW_BYTES || get_le32(row.p + 8) != crc32c(0, row.p, 8)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_le32(row.p) != FORMAT_VERSION) {
         return ERR_UNSUPPORTED;
@@ -32,19 +32,19 @@ enum err replicas_next_decode(struct slice row, uint32_t *out_next)
 
 enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, uint32_t replica)
 {
-    struct repl_key k = key_shard(shard.v);
+    struct repl_key k = repl_key_shard(shard.v);
     uint8_t number[4];
     put_be32(number, replica);
-    return kv_put(t, key_slice(&k), slice_make(number, sizeof(number)));
+    return kv_put(t, repl_key_slice(&k), slice_make(number, sizeof(number)));
 }
 
 enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica)
 {
-    struct repl_key k = key_shard(shard.v);
+    struct repl_key k = repl_key_shard(shard.v);
     struct slice row;
-    TRY(kv_get(t, key_slice(&k), &row));
+    TRY(kv_get(t, repl_key_slice(&k), &row));
     if (row.n != 4) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_replica = get_be32(row.p);
     return OK;
@@ -52,7 +52,7 @@ enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *o
 
 static struct repl_key vote_key(struct shard_id shard)
 {
-    struct repl_key k = key_shard(shard.v);
+    struct repl_key k = repl_key_shard(shard.v);
     k.b[4] = 'H';
     return k;
 }
@@ -63,7 +63,7 @@ enum err replicas_vote_put(struct kv_txn *t, struct shard_id shard, uint64_t ter
     uint8_t row[VOTE_ROW_BYTES];
     put_le64(row, term);
     put_le64(row + 8, vote);
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *out_term, uint64_t *out_vote)
@@ -72,9 +72,9 @@ enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *ou
     const struct repl_key k = vote_key(shard);
     struct slice row = slice_make(none, sizeof(none));
     bool found;
-    TRY(row_optional(kv_get(t, key_slice(&k), &row), &found));
+    TRY(row_optional(kv_get(t, repl_key_slice(&k), &row), &found));
     if (row.n != VOTE_ROW_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_term = get_le64(row.p);
     *out_vote = get_le64(row.p + 8);
@@ -84,7 +84,7 @@ enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *ou
 enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica)
 {
     struct repl_key k = key_garbage(replica);
-    return kv_put(t, key_slice(&k), slice_make("", 0));
+    return kv_put(t, repl_key_slice(&k), slice_make("", 0));
 }
 
 enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable)
@@ -93,7 +93,7 @@ enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id s
     uint8_t row[COPY_ROW_BYTES];
     put_le32(row, shard.v);
     row[4] = resumable;
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    return kv_put(t, repl_key_slice(&k), slice_make(row, sizeof(row)));
 }
 
 bool replicas_copy_shard(struct slice row, struct shard_id *out)
@@ -127,5 +127,5 @@ enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_
 enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica)
 {
     struct repl_key k = key_garbage(replica);
-    return kv_del(t, key_slice(&k));
+    return kv_del(t, repl_key_slice(&k));
 }

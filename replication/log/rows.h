@@ -30,7 +30,7 @@ static inline MUST_CHECK enum err row_walk_arrive(struct row_walk *w, enum err e
 /* To the first row at or after `from`. */
 static inline MUST_CHECK enum err row_walk_seek(struct row_walk *w, const struct repl_key *from)
 {
-    return row_walk_arrive(w, kv_cursor_seek(w->c, key_slice(from), &w->key, &w->row));
+    return row_walk_arrive(w, kv_cursor_seek(w->c, repl_key_slice(from), &w->key, &w->row));
 }
 
 static inline MUST_CHECK enum err row_walk_next(struct row_walk *w)
@@ -71,7 +71,7 @@ static inline MUST_CHECK enum err replica_rows_next(struct replica_rows *w)
 static inline MUST_CHECK enum err row_before(struct kv_cursor *c, const struct repl_key *key, struct slice *out_key,
                                              struct slice *out_row)
 {
-    enum err e = kv_cursor_seek(c, key_slice(key), out_key, out_row);
+    enum err e = kv_cursor_seek(c, repl_key_slice(key), out_key, out_row);
     if (e != OK && e != ERR_NOTFOUND) {
         return e;
     }
@@ -88,5 +88,5 @@ static inline MUST_CHECK enum err row_optional(enum err e, bool *out_found)
 /* The result of reading a row that must exist: without it the replica is corrupt. */
 static inline MUST_CHECK enum err row_required(enum err e)
 {
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    return e == ERR_NOTFOUND ? ERR_HERE(ERR_CORRUPT) : e;
 }

@@ -44,7 +44,7 @@ enum err saved_entry_get(struct slice *rest, struct repl_entry *out)
     if (type < REPL_ENTRY_COMMAND || type > REPL_ENTRY_TYPE_MAX || data_n > REPL_ENTRY_BYTES_MAX ||
         body_n > REPL_ENTRY_BYTES_MAX - data_n || e.head.index == 0 || e.head.term == 0 ||
         e.head.index > REPL_NUMBER_MAX || e.head.term > REPL_NUMBER_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     e.head.type = (enum repl_entry_type)type;
     e.head.data = reader_bytes(&r, data_n);

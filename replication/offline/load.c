@@ -19,7 +19,7 @@ enum err load_row_take(struct slice *io_rows, struct load_row *out)
     row.letter = key.p[0];
     row.key = slice_sub(key, 1, key.n);
     if (row.key.n < (row.letter == 'S' ? 1 : sizeof(row.index))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (row.letter != 'S') {
         row.index = get_be64(row.key.p);

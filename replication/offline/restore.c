@@ -93,7 +93,7 @@ static enum err take_number(struct restore *r)
     struct repl_key k = key_head(0, 'V');
     struct slice row;
     bool found;
-    TRY(row_optional(kv_get(r->txn, key_slice(&k), &row), &found));
+    TRY(row_optional(kv_get(r->txn, repl_key_slice(&k), &row), &found));
     if (found) {
         TRY(replicas_next_decode(row, &next));
     }
@@ -271,7 +271,7 @@ static enum err damaged_put(struct restore *r)
 enum err restore_rows(struct restore *r, struct slice rows, uint64_t *out_n)
 {
     if (r->based) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(txn_begin(r));
     TRY(copy_rows_write(r->txn, r->group.replica, rows, out_n));
@@ -289,7 +289,7 @@ enum err restore_rows_check(struct slice rows, uint64_t *out_n)
 enum err restore_full(struct restore *r, uint64_t index, uint64_t term)
 {
     if (r->based || index == 0 || term == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(txn_begin(r));
     TRY(copy_drop_later_bodies(r->txn, r->group.replica, index));
@@ -303,7 +303,7 @@ enum err restore_entry(struct restore *r, const struct repl_entry *entry)
 {
     struct repl_meta *m = &r->group.next;
     if (!r->based || entry->head.index != m->applied + 1 || entry->head.term < m->last_term) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(txn_begin(r));
     TRY(group_body_write(&r->group, r->txn, entry));
@@ -339,7 +339,7 @@ enum err restore_end(struct restore *r, uint64_t index)
                                 .snapshot_configuration = index};
     ASSERT(index >= r->group.next.applied);
     if (!r->based) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(txn_begin(r));
     if (r->adopted) {

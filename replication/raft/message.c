@@ -176,15 +176,15 @@ static enum err get_entries(struct reader *r, struct repl_message *m)
 {
     uint64_t last_term = m->index_term;
     if (r->failed || m->n_entries > REPL_MESSAGE_ENTRIES_MAX || (m->index == 0) != (m->index_term == 0)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     m->entries = slice_make(r->p, reader_left(r));
     for (size_t i = 0; i < m->n_entries; i++) {
         if (!entry_is_sound(r, m->index, i, &last_term)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
-    return last_term <= m->term ? OK : ERR_CORRUPT;
+    return last_term <= m->term ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 static uint64_t get_sent(struct reader *r, bool sent)
@@ -218,7 +218,7 @@ static enum err get_fields(struct reader *r, struct repl_message *m, bool sent)
         m->configuration_index = reader_le64(r);
         m->configuration = reader_bytes(r, reader_le32(r));
         if (r->failed || m->index == 0 || m->index_term == 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         return raft_configuration_decodes(m->configuration);
     case REPL_MESSAGE_VOTE_RESULT:
@@ -244,7 +244,7 @@ static enum err get_fields(struct reader *r, struct repl_message *m, bool sent)
         m->rows = reader_bytes(r, reader_left(r));
         return OK;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 enum err repl_message_get(struct slice bytes, struct repl_message *out)
@@ -261,7 +261,7 @@ enum err repl_message_get(struct slice bytes, struct repl_message *out)
     m.term = reader_le64(&r);
     if (r.failed || type < REPL_MESSAGE_APPEND || type > REPL_MESSAGE_HEALTH || m.from.v == 0 || m.to.v == 0 ||
         m.term > REPL_NUMBER_MAX || (m.term == 0 && type < REPL_MESSAGE_COPY_PULL)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     m.type = (enum repl_message_type)type;
     m.pre_vote = (flags & FLAG_PRE_VOTE) != 0;
@@ -274,7 +274,7 @@ enum err repl_message_get(struct slice bytes, struct repl_message *out)
     enum err e = get_fields(&r, &m, (flags & FLAG_SENT) != 0);
     bool empty = (flags & FLAG_SENT) != 0 && m.sent_ms == 0;
     if (e != OK || r.failed || reader_left(&r) > 0 || m.index > REPL_NUMBER_MAX || empty) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = m;
     return OK;

@@ -57,21 +57,21 @@ enum err raft_configuration_get(struct slice configuration, struct raft_server_i
     uint64_t servers = reader_le64(&r);
     size_t voters = 0;
     if (r.failed || format != CONFIGURATION_FORMAT || servers == 0 || servers > RAFT_SERVERS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < servers; i++) {
         uint64_t id = reader_le64(&r);
         bool sound = id != 0 && !is_known(out, i, id) && is_address_of(&r, id);
         uint8_t role = reader_u8(&r);
         if (!sound || r.failed || role > RAFT_SPARE) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         out[i].node.v = id;
         out[i].role = (enum raft_server_role)role;
         voters += role == RAFT_VOTER;
     }
     if (voters == 0 || reader_left(&r) >= 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_n = (size_t)servers;
     return OK;

@@ -106,7 +106,7 @@ enum err raft_error(int rc)
     case RAFT_MALFORMED:
     case RAFT_CORRUPT:
     case RAFT_SHUTDOWN: /* a committed entry contradicts a peer's */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     default:
         return ERR_UNAVAILABLE;
     }

@@ -72,7 +72,7 @@ static enum err fill_message(const struct repl_message *m, struct raft_message *
     case REPL_MESSAGE_HEALTH:
         break; /* not raft's */
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 /* What lend_vote changed, for take_back_vote. A standby is made a voter in its place. A server that is in no

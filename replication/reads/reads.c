@@ -42,7 +42,7 @@ static void unlock(struct repl_reads *r, struct reads_out *out)
     }
     for (struct list *it = list_pop_front(&out->done); it != NULL; it = list_pop_front(&out->done)) {
         struct repl_read *read = LIST_ENTRY(it, struct repl_read, node);
-        read->done(read, read->status);
+        read->done(read, ERR_RECEIVED(read->status));
     }
     pthread_mutex_lock(&r->lock);
     if (--r->n_flushing == 0) {

@@ -14,13 +14,13 @@ enum err reads_frame_get(struct slice bytes, struct reads_frame *out)
     f.life = reader_le64(&r);
     f.round = reader_le64(&r);
     if (r.failed || (kind != READS_FRAME_PING && kind != READS_FRAME_PONG)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (version != VERSION) {
         return ERR_UNSUPPORTED;
     }
     if (f.n == 0 || f.n > READS_FRAME_ROWS_MAX || bytes.n != reads_frame_bytes(f.n)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     f.kind = (enum reads_frame_kind)kind;
     f.rows = slice_sub(bytes, READS_FRAME_HEAD_BYTES, bytes.n);

@@ -46,7 +46,7 @@ enum err abuse_rows_head(const struct store *s, enum client_record_kind kind, st
 enum err abuse_rows_decode(struct slice rest, struct slice value, struct stored_client_record *out)
 {
     if (rest.n != 16 || value.n != 1 || value.p[0] > 1) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct stored_client_record){
         .at_ms = get_be64(rest.p), .key = get_be64(rest.p + 8), .withdrawn = value.p[0] == 1};

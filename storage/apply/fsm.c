@@ -174,7 +174,7 @@ static enum err fsm_execute(struct storage_fsm *f, struct op_context *ox, const 
         return e;
     }
     if (e != OK && ox->changed) {
-        return ERR_CORRUPT; /* commit met rows that contradict each other */
+        return ERR_HERE(ERR_CORRUPT); /* commit met rows that contradict each other */
     }
     if (e != OK) { /* of prepare, or of a commit that changed nothing (OpDeliver) */
         TRY(put_status(&f->value, e));
@@ -249,7 +249,7 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     if (!found) {
         TRY(fsm_answer_new(f, ox, op, req, owner, front.check));
     } else if (f->value.len < APPLY_RESULT_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_le32(buf_slice(&f->value).p) != OK) {
         return OK;
@@ -291,7 +291,7 @@ static enum err fsm_answer(struct storage_fsm *f, struct op_context *ox, enum er
         return put_status(&f->value, ERR_INVAL);
     }
     if (ox->head.level > LEVEL_NOW) {
-        return ERR_CORRUPT; /* written by a newer program: to guess what it means would fork the replicas */
+        return ERR_HERE(ERR_CORRUPT); /* written by a newer program: to guess what it means would fork the replicas */
     }
     if (ox->head.shard.v != f->cfg.shard.v) {
         return put_status(&f->value, ERR_INVAL);

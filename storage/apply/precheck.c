@@ -27,7 +27,7 @@ static enum err answer_retry(struct op_context *ox, const struct storage_op *op,
         return OK;
     }
     if (result->len - len < APPLY_RESULT_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_le32(buf_slice(result).p + len) != OK) {
         return OK;

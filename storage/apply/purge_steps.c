@@ -148,7 +148,7 @@ static enum err find_staged(struct op_context *ox, uint64_t account, struct stag
             return store_optional(e);
         }
         if (rest.n != 8 || !stage_decode(value, &f->row)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         f->index = get_be64(rest.p);
         bool dies = f->row.account == account;
@@ -183,7 +183,7 @@ static enum err first_mailbox(struct op_context *ox, struct account_id a, uint32
     TRY(scan_open(&sc, &ox->store, &prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (rest.n != 4) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_be32(rest.p);
     return OK;
@@ -376,7 +376,7 @@ static enum err first_email(struct op_context *ox, struct account_id a, uint64_t
     TRY(scan_open(&sc, &ox->store, &prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_be64(rest.p);
     return OK;
@@ -446,7 +446,7 @@ static enum err take_copy(struct op_context *ox, struct slice rest, struct slice
 {
     struct account_row row;
     if (rest.n != 24) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(copy_record_decode(value, &out->record));
     if (!copy_record_due(&out->record, ox->head.entry_ms, ox->head.level)) {

@@ -12,7 +12,7 @@ enum err restoring_get(const struct store *s, struct restoring_row *out)
     key_shard(&k, s, SHARD_RESTORE);
     TRY(store_optional(store_get_row(s, &k, &row, sizeof(row))));
     if (row.version != ROW_VERSION || row.phase > RESTORING_OPEN) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;

@@ -16,7 +16,7 @@ enum err archive_holes_find(const struct store *s, const struct email_row *email
     TRY(email_reader_open(&reader, s, email->account));
     TRY(email_reader_record(&reader, email->number, PACK_NEED_ALL, &row, &record));
     if (record.size_bytes != email->body_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return msg_attachments_find(&record, out);
 }

@@ -57,7 +57,7 @@ enum err archive_frame_read(struct archive_reader *r, struct account_id a, const
     TRY(frame_decrypt(r, a, l, span.frame, &blob));
     TRY(pack_blob_parse(buf_slice(&blob), blob.len, &head));
     if (head.n_frames != 1 || head.raw_bytes != span.bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(frame_reader_of_thread(&decoder));
     return frame_reader_read(decoder, &head.frames[0], slice_sub(buf_slice(&blob), head.frames[0].stored_off, blob.len),

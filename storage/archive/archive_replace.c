@@ -35,7 +35,7 @@ static enum err replacement_init(struct replacement *r, uint64_t number)
         return OK;
     }
     if (!archive_location_is_valid(l, r->email.body_bytes)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     r->source.size -= archive_location_hole_bytes(l);
     if (email_is_archived(&r->email)) {
@@ -133,7 +133,7 @@ static enum err holes_compare(const struct replacement *r, struct archive_window
         TRY(archiver_read(r->x, r->email.number, frame, &stored));
         TRY(archive_frame_read(&pack->reader, r->x->account, r->location, frame, &uploaded));
         if (!slice_eq(buf_slice(&stored), buf_slice(&uploaded))) {
-            return EXPLAIN(&r->x->why, ERR_CORRUPT, "%s differs from a message, which stays as it is",
+            return EXPLAIN(&r->x->why, ERR_HERE(ERR_CORRUPT), "%s differs from a message, which stays as it is",
                            archive_object_of(&pack->range.pack).key);
         }
     }

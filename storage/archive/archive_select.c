@@ -119,7 +119,7 @@ static enum err page_select(const struct selector *w, uint64_t *io_cursor)
     for (size_t i = 0; i < PAGE_MESSAGES; i++) {
         struct message_row row;
         if (rest.n != sizeof(*io_cursor) || value.n != sizeof(row)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         *io_cursor = get_be64(rest.p);
         memcpy(&row, value.p, sizeof(row));

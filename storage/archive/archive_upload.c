@@ -30,7 +30,7 @@ static enum err location_begin(struct builder *b, uint64_t number, Pb__ArchiveLo
     TRY(email_find(&s, b->x->account, number, &email));
     TRY(archive_holes_find(&s, &email, &holes));
     if (holes.n == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     pb__archive_location__init(l);
     l->email = number;

@@ -104,5 +104,5 @@ enum err archive_window_fetch_pack(struct archive_window *w, size_t bucket, cons
             return OK;
         }
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }

@@ -24,7 +24,7 @@ enum err audit_line_unpack(struct slice value, struct arena *arena, Pb__AuditLin
     ProtobufCMessage *line;
     TRY(pb_unpack_stored(&pb__audit_line__descriptor, value, arena, &line));
     if (!audit_line_is_valid((Pb__AuditLine *)(void *)line)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (Pb__AuditLine *)(void *)line;
     return OK;
@@ -124,7 +124,7 @@ enum err audit_rows_get(const struct store *s, struct slice id, struct slice *ou
 {
     struct key k;
     if (id.n != AUDIT_ID_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     audit_key(&k, s, AUDIT_LINES);
     key_bytes(&k, id.p, id.n);
@@ -140,7 +140,7 @@ static enum err list_first(const struct store *s, const struct key *list, uint8_
     TRY(scan_open(&sc, s, list));
     TRY(scan_next(&sc, &id, &value));
     if (id.n != AUDIT_ID_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, id.p, id.n);
     return OK;

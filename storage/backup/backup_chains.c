@@ -18,7 +18,7 @@
 
 static enum err explain_errno(struct buf *why, const char *path)
 {
-    return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+    return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
 }
 
 static void dir_close(DIR **d)

@@ -18,7 +18,7 @@ enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, con
     while (block.n > 0) {
         struct repl_entry entry;
         if (saved_entry_get(&block, &entry) != OK) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         TRY(take(ctx, &entry));
     }

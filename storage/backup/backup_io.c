@@ -25,7 +25,7 @@ static enum err error_of(int number)
     if (number == ENOSPC || number == EDQUOT || number == EFBIG) {
         return ERR_FULL;
     }
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 enum err backup_io_explain(const char *path, struct buf *why)
@@ -52,7 +52,7 @@ enum err backup_fd_write(void *ctx, struct slice bytes)
             continue;
         }
         if (n < 0) {
-            return error_of(errno);
+            return ERR_HERE(error_of(errno));
         }
         bytes = slice_sub(bytes, (size_t)n, bytes.n);
     }
@@ -68,7 +68,7 @@ enum err backup_fd_read(void *ctx, void *p, size_t n, size_t *out_n)
     } while (got < 0 && errno == EINTR);
     if (got < 0) {
         *out_n = 0;
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out_n = (size_t)got;
     return OK;
@@ -91,7 +91,7 @@ enum err backup_io_open(const char *dir, const char *name, int *out_fd, struct b
     TRY(path_join(dir, name, path, why));
     *out_fd = open(path, O_RDONLY | O_CLOEXEC);
     if (*out_fd < 0) {
-        return explain(why, ERR_IO, path, strerror(errno));
+        return explain(why, ERR_HERE(ERR_IO), path, strerror(errno));
     }
     return OK;
 }
@@ -100,10 +100,10 @@ enum err backup_io_done(int fd)
 {
     enum err e = OK;
     if (fsync(fd) != 0) {
-        e = error_of(errno);
+        e = ERR_HERE(error_of(errno));
     }
     if (close(fd) != 0) {
-        return error_of(errno);
+        return ERR_HERE(error_of(errno));
     }
     return e;
 }
@@ -114,12 +114,12 @@ enum err backup_io_dir_sync(const char *dir, struct buf *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return explain(why, ERR_IO, dir, strerror(errno));
+        return explain(why, ERR_HERE(ERR_IO), dir, strerror(errno));
     }
     bool good = fsync(fd) == 0;
     (void)close(fd); /* only read from */
     if (!good) {
-        return explain(why, ERR_IO, dir, "cannot be flushed");
+        return explain(why, ERR_HERE(ERR_IO), dir, "cannot be flushed");
     }
     return OK;
 }
@@ -188,7 +188,7 @@ enum err backup_dir_check_empty(const char *dir, const char *const *ignored, str
     static const char *const always[] = {".", "..", "lost+found", "node.claim", "node.claim.[0-9]*", NULL};
     DIR *d = opendir(dir);
     if (d == NULL) {
-        return explain(why, ERR_IO, dir, strerror(errno));
+        return explain(why, ERR_HERE(ERR_IO), dir, strerror(errno));
     }
     const struct dirent *it = readdir(d);
     while (it != NULL && (name_fits(it->d_name, always) || name_fits(it->d_name, ignored))) {
@@ -217,7 +217,7 @@ enum err backup_dir_lock(const char *dir, int *out_fd, struct buf *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return explain(why, ERR_IO, dir, strerror(errno));
+        return explain(why, ERR_HERE(ERR_IO), dir, strerror(errno));
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         (void)close(fd);

@@ -55,7 +55,7 @@ struct parsing {
 
 static enum err damaged(const struct parsing *p, const char *what)
 {
-    return EXPLAIN(p->why, ERR_CORRUPT, "%s: line %u: %s", p->name, p->line, what);
+    return EXPLAIN(p->why, ERR_HERE(ERR_CORRUPT), "%s: line %u: %s", p->name, p->line, what);
 }
 
 /* The next line without its newline. False: there is none with a newline. */

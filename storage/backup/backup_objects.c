@@ -53,7 +53,8 @@ enum err backup_objects_store(const struct backup_objects *o, const char *name, 
             return OK;
         }
     }
-    return backup_objects_explain(o, name, ERR_IO, "was just written, but is missing or has other content", why);
+    return backup_objects_explain(o, name, ERR_HERE(ERR_IO), "was just written, but is missing or has other content",
+                                  why);
 }
 
 enum err backup_objects_put(const struct backup_objects *o, const char *name, struct slice content, struct buf *why)
@@ -77,8 +78,8 @@ static enum err object_download(const struct backup_objects *o, const char *name
 enum err backup_objects_get(const struct backup_objects *o, const char *name, struct buf *out, struct buf *why)
 {
     uint64_t key_id = 0;
-    enum err e = ERR_CORRUPT;
-    for (int i = 0; i < DOWNLOADS_MAX && (e == ERR_CORRUPT || e == ERR_AUTH); i++) {
+    enum err e = object_download(o, name, out, &key_id, why);
+    for (int i = 1; i < DOWNLOADS_MAX && (e == ERR_CORRUPT || e == ERR_AUTH); i++) {
         e = object_download(o, name, out, &key_id, why);
     }
     if (e == ERR_NOTFOUND) {
@@ -89,7 +90,8 @@ enum err backup_objects_get(const struct backup_objects *o, const char *name, st
         return backup_objects_key_lacks(o, key_id, why);
     }
     if (e == ERR_CORRUPT || e == ERR_AUTH || e == ERR_LIMIT) {
-        return backup_objects_explain(o, name, ERR_CORRUPT, "is damaged: it was changed, cut or swapped", why);
+        return backup_objects_explain(o, name, ERR_HERE(ERR_CORRUPT), "is damaged: it was changed, cut or swapped",
+                                      why);
     }
     return e;
 }

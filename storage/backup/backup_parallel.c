@@ -9,6 +9,7 @@ struct shared_steps {
     void *user;
     size_t n, next;
     enum err failed; /* atomic */
+    struct err_origin origin;
     struct buf *why;
 };
 
@@ -28,6 +29,7 @@ static void shared_run(void *owner, void *memory, void *work)
     (void)memory;
     const enum err e = s->step(s->user, (uintptr_t)work - 1, &why);
     if (e != OK && __atomic_compare_exchange_n(&s->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+        s->origin = err_origin_of(e);
         (void)!buf_append_slice(s->why, buf_slice(&why)); /* the error says enough without it */
     }
 }
@@ -48,5 +50,5 @@ enum err backup_parallel(uint32_t threads, size_t n, backup_parallel_fn step, vo
     for (void *work = shared_take(&s); work != NULL; work = shared_take(&s)) {
         shared_run(&s, NULL, work);
     }
-    return s.failed;
+    return err_adopt(s.failed, s.origin);
 }

@@ -85,12 +85,12 @@ static enum err part_download(struct backup_parts *p)
     part_name_set(p);
     const enum err e = backup_objects_get(p->objects, p->name, &p->object, p->why);
     if (e == ERR_NOTFOUND) { /* which would mean the file's end */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(e);
     if (p->object.len != u64_min(p->objects->object_bytes, p->bytes - p->offset)) {
-        return backup_objects_explain(p->objects, p->name, ERR_CORRUPT, "has another size than the manifest says",
-                                      p->why);
+        return backup_objects_explain(p->objects, p->name, ERR_HERE(ERR_CORRUPT),
+                                      "has another size than the manifest says", p->why);
     }
     return OK;
 }

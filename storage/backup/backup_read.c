@@ -23,7 +23,8 @@ struct backup_reader {
     uint32_t crc;
 };
 
-static enum err explain(const struct backup_reader *r, struct buf *why, enum err e, uint64_t at, const char *what)
+static enum err backup_read_explain(const struct backup_reader *r, struct buf *why, enum err e, uint64_t at,
+                                    const char *what)
 {
     return EXPLAIN(why, e, "%s: at byte %llu: %s", r->name, (unsigned long long)at, what);
 }
@@ -38,7 +39,7 @@ static enum err read_some(struct backup_reader *r, uint8_t *p, size_t n, uint64_
         *out_n += got;
         r->bytes += got;
         if (e != OK) {
-            return explain(r, why, e, at, err_text(e));
+            return backup_read_explain(r, why, e, at, err_text(e));
         }
         if (got == 0) {
             return OK;
@@ -53,7 +54,7 @@ static enum err read_all(struct backup_reader *r, uint8_t *p, size_t n, const ch
     size_t got;
     TRY(read_some(r, p, n, r->block_at, &got, why));
     if (got < n) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, cut);
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, cut);
     }
     return OK;
 }
@@ -62,13 +63,13 @@ static enum err decode_head(struct backup_reader *r, const uint8_t *b, struct bu
 {
     struct backup_head *h = &r->head;
     if (memcmp(b, BACKUP_MAGIC, BACKUP_MAGIC_BYTES) != 0) {
-        return explain(r, why, ERR_CORRUPT, 0, "this is no file of a backup");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "this is no file of a backup");
     }
     if (get_le32(b + 64) != crc32c(0, b, 64)) {
-        return explain(r, why, ERR_CORRUPT, 0, "the head is damaged");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head is damaged");
     }
     if (get_le32(b + 8) != BACKUP_FILE_VERSION) {
-        return explain(r, why, ERR_UNSUPPORTED, 0, "written by another version of Pillarbox");
+        return backup_read_explain(r, why, ERR_UNSUPPORTED, 0, "written by another version of Pillarbox");
     }
     uint32_t kind = get_le32(b + 12);
     memcpy(h->cluster.b, b + 16, sizeof(h->cluster.b));
@@ -79,7 +80,7 @@ static enum err decode_head(struct backup_reader *r, const uint8_t *b, struct bu
     h->term_before = get_le64(b + 56);
     if (kind < BACKUP_FULL || kind > BACKUP_MANIFEST || h->shards == 0 || h->shards > SHARDS_MAX ||
         h->shard.v > h->shards || (kind == BACKUP_LOG) != (h->first >= 2)) {
-        return explain(r, why, ERR_CORRUPT, 0, "the head contradicts itself");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head contradicts itself");
     }
     h->kind = (enum backup_kind)kind;
     return OK;
@@ -94,7 +95,7 @@ static enum err read_head(struct backup_reader *r, struct buf *why)
         return ERR_NOTFOUND;
     }
     if (got < sizeof(b)) {
-        return explain(r, why, ERR_CORRUPT, 0, "the head is cut short");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head is cut short");
     }
     r->crc = crc32c(0, b, sizeof(b));
     return decode_head(r, b, why);
@@ -141,14 +142,15 @@ static enum err read_block(struct backup_reader *r, const uint8_t *b, struct sli
     size_t raw_n = get_le32(b + 4);
     size_t stored_n = get_le32(b + 8);
     if (raw_n == 0 || raw_n > BACKUP_BLOCK_BYTES_MAX || stored_n > r->stored_max || get_le32(b + 12) != r->blocks) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, "the head of a block is damaged");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "the head of a block is damaged");
     }
     TRY(read_all(r, r->stored, stored_n, "a block is cut short", why));
     if (get_le32(b + 16) != crc32c(crc32c(0, b, 16), r->stored, stored_n)) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, "a block is damaged: its checksum is wrong");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at,
+                                   "a block is damaged: its checksum is wrong");
     }
     if (ZSTD_decompressDCtx(r->zstd, r->raw, BACKUP_BLOCK_BYTES_MAX, r->stored, stored_n) != raw_n) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, "a block cannot be decompressed");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "a block cannot be decompressed");
     }
     r->crc = crc32c(crc32c(r->crc, b, BACKUP_BLOCK_HEAD_BYTES), r->stored, stored_n);
     r->blocks++;
@@ -164,7 +166,8 @@ static enum err read_end(struct backup_reader *r, uint8_t b[BACKUP_END_BYTES], s
                  "the end record is cut short", why));
     if (get_le32(b + 52) != crc32c(0, b, 52) || get_le32(b + 48) != r->crc || get_le32(b + 4) != r->blocks ||
         get_le64(b + 40) != r->raw_bytes) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, "the end record is damaged, or blocks before it are missing");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at,
+                                   "the end record is damaged, or blocks before it are missing");
     }
     r->end = (struct backup_end){.index = get_le64(b + 8),
                                  .term = get_le64(b + 16),
@@ -184,7 +187,7 @@ enum err backup_reader_next(struct backup_reader *r, struct slice *out, struct b
         return read_end(r, b, why);
     }
     if (b[0] != BACKUP_TAG_BLOCK) {
-        return explain(r, why, ERR_CORRUPT, r->block_at, "neither a block nor the end");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "neither a block nor the end");
     }
     return read_block(r, b, out, why);
 }
@@ -201,7 +204,7 @@ enum err backup_reader_expect_eof(struct backup_reader *r, struct buf *why)
     uint64_t at = r->bytes;
     TRY(read_some(r, &one, 1, at, &got, why));
     if (got > 0) {
-        return explain(r, why, ERR_CORRUPT, at, "something follows the end");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), at, "something follows the end");
     }
     return OK;
 }

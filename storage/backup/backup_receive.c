@@ -19,7 +19,7 @@ struct receiving {
     int fd;          /* -1: none */
 };
 
-static enum err explain(struct receiving *x, enum err e, const char *what)
+static enum err backup_receive_explain(struct receiving *x, enum err e, const char *what)
 {
     return EXPLAIN(x->why, e, "%s: %s", STREAM, what);
 }
@@ -116,7 +116,8 @@ static enum err take_manifest(struct receiving *x, struct backup_reader *r)
     }
     TRY(backup_set_print(x->set, &received));
     if (!slice_eq(buf_slice(&said), buf_slice(&received))) {
-        return explain(x, ERR_CORRUPT, "the manifest at its end is not that of the files before it");
+        return backup_receive_explain(x, ERR_HERE(ERR_CORRUPT),
+                                      "the manifest at its end is not that of the files before it");
     }
     return OK;
 }
@@ -128,7 +129,7 @@ static enum err take_next(struct receiving *x, bool *out_last)
     buf_reset(&x->head);
     enum err e = backup_reader_open(STREAM, tee, x, &r, x->why);
     if (e == ERR_NOTFOUND) {
-        return explain(x, ERR_CORRUPT, "it ended without its manifest: it is not complete");
+        return backup_receive_explain(x, ERR_HERE(ERR_CORRUPT), "it ended without its manifest: it is not complete");
     }
     TRY(e);
     *out_last = backup_reader_head(r)->kind == BACKUP_MANIFEST;

@@ -9,7 +9,7 @@
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_parallel.h"
 
-static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
+static enum err backup_source_explain(struct buf *why, enum err e, const char *path, const char *what)
 {
     return EXPLAIN(why, e, "%s: %s", path, what);
 }
@@ -48,11 +48,12 @@ static enum err source_begin(const char *dir, struct backup_source *s, struct bu
 {
     const enum err e = source_reader_open(dir, s, why);
     if (e == ERR_NOTFOUND) {
-        return explain(why, ERR_CORRUPT, s->path, "at byte 0: the file is empty");
+        return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path, "at byte 0: the file is empty");
     }
     TRY(e);
     if (!head_agrees(backup_reader_head(s->reader), s->set, s->entry)) {
-        return explain(why, ERR_CORRUPT, s->path, "at byte 0: another file than the manifest says");
+        return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path,
+                                     "at byte 0: another file than the manifest says");
     }
     return OK;
 }
@@ -77,7 +78,7 @@ static enum err compare_end(struct backup_source *s, struct buf *why)
     bool same = end->index == f->index && end->term == f->term && (end->wall_ms == f->wall_ms || f->may_merge) &&
                 backup_reader_bytes(s->reader) == f->bytes && backup_reader_crc(s->reader) == f->crc;
     if (!same) {
-        return explain(why, ERR_CORRUPT, s->path, "another file than the manifest says");
+        return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path, "another file than the manifest says");
     }
     return ERR_NOTFOUND;
 }
@@ -117,7 +118,7 @@ enum err backup_source_raw_bytes(const char *dir, const struct backup_set *set, 
     ssize_t n = pread(fd, end, sizeof(end), (off_t)(entry->bytes - sizeof(end)));
     (void)close(fd); /* only read from */
     if (n != (ssize_t)sizeof(end) || end[0] != BACKUP_TAG_END || get_le32(end + 52) != crc32c(0, end, 52)) {
-        return EXPLAIN(why, ERR_CORRUPT, "%s/%s: the end record is damaged or missing", dir, entry->name);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s/%s: the end record is damaged or missing", dir, entry->name);
     }
     *out = get_le64(end + 40);
     return OK;

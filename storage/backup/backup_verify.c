@@ -22,13 +22,13 @@ static enum err check_entry(void *ctx, const struct repl_entry *entry)
     struct entry_head head;
     struct slice op;
     if (entry->head.index != v->index + 1 || entry->head.term < v->term) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     v->records++;
     v->index = entry->head.index;
     v->term = entry->head.term;
     if (entry->head.type == REPL_ENTRY_COMMAND && entry_decode(entry->head.data, &head, &op) != OK) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -58,7 +58,7 @@ static bool end_agrees(const struct verified *v, const struct backup_end *end)
 
 static enum err complain(const struct backup_source *s, struct buf *why, const char *what)
 {
-    return EXPLAIN(why, ERR_CORRUPT, "%s: in the block at byte %llu: %s", s->path,
+    return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: in the block at byte %llu: %s", s->path,
                    (unsigned long long)backup_reader_block_at(s->reader), what);
 }
 

@@ -18,7 +18,7 @@ static enum err time_row_check(struct abuse_walk *w, enum client_record_kind kin
     TRY(abuse_rows_decode(rest, value, &record));
     TRY(store_required(abuse_rows_get(&w->run->store, kind, record.key, &by_key)));
     if (by_key.at_ms != record.at_ms || record.at_ms > w->heads[kind].last_ms) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

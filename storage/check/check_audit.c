@@ -39,7 +39,7 @@ static enum err audit_line_check(struct audit_walk *w, const struct key *prefix,
     struct audit_line_keys k;
     audit_line_keys_make(&w->run->store, line, &k);
     if (!slice_eq(key_rest(prefix, &k.line), rest)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < k.n_sums; i++) {
         TRY(owner_count(w, key_rest(prefix, &k.sums[i].size), audit_line_cost(bytes), 0));

@@ -21,7 +21,7 @@ static enum err event_check(const struct store *s, const struct key *prefix, str
     TRY(store_required(store_get_long(s, &k, &packed)));
     TRY(pb_unpack_stored(&pb__folder_event__descriptor, buf_slice(&packed), &arena, &event));
     if (((const Pb__FolderEvent *)(const void *)event)->folder == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

@@ -10,7 +10,7 @@ static enum err login_name_verify(const struct store *s, struct slice name, stru
     Pb__Setting *setting;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     if (user.n > DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const char *address = arena_slice_str(&arena, user);
     TRY_ALLOC(address);
@@ -40,7 +40,7 @@ enum err check_login_names_of(const struct store *s, const Pb__Setting *setting)
         struct slice user;
         TRY(store_required(dir_login_name_get(s, slice_str(setting->login_names->names[i]), &user)));
         if (!slice_eq_str(user, setting->name)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     return OK;

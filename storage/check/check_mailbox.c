@@ -75,7 +75,7 @@ static enum err stored_set_add(struct stored_set *s, struct slice rest, struct s
     struct summary_row row;
     TRY(summary_decode(rest, value, &row));
     if (row.runs[0].first <= s->bound) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     s->bound = row.bound;
     return summary_row_append(&row, &s->runs);

@@ -120,7 +120,7 @@ static enum err origin_verify(struct check_run *r, struct slice rest)
     SCOPED_ARENA(arena, 2 * NAME_ARENA_BYTES);
     TRY(dir_key_split(DIRECTORY_ALIAS_ORIGINS, rest, &name, &seq));
     if (name.local.n > DIR_LOCAL_BYTES_MAX || name.domain.n > DIR_DOMAIN_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(dir_alias_origin_get(&r->store, &name, &origin));
     return dir_alias_get(&r->store, &name, &arena, &targets);

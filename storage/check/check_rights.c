@@ -59,7 +59,7 @@ static enum err grantee_row(void *ctx, const struct key *prefix, struct slice re
     struct rights_walk *w = ctx;
     struct grantee_row row;
     if (rest.n != sizeof(uint64_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(grantee_decode(value, &row));
     const struct counted *counted = counts_find(&w->grantees, get_be64(rest.p), 0);

@@ -19,7 +19,7 @@ static enum err setting_verify(const struct settings_walk *w, const char *text)
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     enum err e = dir_setting_name_parse(&arena, w->kind, text, &name);
     if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(e);
     TRY(store_required(dir_setting_get(&w->run->store, w->kind, text, &arena, &setting)));
@@ -62,7 +62,7 @@ static enum err written_verify(const struct settings_walk *w, uint64_t *io_versi
     TRY(dir_setting_next_written(&w->run->store, w->kind, *io_version, &arena, &listed));
     TRY(store_required(dir_setting_get(&w->run->store, w->kind, listed->name, &arena, &stored)));
     *io_version = listed->version;
-    return stored->version == listed->version ? OK : ERR_CORRUPT;
+    return stored->version == listed->version ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err check_written(const struct settings_walk *w, const struct key *prefix)

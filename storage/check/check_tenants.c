@@ -122,7 +122,7 @@ static enum err tenant_verify(struct check_run *r, uint64_t id, struct dir_tenan
         TRY(tenants_row_exists(r, &k, slice_str(out->name), &listed));
     }
     if (named.id != id || !listed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

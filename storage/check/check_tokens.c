@@ -13,7 +13,7 @@ static enum err token_verify(const struct store *s, struct slice rest)
     struct dir_token_epoch epoch;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     if (rest.n != sizeof(uint64_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(dir_token_of_key(s, rest, &arena, &t));
     for (size_t i = 0, n = dir_token_keys(s, t, keys); i < n; i++) {
@@ -21,7 +21,7 @@ static enum err token_verify(const struct store *s, struct slice rest)
     }
     enum err e = dir_token_look_up(s, t, &arena, &state, &epoch);
     if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }

@@ -30,7 +30,7 @@ static enum err delivery_check(struct webhook_walk *w, uint64_t webhook, struct 
             return store_required(store_get(&w->run->store, &k, &value));
         }
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err webhook_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)

@@ -12,7 +12,7 @@ enum err dir_alias_origin_get(const struct store *s, const struct dir_name *n, P
     dir_key_name(&k, s, DIRECTORY_ALIAS_ORIGINS, n);
     TRY(store_optional(store_get_row(s, &k, &origin, sizeof(origin))));
     if (!dir_alias_origin_valid((Pb__AliasOrigin)origin)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (Pb__AliasOrigin)origin;
     return OK;

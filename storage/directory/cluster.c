@@ -42,7 +42,7 @@ enum err dir_cluster_unpack(struct slice value, struct arena *a, struct dir_clus
     out->reach_ms = row->reach_ms;
     out->lag_max_ms = row->lag_max_ms;
     if (!dir_replicas_valid(out->replicas) || out->directory_replicas > DIR_DIRECTORY_REPLICAS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->shards = row->shards;
     out->first_shards = row->first_shards;
@@ -94,7 +94,7 @@ enum err dir_pin_unpack(struct shard_id shard, struct slice value, struct arena 
     TRY(pb_unpack_stored(&pb__shard_row__descriptor, value, a, &m));
     *out = (Pb__ShardRow *)(void *)m;
     if ((*out)->shard != shard.v || (*out)->n_nodes > DIR_REPLICAS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -144,7 +144,7 @@ static enum err pins_load(struct scan *sc, struct arena *a, struct dir_pins *out
     enum err e;
     while ((e = scan_next(sc, &rest, &value)) == OK) {
         if (rest.n != 4 || out->n > SHARDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(pins_make_room(a, out));
         TRY(dir_pin_unpack((struct shard_id){get_be32(rest.p)}, value, a, &out->rows[out->n]));

@@ -20,20 +20,20 @@ enum err dir_counts_get(const struct store *s, uint32_t level, struct dir_counts
         return store_optional(e);
     }
     if (v.n < HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->in_rows = get_le32(v.p) == VERSION_IN_ROWS;
     out->shards = get_le32(v.p + 4);
     out->next_account = get_le64(v.p + 8);
     if (out->in_rows) {
         if (v.n != HEAD_BYTES || out->shards > SHARDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         return OK;
     }
     if (get_le32(v.p) != VERSION_ONE_ROW || out->shards > SHARDS_FIRST_MAX ||
         v.n != HEAD_BYTES + (size_t)out->shards * 4) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint32_t i = 1; i <= out->shards; i++) {
         out->in_one_row[i] = get_le32(v.p + HEAD_BYTES + (size_t)(i - 1) * 4);
@@ -143,7 +143,7 @@ enum err dir_counts_dec(const struct store *s, struct dir_counts *c, struct shar
     uint32_t count;
     TRY(dir_counts_of(s, c, shard, &count));
     if (count == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return count_change(s, c, shard, count, count - 1);
 }
@@ -171,7 +171,7 @@ static enum err search_rows(const struct store *s, struct dir_counts *c, uint32_
         }
         TRY(scan_next(&sc, &rest, &value));
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 enum err dir_counts_fewest(const struct store *s, struct dir_counts *c, uint32_t shards, const struct dir_growth *g,
@@ -220,7 +220,7 @@ static enum err rows_agree(const struct store *s, const struct dir_counts *c, co
     for (struct shard_id shard = {1}; shard.v <= SHARDS_MAX; shard.v++) {
         TRY(dir_counts_of(s, c, shard, &n));
         if (n != names[shard.v]) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (shard.v <= with_rows) {
             struct key k;
@@ -233,7 +233,7 @@ static enum err rows_agree(const struct store *s, const struct dir_counts *c, co
     TRY(rows_count(s, DIRECTORY_COUNTS, &n));
     TRY(rows_count(s, DIRECTORY_BY_COUNT, &ordered));
     if (n != with_rows || ordered != with_rows) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

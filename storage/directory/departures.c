@@ -128,7 +128,7 @@ enum err departures_list(const struct store *s, departures_visit visit, void *ct
             return store_optional(e);
         }
         if (!departure_decode(rest, value, &d)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(visit(ctx, &d));
     }

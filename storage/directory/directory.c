@@ -31,7 +31,7 @@ enum err dir_key_split(enum directory_table table, struct slice rest, struct dir
     size_t tail = table == DIRECTORY_ALIASES ? 2 : 0;
     size_t zero = slice_find(rest, 0);
     if (zero == 0 || zero == rest.n || rest.n - zero - 1 < tail) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->domain = slice_sub(rest, 0, zero);
     out->local = slice_sub(rest, zero + 1, rest.n - tail);
@@ -78,7 +78,7 @@ enum err dir_domain_used(const struct store *s, struct slice domain, bool *out)
 enum err dir_account_decode(struct slice value, struct dir_account *out)
 {
     if (value.n != ACCOUNT_VALUE_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->account.v = get_le64(value.p);
     out->shard.v = get_le32(value.p + 8);
@@ -121,7 +121,7 @@ static enum err load_targets(struct scan *sc, struct arena *a, struct dir_target
     out->n = 0;
     while ((e = scan_next(sc, &rest, &value)) == OK) {
         if (out->n == DIR_TARGETS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         uint8_t *copy = arena_dup(a, value.p, value.n);
         TRY_ALLOC(copy);

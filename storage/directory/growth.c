@@ -83,7 +83,7 @@ static enum err growth_from(const Pb__Growth *m, uint32_t shards, struct dir_gro
 {
     if (m->wanted > SHARDS_MAX || m->n_founding > DIR_FOUNDING_MAX || m->n_splits > DIR_SPLITS_MAX ||
         m->large.len > sizeof(out->large) || (m->n_founding > 0 && shards + m->n_founding > m->wanted)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->split_bytes = m->split_bytes;
     out->stopped = m->stopped != 0;
@@ -91,7 +91,7 @@ static enum err growth_from(const Pb__Growth *m, uint32_t shards, struct dir_gro
     for (; out->n_founding < m->n_founding; out->n_founding++) {
         const Pb__Founding *f = m->founding[out->n_founding];
         if (f->shard != shards + 1 + out->n_founding || !dir_founding_from(f, &out->founding[out->n_founding])) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     for (; out->n_splits < m->n_splits; out->n_splits++) {
@@ -108,7 +108,7 @@ enum err dir_growth_unpack(struct slice packed, uint32_t shards, struct arena *a
     ProtobufCMessage *m;
     memset(out, 0, sizeof(*out));
     if (shards > SHARDS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (packed.n == 0) {
         return OK;

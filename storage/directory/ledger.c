@@ -42,7 +42,7 @@ static enum err usage_lower(struct dir_usage *io, const struct dir_usage *by)
 {
     for (int i = 0; i < DIR_MEASURES; i++) {
         if (by->of[i] > io->of[i]) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         io->of[i] -= by->of[i];
     }

@@ -48,7 +48,7 @@ enum err dir_login_names_put(const struct store *s, const Pb__Setting *setting)
     for (size_t i = 0; i < setting->login_names->n_names; i++) {
         struct key k;
         if (!login_name_key(&k, s, slice_str(setting->login_names->names[i]))) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(store_put(s, &k, slice_str(setting->name)));
     }
@@ -61,7 +61,7 @@ enum err dir_login_names_del(const struct store *s, const Pb__Setting *setting)
         struct key k;
         struct slice user = slice_make(NULL, 0);
         if (!login_name_key(&k, s, slice_str(setting->login_names->names[i]))) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(store_optional(store_get(s, &k, &user)));
         if (slice_eq_str(user, setting->name)) {

@@ -14,12 +14,12 @@ static enum err row_unpack(struct slice rest, struct slice value, struct arena *
 {
     ProtobufCMessage *m;
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(pb_unpack_stored(&pb__node_row__descriptor, value, a, &m));
     *out = (Pb__NodeRow *)(void *)m;
     if ((*out)->node == 0 || (*out)->node != get_be64(rest.p)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -32,7 +32,7 @@ static enum err nodes_load(struct scan *sc, struct arena *a, struct dir_nodes *o
     out->n = 0;
     while ((e = scan_next(sc, &rest, &value)) == OK) {
         if (out->n == DIR_NODES_ROWS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(row_unpack(rest, value, a, &out->rows[out->n]));
         out->n++;

@@ -31,7 +31,7 @@ enum err dir_plan_unpack(struct shard_id shard, struct slice value, struct arena
     TRY(pb_unpack_stored(&pb__shard_plan__descriptor, value, a, &m));
     *out = (Pb__ShardPlan *)(void *)m;
     if ((*out)->shard != shard.v || !dir_plan_valid(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -54,7 +54,7 @@ static enum err plans_load(struct scan *sc, struct arena *a, struct dir_plans *o
     enum err e;
     while ((e = scan_next(sc, &rest, &value)) == OK) {
         if (rest.n != 4 || out->n > SHARDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(dir_plan_unpack((struct shard_id){get_be32(rest.p)}, value, a, &out->rows[out->n]));
         out->n++;

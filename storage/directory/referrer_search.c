@@ -128,7 +128,7 @@ static enum err rows_scan(struct pass *p, struct wanted rows, row_take take, con
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         const struct slice referrer = slice_sub(rest, exact ? 0 : slice_find(rest, 0) + 1, rest.n);
         if (referrer.n == 0 || referrer.n > DIR_REFERRER_BYTES_MAX || referrer.p[referrer.n - 1] != 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(take(p, w, referrer));
     }

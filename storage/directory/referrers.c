@@ -33,7 +33,7 @@ enum err referrers_address_visit(struct referrer_rows *r, enum dir_referrer_kind
     }
     TRY(e);
     if (referrer.n > DIR_REFERRER_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (utf8_is_ascii(mail_address_split(address).domain)) {
         domain = hash_stable(name.domain.p, name.domain.n);

@@ -19,7 +19,7 @@ struct place {
 static enum err place_set(struct place *p, uint8_t phase, struct slice last)
 {
     if (last.n >= sizeof(p->last)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *p = (struct place){.phase = phase, .last_bytes = last.n};
     memcpy(p->last, last.p, last.n);
@@ -37,7 +37,7 @@ static enum err place_get(const struct store *s, struct place *out)
     }
     TRY(e);
     if (v.n == 0 || (v.p[0] != DIR_REFERRER_ALIAS && v.p[0] != DIR_REFERRER_GRANTS && v.p[0] != PHASE_WHOLE)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return place_set(out, v.p[0], slice_sub(v, 1, v.n));
 }

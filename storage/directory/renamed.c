@@ -25,7 +25,7 @@ enum err dir_renamed_get(const struct store *s, struct account_id a, struct aren
     renamed_key(&k, s, a);
     TRY(store_get(s, &k, &name));
     if (name.n > DIR_DOMAIN_BYTES_MAX + 1 + DIR_LOCAL_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     name.p = arena_dup(arena, name.p, name.n);
     TRY_ALLOC(name.p);

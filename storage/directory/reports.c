@@ -118,11 +118,11 @@ enum err dir_report_decode(struct slice rest, struct slice value, struct arena *
     TRY(pb_unpack_stored(&pb__report__descriptor, value, a, &message));
     Pb__Report *report = (Pb__Report *)(void *)message;
     if (!dir_report_valid(report) || (report->kind == PB__REPORT__KIND__DMARC && report->policy == NULL)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     key_report_rest(&expected, report);
     if (!slice_eq(rest, key_slice(&expected))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = report;
     return OK;
@@ -273,7 +273,7 @@ static enum err seek_expired(struct scan *sc, uint32_t today, struct slice *out_
 {
     TRY(scan_seek(sc, &sc->prefix, out_rest, out_value));
     if (out_rest->n < sizeof(uint32_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return get_be32(out_rest->p) + DIR_REPORT_DAYS < today ? OK : ERR_NOTFOUND;
 }

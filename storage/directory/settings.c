@@ -10,7 +10,7 @@
 #include "storage/directory/referrers.h"
 #include "storage/mailbox/pb.h"
 
-#define NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
+#define SETTINGS_NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
 #define ONE_FOR_EACH_OWNER UINT32_MAX
 
 /* Apply refuses by these bounds, so changing one takes a new level. */
@@ -241,7 +241,7 @@ static void setting_key(struct key *k, const struct store *s, Pb__SettingKind ki
     key_u8(k, 0);
 }
 
-static void count_key(struct key *k, const struct store *s, Pb__SettingKind kind)
+static void settings_count_key(struct key *k, const struct store *s, Pb__SettingKind kind)
 {
     kind_key(k, s, PB__SETTING_KIND__SETTING_NONE);
     key_u8(k, (uint8_t)kind);
@@ -250,7 +250,7 @@ static void count_key(struct key *k, const struct store *s, Pb__SettingKind kind
 /* An empty row for each setting of a kind that is followed. These rows lie behind the kind's count. */
 static void written_key(struct key *k, const struct store *s, const Pb__Setting *setting)
 {
-    count_key(k, s, setting->kind);
+    settings_count_key(k, s, setting->kind);
     key_u64(k, setting->version);
     key_bytes(k, setting->name, strlen(setting->name));
 }
@@ -266,7 +266,7 @@ static enum err setting_load(const struct store *s, Pb__SettingKind kind, struct
     TRY(pb_unpack_stored(&pb__setting__descriptor, buf_slice(&packed), a, &message));
     Pb__Setting *setting = (Pb__Setting *)(void *)message;
     if (setting->kind != kind || !slice_eq_str(name, setting->name) || !dir_setting_has_value(setting)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = setting;
     return OK;
@@ -295,7 +295,7 @@ enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const cha
     struct slice rest;
     struct slice value;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
-    if (strlen(after) > NAME_BYTES_MAX) {
+    if (strlen(after) > SETTINGS_NAME_BYTES_MAX) {
         return ERR_INVAL;
     }
     kind_key(&k, s, kind);
@@ -304,8 +304,8 @@ enum err dir_setting_next(const struct store *s, Pb__SettingKind kind, const cha
     key_u8(&k, 1); /* behind all pieces of that name */
     TRY(scan_seek(&sc, &k, &rest, &value));
     struct slice name = slice_sub(rest, 0, slice_find(rest, 0));
-    if (name.n > NAME_BYTES_MAX) {
-        return ERR_CORRUPT;
+    if (name.n > SETTINGS_NAME_BYTES_MAX) {
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_required(setting_load(s, kind, name, a, out));
 }
@@ -320,12 +320,12 @@ enum err dir_setting_next_written(const struct store *s, Pb__SettingKind kind, u
     if (after == UINT64_MAX) {
         return ERR_NOTFOUND;
     }
-    count_key(&k, s, kind);
+    settings_count_key(&k, s, kind);
     TRY(scan_open(&sc, s, &k));
     key_u64(&k, after + 1);
     TRY(scan_seek(&sc, &k, &rest, &value));
-    if (rest.n <= sizeof(uint64_t) || rest.n > sizeof(uint64_t) + NAME_BYTES_MAX) {
-        return ERR_CORRUPT;
+    if (rest.n <= sizeof(uint64_t) || rest.n > sizeof(uint64_t) + SETTINGS_NAME_BYTES_MAX) {
+        return ERR_HERE(ERR_CORRUPT);
     }
     Pb__Setting *setting = arena_alloc(a, sizeof(*setting));
     char *name = arena_slice_str(a, slice_sub(rest, sizeof(uint64_t), rest.n));
@@ -344,7 +344,7 @@ enum err dir_setting_count(const struct store *s, Pb__SettingKind kind, uint32_t
 {
     struct key k;
     uint8_t v[4] = {0};
-    count_key(&k, s, kind);
+    settings_count_key(&k, s, kind);
     TRY(store_optional(store_get_row(s, &k, v, sizeof(v))));
     *out = get_le32(v);
     return OK;
@@ -355,7 +355,7 @@ static enum err count_put(const struct store *s, Pb__SettingKind kind, uint32_t 
     struct key k;
     uint8_t v[4];
     put_le32(v, count);
-    count_key(&k, s, kind);
+    settings_count_key(&k, s, kind);
     return store_put_row(s, &k, v, sizeof(v));
 }
 
@@ -396,7 +396,7 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     }
     TRY(dir_setting_count(s, kind, &count));
     if (count == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (dir_setting_followed(kind)) {
         TRY(written_del(s, kind, name));

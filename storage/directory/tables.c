@@ -59,7 +59,7 @@ static enum err rows_read(const struct store *s, enum directory_table table, Pb_
     TRY(scan_open(&sc, s, &k));
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         if (rest.n != id_bytes) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(tables_append(out, kind, id_bytes == 8 ? get_be64(rest.p) : get_be32(rest.p), value));
     }

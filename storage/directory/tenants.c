@@ -106,13 +106,13 @@ enum err dir_tenant_get(const struct store *s, uint64_t id, struct dir_tenant *o
     key_by_id(&k, s, DIRECTORY_TENANTS, id);
     TRY(store_get(s, &k, &v));
     if (v.n <= TENANT_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const struct slice texts = slice_sub(v, TENANT_HEAD_BYTES, v.n);
     const size_t name_bytes = slice_find(texts, 0);
     if (name_bytes == texts.n || name_bytes > DIR_TENANT_NAME_BYTES_MAX ||
         texts.n - name_bytes - 1 > DIR_EXTERNAL_ID_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const uint8_t *p = numbers_get(v.p, head, 3);
     *out = (struct dir_tenant){.id = id,
@@ -212,7 +212,7 @@ static enum err proof_decode(const uint8_t *p, struct dir_proof *out)
     uint64_t n[PROOF_NUMBERS];
     p = numbers_get(p, n, PROOF_NUMBERS);
     if (n[0] > PB__DOMAIN_STATE__DOMAIN_GRANTED || n[2] > UINT32_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct dir_proof){
         .state = (Pb__DomainState)n[0], .claimant = n[1], .aside = (uint32_t)n[2], .yielded_ms = n[3]};
@@ -241,7 +241,7 @@ enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_d
     if (v.n == DOMAIN_BYTES + PROOF_BYTES && get_le32(v.p) == DOMAIN_VERSION_PROOF) {
         TRY(proof_decode(v.p + DOMAIN_BYTES, &proof));
     } else if (v.n != DOMAIN_BYTES || get_le32(v.p) != DOMAIN_VERSION_OWNED) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const uint8_t *p = numbers_get(v.p + 4, head, 4);
     *out = (struct dir_domain){.tenant = head[0], .generation = head[1], .since_ms = head[2], .counted = head[3] != 0};
@@ -334,7 +334,7 @@ enum err dir_domain_tenant(const struct store *s, struct slice domain, struct di
 static enum err reservation_count(struct slice value, struct dir_usage *io)
 {
     if (value.n != sizeof(uint64_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     io->of[DIR_QUOTA_BYTES] += get_le64(value.p);
     io->of[DIR_UNLIMITED_USERS] -= get_le64(value.p) != 0;
@@ -346,7 +346,7 @@ static enum err alias_count(const struct store *s, struct slice domain, struct s
 {
     struct dir_account user;
     if (rest.n < 2 || rest.n > DIR_LOCAL_BYTES_MAX + 2) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (rest.p[rest.n - 1] != 0) {
         return OK;

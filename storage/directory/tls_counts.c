@@ -57,11 +57,11 @@ enum err dir_tls_count_decode(struct slice rest, struct slice value, struct aren
     TRY(pb_unpack_stored(&pb__tls_count__descriptor, value, a, &message));
     Pb__TlsCount *count = (Pb__TlsCount *)(void *)message;
     if (!dir_tls_count_valid(count)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     key_count(&expected, count);
     if (!slice_eq(rest, key_slice(&expected))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = count;
     return OK;
@@ -77,7 +77,7 @@ enum err dir_tls_counts_rows(const struct store *s, uint32_t *out)
     return OK;
 }
 
-static enum err rows_put(const struct store *s, uint32_t rows)
+static enum err tls_counts_rows_put(const struct store *s, uint32_t rows)
 {
     struct key k;
     uint8_t v[4];
@@ -100,7 +100,7 @@ static enum err add_stored(const struct store *s, const struct key *k, struct ar
     if (e == ERR_NOTFOUND) {
         uint32_t rows;
         TRY(dir_tls_counts_rows(s, &rows));
-        return rows_put(s, rows + 1);
+        return tls_counts_rows_put(s, rows + 1);
     }
     TRY(e);
     TRY(pb_unpack_stored(&pb__tls_count__descriptor, value, a, &stored));
@@ -137,12 +137,12 @@ enum err dir_tls_counts_trim(const struct store *s, uint32_t today, uint32_t bud
         struct slice value;
         TRY(store_required(scan_seek(&sc, &prefix, &rest, &value)));
         if (rest.n < DAY_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (rows <= DIR_TLS_COUNT_ROWS_MAX && get_be32(rest.p) + DIR_TLS_COUNT_DAYS >= today) {
             break;
         }
         TRY(scan_del(&sc));
     }
-    return rows_put(s, rows);
+    return tls_counts_rows_put(s, rows);
 }

@@ -86,7 +86,7 @@ enum err dir_token_get(const struct store *s, uint64_t id, struct arena *a, Pb__
     TRY(pb_unpack_stored(&pb__token__descriptor, value, a, &message));
     Pb__Token *t = (Pb__Token *)(void *)message;
     if (t->id != id || !dir_token_well_formed(t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = t;
     return OK;
@@ -95,7 +95,7 @@ enum err dir_token_get(const struct store *s, uint64_t id, struct arena *a, Pb__
 enum err dir_token_of_key(const struct store *s, struct slice rest, struct arena *a, Pb__Token **out)
 {
     if (rest.n < sizeof(uint64_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_required(dir_token_get(s, get_be64(rest.p + rest.n - sizeof(uint64_t)), a, out));
 }

@@ -63,7 +63,7 @@ static enum err block_decode(struct slice value, struct block *out)
     TRY(pb_unpack_stored(&pb__usage_block__descriptor, value, &arena, &m));
     const Pb__UsageBlock *stored = (const Pb__UsageBlock *)(const void *)m;
     if (stored->n_figures != BLOCK_FIGURES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     snprintf(out->name, sizeof(out->name), "%s", stored->name);
     snprintf(out->external_id, sizeof(out->external_id), "%s", stored->external_id);
@@ -103,7 +103,7 @@ enum err dir_usage_row_check(struct slice rest, struct slice value)
     }
     const bool is_owner = rest.n > 1 + 4 + 1 + 8 && rest.p[0] == USAGE_OWNERS && value.n == 8;
     const bool is_last_count = rest.n == 1 + 4 && rest.p[0] == USAGE_LAST_COUNTS;
-    return is_owner || is_last_count ? OK : ERR_CORRUPT;
+    return is_owner || is_last_count ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 /* --- mailboxes and bytes --- */
@@ -204,7 +204,7 @@ static enum err former_owner_find(const struct store *s, uint32_t block, struct 
     key_u64(&k, ms);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_le64(value.p);
     return OK;
@@ -278,7 +278,7 @@ static enum err first_block(const struct store *s, enum usage_table table, uint3
     key_u32(&k, from);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n < sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_be32(rest.p);
     return OK;
@@ -355,7 +355,7 @@ static enum err tenant_next(const struct store *s, uint64_t only, Pb__ReadUsageR
     key_u64(&k, u64_max(only, page->after_tenant + 1));
     TRY(scan_seek(&sc, &k, &rest, out));
     if (rest.n != sizeof(only)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     page->after_tenant = get_be64(rest.p);
     return only == 0 || page->after_tenant == only ? OK : ERR_NOTFOUND;

@@ -62,7 +62,7 @@ static enum err check_queue(struct due *d, struct slice rest, struct slice value
     bool due = true;
     (void)value;
     if (rest.n != 12) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct account_id a = {get_be64(rest.p)};
     uint32_t mailbox = get_be32(rest.p + 8);
@@ -80,7 +80,7 @@ static enum err check_staged(struct due *d, struct slice rest, struct slice valu
     struct stage_row row;
     (void)rest;
     if (!stage_decode(value, &row)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (stage_expired(&row, d->wall_ms)) {
         set_due(d, 0, 0);
@@ -93,7 +93,7 @@ static enum err check_copy(struct due *d, struct slice rest, struct slice value)
     struct copy_record record;
     struct account_row row;
     if (rest.n != 24) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(copy_record_decode(value, &record));
     if (!copy_record_due(&record, d->wall_ms, d->level)) {
@@ -195,7 +195,7 @@ static enum err check_account(struct due *d, struct scan *sc, uint64_t *io_next)
     key_u8(&at, ACCOUNT_ROW);
     TRY(scan_seek(sc, &at, &rest, &value));
     if (rest.n < 9) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint64_t account = get_be64(rest.p);
     *io_next = account + 1;
@@ -203,7 +203,7 @@ static enum err check_account(struct due *d, struct scan *sc, uint64_t *io_next)
         return OK;
     }
     if (value.n != sizeof(row)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(&row, value.p, sizeof(row));
     TRY(account_due(d, (struct account_id){account}, &row, &due));

@@ -69,7 +69,7 @@ static enum err next_email(const struct mover *m, const struct store *s, uint64_
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_be64(rest.p);
     return OK;

@@ -83,7 +83,7 @@ static enum err require(bool sound)
     if (sound) {
         return OK;
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 /* --- pages --- */

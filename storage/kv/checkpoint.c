@@ -34,7 +34,7 @@ enum err checkpoint_open(const char *path, bool create, struct checkpoint_file *
     }
     int fd = open(name, flags, 0600);
     if (fd < 0) {
-        enum err e = errno == ENOENT ? ERR_NOTFOUND : ERR_IO; /* before the text can change errno */
+        enum err e = errno == ENOENT ? ERR_NOTFOUND : ERR_HERE(ERR_IO); /* before the text can change errno */
         return EXPLAIN(why, e, "%s: cannot open: %s", name, strerror(errno));
     }
     out->fd = fd;
@@ -85,7 +85,7 @@ enum err checkpoint_read(struct checkpoint_file *f, struct checkpoint *out)
         uint64_t generation;
         ssize_t n = pread(f->fd, slot, sizeof(slot), (off_t)i * SLOT_AT_BYTES);
         if (n < 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
         if (n == (ssize_t)sizeof(slot) && slot_decode(slot, &c, &generation) && generation > f->generation) {
             f->generation = generation;
@@ -101,7 +101,7 @@ enum err checkpoint_read(struct checkpoint_file *f, struct checkpoint *out)
 static enum err block_write(int fd, const uint8_t *p, off_t at)
 {
     if (pwrite(fd, p, SLOT_AT_BYTES, at) != SLOT_AT_BYTES) {
-        return errno == ENOSPC || errno == EDQUOT ? ERR_FULL : ERR_IO;
+        return errno == ENOSPC || errno == EDQUOT ? ERR_FULL : ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -112,7 +112,7 @@ static enum err slot_write(int fd, const struct checkpoint *c, uint64_t generati
     slot_encode(slot, c, generation);
     TRY(block_write(fd, slot, (off_t)(generation % 2) * SLOT_AT_BYTES));
     if (fdatasync(fd) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -139,10 +139,10 @@ static enum err meta_pread(int fd, uint64_t page, uint32_t page_bytes, uint8_t *
 {
     ssize_t n = pread(fd, out, CHECKPOINT_META_BYTES, (off_t)(page * page_bytes));
     if (n < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (n != CHECKPOINT_META_BYTES || (page_flags(out) & P_META) == 0 || !meta_has_magic(out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -151,7 +151,7 @@ enum err checkpoint_meta_read(int fd, uint64_t txnid, uint32_t page_bytes, uint8
 {
     TRY(meta_pread(fd, txnid & 1, page_bytes, out_meta));
     if (meta_txn(out_meta) != txnid) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -161,7 +161,7 @@ enum err checkpoint_store_id_write(int fd, uint64_t store)
     uint8_t store_id[8];
     put_le64(store_id, store);
     if (pwrite(fd, store_id, sizeof(store_id), STORE_ID_AT) != (ssize_t)sizeof(store_id) || fdatasync(fd) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -171,7 +171,7 @@ enum err checkpoint_store_id_read(int fd, uint64_t *out_store)
     uint8_t store_id[8];
     ssize_t n = pread(fd, store_id, sizeof(store_id), STORE_ID_AT);
     if (n < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out_store = n == (ssize_t)sizeof(store_id) ? get_le64(store_id) : 0;
     return OK;
@@ -194,7 +194,7 @@ static enum err meta_put(int fd, const struct checkpoint *c, uint64_t page, cons
     }
     ssize_t n = pwrite(fd, meta, sizeof(meta), (off_t)(page * c->page_bytes));
     if (n != (ssize_t)sizeof(meta) || fdatasync(fd) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -205,13 +205,13 @@ enum err checkpoint_restore(int fd, const struct checkpoint *c)
     uint64_t store_id = 0;
     TRY(checkpoint_store_id_read(fd, &store_id));
     if (store_id != c->store) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint64_t i = 0; i < 2; i++) {
         TRY(meta_pread(fd, i, c->page_bytes, now[i]));
     }
     if (meta_txn(now[0]) < c->txnid && meta_txn(now[1]) < c->txnid) {
-        return ERR_CORRUPT; /* the file is older than the checkpoint */
+        return ERR_HERE(ERR_CORRUPT); /* the file is older than the checkpoint */
     }
     /* The page of the checkpoint's transaction comes first: until it is written, the other one is still the newer. */
     TRY(meta_put(fd, c, c->txnid & 1, now[c->txnid & 1]));

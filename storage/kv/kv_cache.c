@@ -188,14 +188,14 @@ static enum err cache_break(struct cache *c, const char *why)
 {
     const char *none = NULL;
     __atomic_compare_exchange_n(&c->broken, &none, why, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err call_run(struct cache *c, struct call *x)
 {
     x->cache = c;
     if (x->write && c->stuck) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (!map_guard_run(call_guarded, x)) {
         if (x->write) {
@@ -230,7 +230,7 @@ static enum err call_run(struct cache *c, struct call *x)
 static enum err txn_usable(const struct cache_txn *t)
 {
     if (__atomic_load_n(&cache_of(t->base.kv)->broken, __ATOMIC_RELAXED) != NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return t->failed;
 }
@@ -328,7 +328,7 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
     struct cache *c = cache_of(kv);
     struct call x = {.verb = BEGIN, .write = write, .flags = write ? 0 : MDB_RDONLY};
     if (write ? kv_cache_broken(kv) != NULL : !may_read(c)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct cache_txn *t = mem_zalloc(sizeof(*t));
     TRY_ALLOC(t);
@@ -548,11 +548,11 @@ static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
         return OK; /* LMDB makes it, or says why it cannot */
     }
     if (!S_ISREG(st.st_mode)) {
-        return EXPLAIN(why, ERR_CORRUPT, "%s: not a regular file", cfg->path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: not a regular file", cfg->path);
     }
     TRY(kv_pages_verify(cfg->path, &(struct kv_pages_config){.stop = cfg->stop}, &totals, why));
     if (totals.findings > 0) {
-        return EXPLAIN(why, ERR_CORRUPT, "%s: its pages are damaged", cfg->path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: its pages are damaged", cfg->path);
     }
     return OK;
 }
@@ -587,13 +587,13 @@ static enum err env_start(struct cache *c, const char *path, struct buf *why)
 {
     int rc = env_open(c, path);
     if (rc != MDB_SUCCESS) {
-        return EXPLAIN(why, rc < 0 ? ERR_CORRUPT : ERR_IO, "%s: %s", path, mdb_strerror(rc));
+        return EXPLAIN(why, rc < 0 ? ERR_HERE(ERR_CORRUPT) : ERR_HERE(ERR_IO), "%s: %s", path, mdb_strerror(rc));
     }
     if (!lmdb_map_find(c->env, &c->map)) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, mdb_strerror(MDB_VERSION_MISMATCH));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, mdb_strerror(MDB_VERSION_MISMATCH));
     }
     if (fstat(c->map.fd, &c->written) != 0) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
     }
     enum err e = dbi_open(c);
     if (e != OK) {

@@ -49,12 +49,12 @@ static struct mem_kv *kv_of(struct kv *kv)
     return (struct mem_kv *)(void *)kv;
 }
 
-static struct mem_txn *txn_of(struct kv_txn *t)
+static struct mem_txn *kv_mem_txn_of(struct kv_txn *t)
 {
     return (struct mem_txn *)(void *)t;
 }
 
-static struct mem_cursor *cursor_of(struct kv_cursor *c)
+static struct mem_cursor *kv_mem_cursor_of(struct kv_cursor *c)
 {
     return (struct mem_cursor *)(void *)c;
 }
@@ -72,13 +72,13 @@ static enum err before_read(struct mem_txn *t)
     struct mem_kv *kv = kv_of(t->base.kv);
     kv->operations++;
     if (kv->crashed) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (t->failed != OK) {
         return t->failed;
     }
     if (due(&kv->faults.get_corrupt_nth)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -89,7 +89,7 @@ static enum err before_write(struct mem_txn *t)
     ASSERT(t->write);
     kv->operations++;
     if (kv->crashed) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (t->failed == OK && due(&kv->faults.put_full_nth)) {
         t->failed = ERR_FULL;
@@ -103,7 +103,7 @@ static enum err mem_begin(struct kv *base, bool write, struct kv_txn **out)
 {
     struct mem_kv *kv = kv_of(base);
     if (kv->crashed) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     ASSERT(!write || !kv->writing);
     struct mem_txn *t = mem_zalloc(sizeof(*t));
@@ -132,8 +132,8 @@ static void txn_free(struct mem_txn *t)
 
 static void mem_abort(struct kv_txn *base)
 {
-    ASSERT(list_empty(&txn_of(base)->cursors));
-    txn_free(txn_of(base));
+    ASSERT(list_empty(&kv_mem_txn_of(base)->cursors));
+    txn_free(kv_mem_txn_of(base));
 }
 
 static void durable_forget(struct mem_kv *kv)
@@ -176,10 +176,10 @@ static enum err mem_begin_since(struct kv *base, uint64_t commit, struct kv_txn 
     return mem_begin(base, false, out);
 }
 
-static enum err txn_commit(struct mem_kv *kv, struct mem_txn *t)
+static enum err kv_mem_txn_commit(struct mem_kv *kv, struct mem_txn *t)
 {
     if (kv->crashed) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (t->failed != OK || !t->write) {
         return t->failed;
@@ -187,7 +187,7 @@ static enum err txn_commit(struct mem_kv *kv, struct mem_txn *t)
     kv->operations++;
     if (due(&kv->faults.crash_before_commit_nth)) {
         kv->crashed = true;
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (due(&kv->faults.commit_full_nth)) {
         return ERR_FULL;
@@ -195,37 +195,37 @@ static enum err txn_commit(struct mem_kv *kv, struct mem_txn *t)
     swap_root(kv, t);
     if (due(&kv->faults.crash_after_commit_nth)) {
         kv->crashed = true;
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
 
 static enum err mem_commit(struct kv_txn *base)
 {
-    struct mem_txn *t = txn_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base);
     ASSERT(list_empty(&t->cursors));
-    enum err e = txn_commit(kv_of(base->kv), t);
+    enum err e = kv_mem_txn_commit(kv_of(base->kv), t);
     txn_free(t);
     return e;
 }
 
 static enum err mem_commit_deferred(struct kv_txn *base)
 {
-    txn_of(base)->deferred = true;
+    kv_mem_txn_of(base)->deferred = true;
     return mem_commit(base);
 }
 
 /* --- single keys --- */
 
-static void check_key(struct slice key)
+static void kv_mem_check_key(struct slice key)
 {
     ASSERT(key.n >= 1 && key.n <= KV_KEY_BYTES_MAX);
 }
 
 static enum err mem_get(struct kv_txn *base, struct slice key, struct slice *out_value)
 {
-    struct mem_txn *t = txn_of(base);
-    check_key(key);
+    struct mem_txn *t = kv_mem_txn_of(base);
+    kv_mem_check_key(key);
     TRY(before_read(t));
     const struct mem_node *n = mem_tree_find(t->root, key);
     if (n == NULL) {
@@ -237,9 +237,9 @@ static enum err mem_get(struct kv_txn *base, struct slice key, struct slice *out
 
 static enum err mem_reserve(struct kv_txn *base, struct slice key, size_t value_n, uint8_t **out_p)
 {
-    struct mem_txn *t = txn_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base);
     int64_t changed = 0;
-    check_key(key);
+    kv_mem_check_key(key);
     TRY(before_write(t));
     if (t->bytes + key.n + value_n > kv_of(base->kv)->limit_bytes) {
         t->failed = ERR_FULL;
@@ -266,9 +266,9 @@ static enum err mem_put(struct kv_txn *base, struct slice key, struct slice valu
 
 static enum err mem_del(struct kv_txn *base, struct slice key)
 {
-    struct mem_txn *t = txn_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base);
     int64_t changed = 0;
-    check_key(key);
+    kv_mem_check_key(key);
     TRY(before_write(t));
     enum err e = mem_tree_del(&t->root, key, &changed);
     if (e != OK && e != ERR_NOTFOUND) {
@@ -285,7 +285,7 @@ static enum err mem_del(struct kv_txn *base, struct slice key)
 
 static enum err mem_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 {
-    struct mem_txn *t = txn_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base);
     struct mem_cursor *c = mem_zalloc(sizeof(*c));
     TRY_ALLOC(c);
     c->base.ops = base->ops;
@@ -297,7 +297,7 @@ static enum err mem_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 
 static void mem_cursor_close(struct kv_cursor *base)
 {
-    struct mem_cursor *c = cursor_of(base);
+    struct mem_cursor *c = kv_mem_cursor_of(base);
     list_remove(&c->node);
     mem_free(c);
 }
@@ -321,9 +321,9 @@ static enum err cursor_enter(struct mem_cursor *c, const struct mem_node *n, str
 static enum err mem_cursor_seek(struct kv_cursor *base, struct slice key, struct slice *out_key,
                                 struct slice *out_value)
 {
-    struct mem_cursor *c = cursor_of(base);
-    struct mem_txn *t = txn_of(base->txn);
-    check_key(key);
+    struct mem_cursor *c = kv_mem_cursor_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base->txn);
+    kv_mem_check_key(key);
     TRY(before_read(t));
     const struct mem_node *n = mem_tree_at_or_after(t->root, key);
     if (n == NULL) {
@@ -335,8 +335,8 @@ static enum err mem_cursor_seek(struct kv_cursor *base, struct slice key, struct
 
 static enum err mem_cursor_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct mem_cursor *c = cursor_of(base);
-    struct mem_txn *t = txn_of(base->txn);
+    struct mem_cursor *c = kv_mem_cursor_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base->txn);
     TRY(before_read(t));
     const struct mem_node *n = NULL;
     if (c->place == AT_START) {
@@ -353,8 +353,8 @@ static enum err mem_cursor_next(struct kv_cursor *base, struct slice *out_key, s
 
 static enum err mem_cursor_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct mem_cursor *c = cursor_of(base);
-    struct mem_txn *t = txn_of(base->txn);
+    struct mem_cursor *c = kv_mem_cursor_of(base);
+    struct mem_txn *t = kv_mem_txn_of(base->txn);
     TRY(before_read(t));
     bool inside = c->place == ON_KEY || c->place == AT_DELETED;
     const struct mem_node *n = inside ? mem_tree_before(t->root, cursor_key(c)) : mem_tree_last(t->root);
@@ -366,7 +366,7 @@ static enum err mem_cursor_prev(struct kv_cursor *base, struct slice *out_key, s
 
 static enum err mem_cursor_del(struct kv_cursor *base)
 {
-    struct mem_cursor *c = cursor_of(base);
+    struct mem_cursor *c = kv_mem_cursor_of(base);
     ASSERT(c->place == ON_KEY);
     TRY(mem_del(base->txn, cursor_key(c)));
     c->place = AT_DELETED;

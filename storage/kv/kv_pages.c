@@ -345,7 +345,7 @@ static enum err walk_all(struct walk *w, const struct lmdb_meta *newest, uint64_
     return OK;
 }
 
-static enum err file_verify(struct walk *w, const char *path, struct buf *why)
+static enum err kv_pages_file_verify(struct walk *w, const char *path, struct buf *why)
 {
     struct stat st;
     struct lmdb_meta metas[2];
@@ -353,10 +353,10 @@ static enum err file_verify(struct walk *w, const char *path, struct buf *why)
         if (errno == EWOULDBLOCK) {
             return refuse(why, ERR_LOCKED, path, "another process uses it: stop the node first");
         }
-        return refuse(why, ERR_IO, path, strerror(errno));
+        return refuse(why, ERR_HERE(ERR_IO), path, strerror(errno));
     }
     if (fstat(w->fd, &st) != 0) {
-        return refuse(why, ERR_IO, path, strerror(errno));
+        return refuse(why, ERR_HERE(ERR_IO), path, strerror(errno));
     }
     if (!metas_read(w, metas)) {
         return OK;
@@ -379,9 +379,9 @@ enum err kv_pages_verify(const char *path, const struct kv_pages_config *cfg, st
     struct walk w = {.cfg = cfg, .totals = &totals};
     w.fd = open(path, O_RDONLY | O_CLOEXEC);
     if (w.fd < 0) {
-        return refuse(why, ERR_IO, path, strerror(errno));
+        return refuse(why, ERR_HERE(ERR_IO), path, strerror(errno));
     }
-    enum err e = file_verify(&w, path, why);
+    enum err e = kv_pages_file_verify(&w, path, why);
     close(w.fd);
     TRY(e);
     *out = totals;

@@ -239,7 +239,8 @@ static enum err state_restore(struct lmdb_kv *kv, const char *path, bool *out_kn
         return complain(why, e, path, "cannot read its checkpoint");
     }
     if (!found && (store_id != 0 || file_beside(path, "-wal0"))) {
-        return complain(why, ERR_CORRUPT, path, "has a write-ahead log, but its checkpoint is gone: put it back");
+        return complain(why, ERR_HERE(ERR_CORRUPT), path,
+                        "has a write-ahead log, but its checkpoint is gone: put it back");
     }
     *out_known = found && (store_id != 0 || last->seq != 0);
     if (!*out_known) {
@@ -271,7 +272,7 @@ static enum err first_write(struct lmdb_kv *kv, const char *path)
 {
     struct lmdb_checkpointer *c = &kv->checkpointer;
     if (mdb_env_sync(kv->env, 1) != MDB_SUCCESS) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     TRY(checkpoint_write(&c->file, &c->last));
     return lmdb_sync_parent(path);
@@ -396,7 +397,7 @@ static enum err pin_last(struct lmdb_kv *kv, const char *path, struct buf *why)
     }
     pid_t pid = other_user(path);
     if (pid == 0) {
-        return complain(why, ERR_CORRUPT, path, "is not in the state of its checkpoint");
+        return complain(why, ERR_HERE(ERR_CORRUPT), path, "is not in the state of its checkpoint");
     }
     return EXPLAIN(why, ERR_LOCKED,
                    "%s: process %ld reads it (mdb_stat, mdb_copy?), and after a crash it cannot be "
@@ -410,7 +411,7 @@ static enum err wal_begin_use(struct lmdb_kv *kv, const char *path, bool known, 
 {
     struct wal_config cfg = {.path = path, .store = kv->checkpointer.last.store};
     if (known && !(file_beside(path, "-wal0") && file_beside(path, "-wal1"))) {
-        return complain(why, ERR_CORRUPT, path, "its write-ahead log (-wal0, -wal1) is gone: put it back");
+        return complain(why, ERR_HERE(ERR_CORRUPT), path, "its write-ahead log (-wal0, -wal1) is gone: put it back");
     }
     TRY(wal_open(&cfg, &kv->wal, why));
     TRY(lmdb_sync_parent(path));
@@ -515,12 +516,12 @@ enum err lmdb_sync_parent(const char *path)
     int fd = open(slash == NULL ? "." : dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     mem_free(dir);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     int rc = fsync(fd);
     close(fd);
     if (rc != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

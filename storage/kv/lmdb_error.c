@@ -7,6 +7,7 @@
 #include "storage/kv/lmdb_internal.h"
 #include "storage/kv/map_guard.h"
 
+#define STORE_FAILED_TEXT "the store failed; the process stops and restarts from the disk"
 #define WATCHED_MAX 8 /* a program has one volume open, or two */
 
 __thread volatile bool lmdb_in_call;
@@ -19,8 +20,15 @@ static struct {
 
 void lmdb_fatal(const char *what, const char *reason, int code)
 {
-    log_error("kv.fatal", "the store failed; the process stops and restarts from the disk", LOG_STR("operation", what),
-              LOG_STR("reason", reason), LOG_I64("code", code));
+    log_error("kv.fatal", STORE_FAILED_TEXT, LOG_STR("operation", what), LOG_STR("reason", reason),
+              LOG_I64("code", code));
+    abort();
+}
+
+void lmdb_fatal_error(const char *what, enum err e, int code)
+{
+    log_error("kv.fatal", STORE_FAILED_TEXT, LOG_STR("operation", what), LOG_STR("reason", err_text(e)),
+              LOG_I64("code", code), LOG_ERR(e));
     abort();
 }
 
@@ -45,7 +53,7 @@ void lmdb_stop(const char *what, enum err e)
     if (e == ERR_FULL) { /* the blocks were taken before; but a wrong number in the free list looks the same */
         lmdb_fatal(what, "no room. If the disk has some, the store is damaged: " LMDB_REMEDY, (int)e);
     }
-    lmdb_fatal(what, err_text(e), (int)e);
+    lmdb_fatal_error(what, e, (int)e);
 }
 
 enum err lmdb_error(const char *what, int rc)
@@ -69,7 +77,7 @@ enum err lmdb_error(const char *what, int rc)
     case MDB_PAGE_FULL:
     case MDB_INCOMPATIBLE:
     case MDB_BAD_TXN: /* after one of these */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     case MDB_READERS_FULL:
         return ERR_OVERLOAD;
     default:
@@ -79,7 +87,7 @@ enum err lmdb_error(const char *what, int rc)
 
 /* --- assertions and faults --- */
 
-static void on_assertion(MDB_env *env, const char *text)
+static void lmdb_error_on_assertion(MDB_env *env, const char *text)
 {
     (void)env;
     (void)text;
@@ -114,7 +122,7 @@ static void watched_replace(uintptr_t begin, uintptr_t new_begin, uint64_t bytes
 
 void lmdb_watch(struct lmdb_kv *kv)
 {
-    (void)mdb_env_set_assert(kv->env, on_assertion);
+    (void)mdb_env_set_assert(kv->env, lmdb_error_on_assertion);
     watched_replace(0, (uintptr_t)kv->map.base, kv->map.bytes);
     map_guard_watch(on_fault);
 }

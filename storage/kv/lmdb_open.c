@@ -18,7 +18,7 @@ _Static_assert(sizeof(off_t) == 8 && sizeof(size_t) == 8, "a volume is larger th
 #define READERS_MAX_DEFAULT 512
 #define CHECKPOINT_READERS 2 /* the state of the last checkpoint, and that of the one being made */
 
-static enum err refuse(struct buf *why, enum err e, const char *path, const char *what, const char *reason)
+static enum err lmdb_open_refuse(struct buf *why, enum err e, const char *path, const char *what, const char *reason)
 {
     return EXPLAIN(why, e, "%s: %s: %s", path, what, reason);
 }
@@ -27,19 +27,19 @@ static enum err lock_file(const struct kv_lmdb_config *cfg, int *out_fd, struct 
 {
     int fd = open(cfg->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return refuse(why, ERR_IO, cfg->path, "cannot open", strerror(errno));
+        return lmdb_open_refuse(why, ERR_HERE(ERR_IO), cfg->path, "cannot open", strerror(errno));
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         int reason = errno;
         close(fd);
         if (reason == EWOULDBLOCK) {
-            return refuse(why, ERR_LOCKED, cfg->path, "cannot lock", "another process uses it");
+            return lmdb_open_refuse(why, ERR_LOCKED, cfg->path, "cannot lock", "another process uses it");
         }
-        return refuse(why, ERR_IO, cfg->path, "cannot lock", strerror(reason));
+        return lmdb_open_refuse(why, ERR_HERE(ERR_IO), cfg->path, "cannot lock", strerror(reason));
     }
     if (lmdb_sync_parent(cfg->path) != OK) {
         close(fd);
-        return refuse(why, ERR_IO, cfg->path, "cannot sync its folder", strerror(errno));
+        return lmdb_open_refuse(why, ERR_HERE(ERR_IO), cfg->path, "cannot sync its folder", strerror(errno));
     }
     *out_fd = fd;
     return OK;
@@ -54,14 +54,14 @@ static enum err open_error(int rc)
     case MDB_PAGE_NOTFOUND:
     case MDB_INCOMPATIBLE:
     case MDB_MAP_RESIZED:
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     case ENOMEM:
         return ERR_NOMEM;
     case ENOSPC:
     case MDB_MAP_FULL:
         return ERR_FULL;
     default:
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
 }
 
@@ -178,7 +178,7 @@ static enum err volume_open_locked(struct lmdb_kv *kv, const struct kv_lmdb_conf
     int rc = volume_make_env(kv, cfg);
     if (rc != MDB_SUCCESS) {
         checkpoint_close(&kv->checkpointer.file);
-        return refuse(why, open_error(rc), cfg->path, "cannot open as a volume", mdb_strerror(rc));
+        return lmdb_open_refuse(why, open_error(rc), cfg->path, "cannot open as a volume", mdb_strerror(rc));
     }
     lmdb_watch(kv);
     enum err e = lmdb_checkpoint_start(kv, cfg, known, why);

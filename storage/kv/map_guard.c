@@ -18,7 +18,7 @@ void map_guard_give_up(void)
 }
 
 /* Any other fault goes to the former handler: the instruction is run again, and faults again. */
-static void on_fault(int number, siginfo_t *info, void *context)
+static void map_guard_on_fault(int number, siginfo_t *info, void *context)
 {
     bool sent = info->si_code <= 0; /* by kill, not by an instruction */
     if (!sent) {
@@ -38,7 +38,7 @@ static void on_fault(int number, siginfo_t *info, void *context)
 
 static void handlers_install(void)
 {
-    struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_NODEFER | SA_ONSTACK};
+    struct sigaction action = {.sa_sigaction = map_guard_on_fault, .sa_flags = SA_SIGINFO | SA_NODEFER | SA_ONSTACK};
     sigemptyset(&action.sa_mask);
     (void)sigaction(SIGSEGV, &action, &segv_before);
     (void)sigaction(SIGBUS, &action, &bus_before);

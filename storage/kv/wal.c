@@ -39,7 +39,7 @@ static enum err file_open(struct wal *w, int i, const char *path, struct buf *wh
     ASSERT(n > 0 && (size_t)n < sizeof(name));
     w->fds[i] = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (w->fds[i] < 0 || fstat(w->fds[i], &st) != 0) {
-        return EXPLAIN(why, ERR_IO, "%s: cannot open: %s", name, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: cannot open: %s", name, strerror(errno));
     }
     w->filled[i] = (uint64_t)st.st_size;
     w->direct_fds[i] = open(name, O_WRONLY | O_DIRECT | O_CLOEXEC);
@@ -112,8 +112,8 @@ bool wal_is_empty(const struct wal *w)
 }
 
 /* Adds a change to the record, except for the value's bytes: the caller writes them to *out_value. */
-static enum err change_add(struct wal *w, enum wal_change_kind kind, struct slice key, size_t value_n,
-                           uint8_t **out_value)
+static enum err wal_change_add(struct wal *w, enum wal_change_kind kind, struct slice key, size_t value_n,
+                               uint8_t **out_value)
 {
     size_t head_n = w->record.len == 0 ? WAL_HEAD_BYTES : 0;
     size_t n = head_n + WAL_CHANGE_BYTES + key.n + value_n;
@@ -139,7 +139,7 @@ static enum err change_add(struct wal *w, enum wal_change_kind kind, struct slic
 enum err wal_put(struct wal *w, struct slice key, struct slice value)
 {
     uint8_t *p;
-    TRY(change_add(w, WAL_PUT, key, value.n, &p));
+    TRY(wal_change_add(w, WAL_PUT, key, value.n, &p));
     if (value.n > 0) {
         memcpy(p, value.p, value.n);
     }
@@ -149,13 +149,13 @@ enum err wal_put(struct wal *w, struct slice key, struct slice value)
 enum err wal_del(struct wal *w, struct slice key)
 {
     uint8_t *p;
-    return change_add(w, WAL_DEL, key, 0, &p);
+    return wal_change_add(w, WAL_DEL, key, 0, &p);
 }
 
 enum err wal_put_later(struct wal *w, struct slice key, size_t value_n)
 {
     uint8_t *p;
-    TRY(change_add(w, WAL_PUT, key, value_n, &p));
+    TRY(wal_change_add(w, WAL_PUT, key, value_n, &p));
     w->later_to = w->record.len - value_n;
     w->later_n = value_n;
     return OK;
@@ -209,7 +209,7 @@ static enum err write_error(int reason)
     if (reason == ENOSPC || reason == EDQUOT || reason == EFBIG) {
         return ERR_FULL;
     }
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 static enum err write_all(int fd, const uint8_t *p, size_t n, uint64_t at)
@@ -220,10 +220,10 @@ static enum err write_all(int fd, const uint8_t *p, size_t n, uint64_t at)
             continue;
         }
         if (done < 0) {
-            return write_error(errno);
+            return ERR_HERE(write_error(errno));
         }
         if (done == 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
         p += done;
         n -= (size_t)done;
@@ -242,7 +242,7 @@ static enum err record_write(struct wal *w, const uint8_t *record, size_t n)
         if (done >= 0) {
             written = (size_t)done;
         } else if (errno != EINVAL && errno != EINTR) {
-            return write_error(errno);
+            return ERR_HERE(write_error(errno));
         }
     }
     return write_all(w->fds[w->now], record + written, n - written, w->at + written);
@@ -278,7 +278,7 @@ static enum err record_flush(struct wal *w, enum wal_kind kind, uint8_t *record,
     uint64_t from_us = clock_perf_us();
     TRY(record_write(w, record, n));
     if (fdatasync(w->fds[w->now]) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     metric_observe_us(&metric_flush, clock_perf_us() - from_us);
     w->at += n;

@@ -35,7 +35,7 @@ static enum err read_at(int fd, uint8_t *p, size_t n, uint64_t at)
             continue;
         }
         if (done < 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
         if (done == 0) {
             return ERR_NOTFOUND;
@@ -93,12 +93,12 @@ static enum err pending_apply(struct replay *r)
 static enum err record_take(struct replay *r, const struct wal_head *h)
 {
     if (h->seq != r->next) {
-        return ERR_CORRUPT; /* a gap behind the checkpoint */
+        return ERR_HERE(ERR_CORRUPT); /* a gap behind the checkpoint */
     }
     r->next++;
     if (h->kind == WAL_VOID) {
         if (!r->holds) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         r->holds = false;
         return OK;
@@ -124,7 +124,7 @@ static enum err block_check(struct replay *r, int file, uint64_t at, const uint8
         return OK;
     }
     TRY(e);
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 /* Records behind the log's end must be older ones: see the top of this file. */
@@ -228,7 +228,7 @@ enum err wal_change_next(struct slice *io_payload, struct wal_change *out)
     out->del = kind == WAL_DEL;
     if (r.failed || zero != 0 || key_n == 0 || key_n > KV_KEY_BYTES_MAX || (kind != WAL_PUT && kind != WAL_DEL) ||
         (kind == WAL_DEL && value_n != 0)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io_payload = slice_make(r.p, (size_t)(r.end - r.p));
     return OK;

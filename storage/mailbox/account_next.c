@@ -16,7 +16,7 @@ enum err account_next(const struct store *s, uint64_t from, struct account_id *o
         out->v = get_be64(rest.p);
     }
     if (rest.n != 9 || rest.p[8] != ACCOUNT_ROW || value.n != sizeof(*out_row)) { /* its own row is the first */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out_row, value.p, sizeof(*out_row));
     return OK;

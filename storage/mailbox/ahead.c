@@ -17,7 +17,7 @@ static enum err next_number(const struct store *s, const struct key *prefix, con
     TRY(scan_open(&sc, s, prefix));
     TRY(scan_seek(&sc, from, &rest, &value));
     if (rest.n < bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = bytes == 8 ? get_be64(rest.p) : get_be32(rest.p);
     return OK;

@@ -67,7 +67,7 @@ enum err annotation_piece_decode(struct slice rest, struct annotation_piece *out
 {
     size_t n = slice_find(rest, 0);
     if (n == 0 || n > METADATA_NAME_BYTES_MAX || rest.n != n + NAME_TAIL_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct annotation_piece){.name = slice_sub(rest, 0, n), .number = get_be16(rest.p + n + 1)};
     return OK;

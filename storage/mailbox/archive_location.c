@@ -111,7 +111,7 @@ static enum err location_read(const struct store *s, struct account_id a, uint64
     TRY(pb_unpack_stored(&pb__archive_location__descriptor, buf_slice(&value), arena, &m));
     *out = (Pb__ArchiveLocation *)(void *)m;
     if ((*out)->email != email || !archive_location_is_valid(*out, UINT32_MAX)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -123,7 +123,7 @@ enum err archive_location_get(const struct store *s, const struct email_row *ema
     const Pb__ArchiveLocation *l = *out;
     if (l->holes[0] != email->first_hole || l->holes[l->n_holes - 2] + l->holes[l->n_holes - 1] > email->body_bytes ||
         email->body_bytes - archive_location_hole_bytes(l) != email->stub_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -140,7 +140,7 @@ enum err archive_location_next(const struct store *s, struct account_id a, uint6
     key_u64(&k, from);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n != 10) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_required(location_read(s, a, get_be64(rest.p), arena, out));
 }

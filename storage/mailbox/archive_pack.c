@@ -149,12 +149,12 @@ enum err archive_pack_next(const struct store *s, enum archive_table table, stru
     archive_pack_key(&k, s, table, &from);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
     archive_pack_key(&k, s, table, &out->name);
     if (!slice_eq(rest, slice_sub(key_slice(&k), sc.prefix.n, k.n))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

@@ -125,12 +125,12 @@ enum err changes_walk_next(struct changes_walk *w, uint32_t *out_uid, struct mes
         TRY(scan_seek(&w->scan, &w->at, &rest, &value));
     }
     if (rest.n != 12) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint32_t uid = get_be32(rest.p + 8);
     TRY(store_required(message_get(w->store, w->account, w->mailbox, uid, out)));
     if (out->modseq != get_be64(rest.p)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_uid = uid;
     return OK;

@@ -74,7 +74,7 @@ static enum err blob_open(const struct store *s, struct body_ref ref, struct blo
         TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &stored_bytes));
     }
     if (pack_blob_parse(out->first, stored_bytes, &out->head) != OK) {
-        return report(s, ref, ERR_CORRUPT); /* its first row is sound, so another one is missing */
+        return report(s, ref, ERR_HERE(ERR_CORRUPT)); /* its first row is sound, so another one is missing */
     }
     return OK;
 }
@@ -101,7 +101,7 @@ static enum err blob_read(const struct store *s, struct body_ref ref, uint32_t f
     struct frame_reader *reader;
     TRY(blob_open(s, ref, &b));
     if (b.head.raw_bytes != ref.bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(frame_reader_of_thread(&reader));
     for (uint32_t i = 0; i < b.head.n_frames; i++) {
@@ -222,7 +222,7 @@ static enum err extent_check(const struct store *s, struct body_ref ref)
     }
     TRY(chunks_sum(s, ref, &sum));
     if (sum != bytes) {
-        return report(s, ref, ERR_CORRUPT);
+        return report(s, ref, ERR_HERE(ERR_CORRUPT));
     }
     return OK;
 }
@@ -261,7 +261,7 @@ static enum err blob_copy(const struct store *s, struct body_ref ref, struct buf
     uint64_t bytes;
     TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &bytes));
     if (bytes == 0 || bytes > PACK_BLOB_STORED_MAX) {
-        return report(s, ref, ERR_CORRUPT);
+        return report(s, ref, ERR_HERE(ERR_CORRUPT));
     }
     return store_required(stored_read(s, ref, 0, bytes, out));
 }
@@ -291,7 +291,7 @@ enum err content_chunk(const struct store *s, struct body_ref body, uint64_t off
     TRY(extent_at(s, body, offset, &x));
     uint64_t from = offset - x.offset;
     if (from >= x.ref.bytes || (x.ref.blob && from != 0)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (x.ref.blob) {
         TRY(blob_copy(s, x.ref, out));

@@ -71,7 +71,7 @@ static enum err decode_and_keep(struct frame_reader *r, const struct pack_frame 
 {
     r->kept.raw_bytes = 0;
     if (stored.n != frame->stored_bytes || stored.n > sizeof(r->kept_stored)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(pack_frame_decode(r->decoder, frame, stored, r->kept_octets));
     memcpy(r->kept_stored, stored.p, stored.n);

@@ -52,7 +52,7 @@ enum err cut_inherited_next(const struct store *s, struct u128 *io_digest)
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != sizeof(io_digest->b)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(io_digest->b, rest.p, rest.n);
     return OK;

@@ -75,7 +75,7 @@ static enum err dup_record_first(const struct store *s, struct account_id a, siz
         struct slice value;
         TRY(scan_next(&sc, &rest, &value));
         if (rest.n != DUP_RECORD_TIME_KEY_BYTES || value.n != 1) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         found.expires_ms = get_be64(rest.p);
         found.counts = value.p[0] != 0;

@@ -20,7 +20,7 @@ static enum err count_get(const struct store *s, const struct key *k, uint32_t *
     }
     TRY(e);
     if (n < 2) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = n;
     return OK;
@@ -31,7 +31,7 @@ static enum err count_take(const struct store *s, const struct key *k)
     uint32_t n;
     TRY(count_get(s, k, &n));
     if (n == UINT32_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     n++;
     return store_put_row(s, k, &n, sizeof(n));
@@ -199,7 +199,7 @@ static enum err email_decode(struct slice value, struct account_id a, uint64_t e
         value.n != email_row_bytes(out) + size_min(out->record_bytes, first_chunk_room(out)) ||
         (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED)) != 0 ||
         out->record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->account = a;
     out->number = email;
@@ -223,7 +223,7 @@ enum err email_get(const struct store *s, struct account_id a, uint64_t email, s
 {
     const enum err e = email_find(s, a, email, out);
     if (e == ERR_EXPUNGED) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }
@@ -326,7 +326,7 @@ static enum err reader_position(struct email_reader *r, uint64_t email, struct s
     email_key(&k, r->store, r->account, email);
     TRY(store_required(scan_seek(&r->scan, &k, &rest, out_value)));
     if (!is_first_chunk(rest, email)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -343,7 +343,7 @@ static enum err reader_assemble(struct email_reader *r, uint64_t email, struct s
         TRY(store_required(scan_next(&r->scan, &rest, &value)));
         if (rest.n != sizeof(uint64_t) + 1 || get_be64(rest.p) != email || rest.p[8] != chunk ||
             value.n > total - r->long_record.len) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append_slice(&r->long_record, value));
     }

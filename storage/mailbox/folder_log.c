@@ -32,7 +32,7 @@ enum err folder_log_head_get(const struct store *s, struct account_id a, struct 
     key_account(&k, s, a, ACCOUNT_FOLDER_LOG);
     enum err e = store_get(s, &k, &value);
     if (e == OK && !folder_log_head_decode(value, out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_optional(e);
 }
@@ -86,7 +86,7 @@ static enum err event_missed(struct folder_log_head *io, struct account_id owner
     TRY(pb_unpack_stored(&pb__folder_event__descriptor, packed, &arena, &message));
     Pb__FolderEvent *e = (Pb__FolderEvent *)(void *)message;
     if (e->folder == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (e->replaced != NULL) { /* a change of rights is news only to their grantee */
         grantees_missed(io, e, &e->replaced, 1);
@@ -123,7 +123,7 @@ static enum err walk_row(struct folder_log_walk *w, struct slice *out_rest, stru
         TRY(scan_seek(&w->scan, &w->at, out_rest, out_value));
     }
     if (out_rest->n != FOLDER_LOG_KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

@@ -58,7 +58,7 @@ static enum err entry_new(struct guest_lister *l, struct slice name, struct gues
 static enum err entry_push(struct guest_lister *l, struct ancestor *at, Pb__MailboxInfo *info)
 {
     if (l->page->n == l->cap) {
-        return ERR_CORRUPT; /* more than the account has counted */
+        return ERR_HERE(ERR_CORRUPT); /* more than the account has counted */
     }
     l->bytes += protobuf_c_message_get_packed_size(&info->base) + 8;
     l->page->list[l->page->n++] = info;
@@ -95,7 +95,7 @@ static enum err list_item(struct guest_lister *l, struct tree_scan *w, const str
     struct guest_entry *x;
     uint32_t rights;
     if (item->depth == 0 || item->depth > NAME_DEPTH_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     l->way[item->depth - 1] = (struct ancestor){.name_bytes = item->path.n};
     TRY(guest_rights(l->store, l->guest, item->entry.node, &rights));

@@ -37,7 +37,7 @@ static enum err history_prune(struct mailbox_work *w)
     TRY(scan_open(&sc, w->store, &prefix));
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         if (rest.n != 9) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         uint64_t modseq = get_be64(rest.p);
         if (w->row->history_rows <= HISTORY_ROWS_MAX && modseq > w->row->expunge_floor) {
@@ -66,12 +66,12 @@ enum err history_add(struct mailbox_work *w, const struct uidset *uids)
 static enum err read_row(struct slice rest, struct slice value, uint64_t *out_modseq, struct uidset *part)
 {
     if (rest.n != 9) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_modseq = get_be64(rest.p);
     enum err e = uidset_decode(part, value, RUNS_PER_ROW);
     if (e == ERR_LIMIT) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }

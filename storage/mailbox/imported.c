@@ -17,12 +17,12 @@ enum err imported_get(const struct store *s, struct account_id a, struct importe
     buf_reset(row);
     enum err e = store_get_long(s, &k, row);
     if (e == ERR_LIMIT) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(e);
     const struct slice v = buf_slice(row);
     if (v.n <= IMPORTED_HEAD_BYTES || v.p[4] > IMPORT_CHANGE_TOKEN_BYTES_MAX || v.n - IMPORTED_HEAD_BYTES <= v.p[4]) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const size_t name_at = IMPORTED_HEAD_BYTES + (size_t)v.p[4];
     *out = (struct imported_folder){.id = id,
@@ -84,7 +84,7 @@ enum err imported_next(const struct store *s, struct account_id a, struct import
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != IMPORTED_KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io = (struct imported_id){get_be32(rest.p), get_be32(rest.p + 4)};
     return OK;

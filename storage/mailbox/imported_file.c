@@ -46,7 +46,7 @@ enum err imported_file_list(const struct store *s, struct account_id a, struct s
     enum err e = scan_seek(&sc, &at, &rest, &value);
     for (size_t n = 0; e == OK && n < n_max; n++, e = scan_next(&sc, &rest, &value)) {
         if (rest.n != IMPORT_FILE_KEY_BYTES || value.n != IMPORTED_FILE_VALUE_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append_slice(out, rest));
         TRY(buf_append_slice(out, value));

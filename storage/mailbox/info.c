@@ -32,7 +32,7 @@ enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
     SCOPED_BUF(name, NAME_BYTES_MAX + 1);
     enum err e = tree_path(s, a, row->node, &name);
     if (e == ERR_LIMIT) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(e);
     out->name = arena_slice_str(arena, buf_slice(&name));
@@ -113,7 +113,7 @@ static enum err list_push(struct lister *l, struct listed *x)
         return OK;
     }
     if (l->page->n == l->cap) {
-        return ERR_CORRUPT; /* more than the account has counted */
+        return ERR_HERE(ERR_CORRUPT); /* more than the account has counted */
     }
     l->page->list[l->page->n++] = &x->info;
     return OK;
@@ -190,7 +190,7 @@ static enum err list_subscription(struct lister *l, struct slice rest, struct sl
     struct listed *x;
     enum err e = name_split(name, &path);
     if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     /* A share's name may be deeper than any folder's. */
     e = e == OK ? tree_find(l->store, l->account, &path, &entry, &parent) : ERR_NOTFOUND;
@@ -225,7 +225,7 @@ static enum err list_by_hashes(struct lister *l, struct slice after)
     enum err e = scan_seek(&sc, &k, &rest, &value);
     for (; e == OK && !l->full; e = scan_next(&sc, &rest, &value)) {
         if (rest.n != SUBSCRIPTION_ID_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (folder_ranges_reach(l->page->ranges, value)) {
             TRY(list_subscription(l, rest, value));
@@ -278,7 +278,7 @@ static enum err list_fill(struct lister *l, const struct account_row *acct)
     return list_subscriptions(l, slice_str(""));
 }
 
-static enum err list_note_last(struct lister *l)
+static enum err info_list_note_last(struct lister *l)
 {
     const Pb__MailboxInfo *last = l->page->list[l->page->n - 1];
     bool is_subscription = l->subscription.n > 0;
@@ -300,7 +300,7 @@ enum err info_list(const struct store *s, struct account_id a, const struct acco
     TRY_ALLOC(page->list);
     TRY(list_fill(&l, acct));
     if (l.full) {
-        return list_note_last(&l);
+        return info_list_note_last(&l);
     }
     return OK;
 }

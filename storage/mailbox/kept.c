@@ -49,11 +49,11 @@ static enum err keywords_check(struct slice packed)
     while (packed.n > 0) {
         struct slice name;
         if (packed.n < 1 + (size_t)packed.p[0] || ++n > KEYWORDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         (void)kept_keyword_next(&packed, &name);
         if (keyword_check(name) != OK) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     return OK;
@@ -62,11 +62,11 @@ static enum err keywords_check(struct slice packed)
 static enum err row_decode(struct slice value, struct kept_row *out)
 {
     if (value.n < sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
     if (out->version != ROW_VERSION || (out->flags & ~FLAG_SYSTEM_MASK) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -77,7 +77,7 @@ enum err kept_decode(struct slice value, struct kept *out)
     TRY(row_decode(value, &k.row));
     size_t names = value.n - sizeof(k.row);
     if (k.row.name_bytes == 0 || k.row.name_bytes > names || k.row.keyword_bytes != names - k.row.name_bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     k.name = slice_sub(value, sizeof(k.row), sizeof(k.row) + k.row.name_bytes);
     k.keywords = slice_sub(value, sizeof(k.row) + k.row.name_bytes, value.n);
@@ -94,7 +94,7 @@ enum err kept_get(const struct store *s, struct account_id a, const struct kept_
     size_t before = buf->len;
     TRY(store_get_long(s, &k, buf));
     if (buf->len - before > VALUE_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return kept_decode(slice_sub(buf_slice(buf), before, buf->len), out);
 }
@@ -154,7 +154,7 @@ enum err kept_time_first(const struct store *s, uint64_t *out_ms, struct account
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (rest.n != 16) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_ms = get_be64(rest.p);
     out_a->v = get_be64(rest.p + 8);
@@ -193,7 +193,7 @@ static enum err total_sub(const struct store *s, const struct key *k, const stru
     struct kept_totals t;
     TRY(total_get(s, k, &t));
     if (t.messages < n->messages || t.bytes < n->bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     t.messages -= n->messages;
     t.bytes -= n->bytes;
@@ -273,7 +273,7 @@ enum err kept_walk_next(struct kept_walk *w, struct kept_key *out_at, struct kep
         struct slice value;
         TRY(walk_step(w, &rest, &value));
         if (rest.n != KEY_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (get_be16(rest.p + 16) != 0) {
             continue; /* a further piece of the row before */

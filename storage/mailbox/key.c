@@ -7,7 +7,7 @@ enum err store_get_row(const struct store *s, const struct key *k, void *out, si
     struct slice v;
     TRY(store_get(s, k, &v));
     if (v.n != n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, v.p, n);
     return OK;

@@ -206,7 +206,7 @@ static inline MUST_CHECK enum err store_optional(enum err e)
 static inline MUST_CHECK enum err store_required(enum err e)
 {
     if (e == ERR_NOTFOUND) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }

@@ -96,7 +96,7 @@ enum err flagset_get(const struct store *s, struct account_id a, uint32_t mailbo
     overflow_key(&k, s, a, mailbox, uid);
     TRY(store_required(store_get(s, &k, &v)));
     if (v.n != FLAG_OVERFLOW_BYTES && v.n != sizeof(out->over)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out->over, v.p, v.n);
     memset(out->over + v.n, 0, sizeof(out->over) - v.n);
@@ -124,7 +124,7 @@ static enum err keyword_load(struct scan *sc, uint32_t n, struct arena *arena, s
         struct slice value;
         TRY(store_required(scan_next(sc, &rest, &value)));
         if (rest.n != 2 || get_be16(rest.p) != i) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         out->names[i] = arena_slice_str(arena, value);
         TRY_ALLOC(out->names[i]);
@@ -142,7 +142,7 @@ enum err keyword_table_get(const struct store *s, struct account_id a, uint32_t 
         return OK;
     }
     if (n > KEYWORDS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->names = arena_calloc(arena, n, sizeof(*out->names));
     TRY_ALLOC(out->names);

@@ -20,7 +20,7 @@ static enum err keyword_uses_add(const struct store *s, struct account_id a, uin
     }
     uint32_t had = get_le32(count);
     if (sign < 0 && had == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (sign < 0 && had == 1) {
         return store_del_must(s, &k);
@@ -66,7 +66,7 @@ enum err keyword_uses_get(const struct store *s, struct account_id a, uint32_t m
     enum err e;
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         if (rest.n != 2 || get_be16(rest.p) >= KEYWORDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         flagset_add_keyword(out, get_be16(rest.p));
     }

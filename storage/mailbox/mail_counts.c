@@ -89,7 +89,7 @@ enum err mail_counts_take(const struct store *s, struct arena *arena, Pb__MailCo
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (!count_is_valid(rest, value)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     pb__mail_count__init(out);
     TRY(round_get(s, &out->round));

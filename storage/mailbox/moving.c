@@ -24,7 +24,7 @@
 
 /* --- the source's row --- */
 
-static void shard_key(struct key *k, const struct store *s, enum shard_table table, struct account_id a)
+static void moving_shard_key(struct key *k, const struct store *s, enum shard_table table, struct account_id a)
 {
     key_shard(k, s, table);
     key_u64(k, a.v);
@@ -34,11 +34,11 @@ enum err move_decode(struct slice value, struct move_row *out)
 {
     struct move_row row;
     if (value.n != sizeof(row)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(&row, value.p, sizeof(row));
     if (row.version != ROW_VERSION || row.state < MOVE_COPYING || row.state > MOVE_ABORTING) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;
@@ -48,7 +48,7 @@ enum err move_get(const struct store *s, struct account_id a, struct move_row *o
 {
     struct key k;
     struct slice v;
-    shard_key(&k, s, SHARD_MOVES, a);
+    moving_shard_key(&k, s, SHARD_MOVES, a);
     TRY(store_get(s, &k, &v));
     return move_decode(v, out);
 }
@@ -56,14 +56,14 @@ enum err move_get(const struct store *s, struct account_id a, struct move_row *o
 enum err move_put(const struct store *s, struct account_id a, const struct move_row *row)
 {
     struct key k;
-    shard_key(&k, s, SHARD_MOVES, a);
+    moving_shard_key(&k, s, SHARD_MOVES, a);
     return store_put_row(s, &k, row, sizeof(*row));
 }
 
 enum err move_del(const struct store *s, struct account_id a)
 {
     struct key k;
-    shard_key(&k, s, SHARD_MOVES, a);
+    moving_shard_key(&k, s, SHARD_MOVES, a);
     return store_del_must(s, &k);
 }
 
@@ -79,7 +79,7 @@ enum err move_next(const struct store *s, uint64_t from, struct account_id *out,
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(move_decode(value, out_row));
     out->v = get_be64(rest.p);
@@ -112,11 +112,11 @@ enum err arrival_decode(struct slice value, struct arrival_row *out)
     struct arrival_row row;
     memset(&row, 0, sizeof(row));
     if (value.n < ARRIVAL_HEAD_BYTES || value.n > ARRIVAL_HEAD_BYTES + sizeof(row.cursor)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(&row, value.p, value.n);
     if (row.version != ROW_VERSION || row.cursor_bytes != value.n - ARRIVAL_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;
@@ -126,7 +126,7 @@ enum err arrival_get(const struct store *s, struct account_id a, struct arrival_
 {
     struct key k;
     struct slice v;
-    shard_key(&k, s, SHARD_ARRIVALS, a);
+    moving_shard_key(&k, s, SHARD_ARRIVALS, a);
     TRY(store_get(s, &k, &v));
     return arrival_decode(v, out);
 }
@@ -135,14 +135,14 @@ enum err arrival_put(const struct store *s, struct account_id a, const struct ar
 {
     struct key k;
     ASSERT(row->cursor_bytes <= sizeof(row->cursor));
-    shard_key(&k, s, SHARD_ARRIVALS, a);
+    moving_shard_key(&k, s, SHARD_ARRIVALS, a);
     return store_put_row(s, &k, row, ARRIVAL_HEAD_BYTES + row->cursor_bytes);
 }
 
 enum err arrival_del(const struct store *s, struct account_id a)
 {
     struct key k;
-    shard_key(&k, s, SHARD_ARRIVALS, a);
+    moving_shard_key(&k, s, SHARD_ARRIVALS, a);
     return store_del_any(s, &k);
 }
 
@@ -338,7 +338,7 @@ void moving_row_key(struct key *k, const struct store *s, struct account_id a, s
 static enum err scan_begin(struct moving_walk *w, bool copies)
 {
     struct key prefix;
-    shard_key(&prefix, w->store, copies ? SHARD_COPIES : SHARD_ACCOUNTS, w->account);
+    moving_shard_key(&prefix, w->store, copies ? SHARD_COPIES : SHARD_ACCOUNTS, w->account);
     w->copies = copies;
     w->next = prefix;
     return scan_open(&w->scan, w->store, &prefix);
@@ -372,7 +372,7 @@ void moving_walk_close(struct moving_walk *w)
     }
 }
 
-static enum err walk_step(struct moving_walk *w, struct slice *out_rest, struct slice *out_value)
+static enum err moving_walk_step(struct moving_walk *w, struct slice *out_rest, struct slice *out_value)
 {
     if (w->next.n == 0) {
         return scan_next(&w->scan, out_rest, out_value);
@@ -398,13 +398,13 @@ static bool steps_over(struct moving_walk *w, struct slice rest)
 /* After the account's own rows come those of its copies. */
 static enum err walk_step_on(struct moving_walk *w, struct slice *out_rest, struct slice *out_value)
 {
-    enum err e = walk_step(w, out_rest, out_value);
+    enum err e = moving_walk_step(w, out_rest, out_value);
     if (e != ERR_NOTFOUND || w->copies) {
         return e;
     }
     scan_close(&w->scan);
     TRY(scan_begin(w, true));
-    return walk_step(w, out_rest, out_value);
+    return moving_walk_step(w, out_rest, out_value);
 }
 
 enum err moving_walk_next(struct moving_walk *w, struct moving_row *out)
@@ -414,12 +414,12 @@ enum err moving_walk_next(struct moving_walk *w, struct moving_row *out)
         TRY(walk_step_on(w, &rest, &out->value));
     } while (steps_over(w, rest));
     if (rest.n == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->key = rest;
     if (w->copies) {
         if (rest.n != sizeof(w->copy_key) - 1) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         w->copy_key[0] = MOVING_COPIES;
         memcpy(w->copy_key + 1, rest.p, rest.n);

@@ -44,7 +44,7 @@ enum err pb_unpack_stored(const ProtobufCMessageDescriptor *type, struct slice i
 {
     enum err e = pb_unpack(type, in, arena, out);
     if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }

@@ -21,11 +21,11 @@ bool pop3_entry_uidl_is_valid(struct slice uidl)
 enum err pop3_entry_decode(struct slice value, struct pop3_entry *out)
 {
     if (value.n < POP3_ENTRY_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct pop3_entry entry = {get_le32(value.p), slice_sub(value, POP3_ENTRY_HEAD_BYTES, value.n)};
     if (pop3_entry_is_empty(entry) || !pop3_entry_uidl_is_valid(entry.uidl)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = entry;
     return OK;

@@ -34,7 +34,7 @@ static enum err times_end(const struct store *s, enum err (*step)(struct scan *,
     TRY(scan_open(&sc, s, &k));
     TRY(step(&sc, &rest, &value));
     if (rest.n != 16) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct restorable){.account = {get_be64(rest.p + 8)}, .removed_ms = get_be64(rest.p)};
     return OK;
@@ -74,7 +74,7 @@ static enum err number_get(const struct store *s, const struct key *k, uint64_t 
     struct slice value;
     TRY(store_get(s, k, &value));
     if (value.n != 0 && value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = value.n == 0 ? 0 : get_le64(value.p);
     return OK;
@@ -150,7 +150,7 @@ enum err restorable_seek_named(const struct store *s, struct slice name, struct 
     key_u64(&k, from.v);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_required(restorable_get(s, (struct account_id){get_be64(rest.p)}, out));
 }
@@ -208,7 +208,7 @@ enum err restorable_seek(const struct store *s, struct account_id from, struct r
     removed_key(&k, s, from);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n != 10 || get_be16(rest.p + 8) != 0 || value.n < TIME_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct restorable){.account = {get_be64(rest.p)}, .removed_ms = get_le64(value.p)};
     return OK;

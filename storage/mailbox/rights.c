@@ -30,7 +30,7 @@ enum err grantee_decode(struct slice value, struct grantee_row *out)
 {
     if (value.n < GRANTEE_HEAD_BYTES || value.n > GRANTEE_HEAD_BYTES + SECRET_NAME_BYTES_MAX ||
         get_le32(value.p) == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct grantee_row){.folders = get_le32(value.p), .address = slice_sub(value, GRANTEE_HEAD_BYTES, value.n)};
     return OK;
@@ -149,11 +149,11 @@ enum err rights_put(struct rights_place at, uint64_t grantee, struct slice addre
 enum err rights_decode(struct slice rest, struct slice value, struct rights_row *out)
 {
     if (rest.n != RIGHTS_KEY_BYTES || value.n != RIGHTS_VALUE_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct rights_row row = {.node = get_be32(rest.p), .grantee = get_be64(rest.p + 4), .rights = get_le32(value.p)};
     if (row.grantee == 0 || row.rights == 0 || (row.rights & ~RIGHTS_ALL) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;
@@ -191,7 +191,7 @@ enum err rights_list_get(struct rights_place at, struct arena *arena, struct rig
     enum err e = rights_scan_open(&sc, at, &row);
     for (; e == OK && row.node == at.node; e = rights_scan_next(&sc, &row)) {
         if (n == RIGHTS_GRANTEES_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         grantees[n] = row.grantee;
         rights[n++] = row.rights;

@@ -9,7 +9,7 @@ enum err account_get(const struct store *s, struct account_id a, struct account_
     key_account(&k, s, a, ACCOUNT_ROW);
     TRY(store_get_row(s, &k, &row, sizeof(row)));
     if (row.version != ROW_VERSION) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;
@@ -76,11 +76,11 @@ enum err mailbox_get(const struct store *s, struct account_id a, uint32_t mailbo
     key_mailbox(&k, s, a, ACCOUNT_MAILBOXES, mailbox);
     TRY(store_get(s, &k, &v));
     if (v.n != sizeof(row) && v.n != MAILBOX_ROW_SHORT_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(&row, v.p, v.n);
     if (row.version != ROW_VERSION) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;
@@ -126,7 +126,7 @@ enum err message_put(const struct store *s, struct account_id a, uint32_t mailbo
 enum err message_decode(struct slice rest, struct slice value, uint32_t *out_uid, struct message_row *out)
 {
     if (rest.n != sizeof(uint32_t) || value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_uid = get_be32(rest.p);
     memcpy(out, value.p, sizeof(*out));

@@ -49,7 +49,7 @@ bool script_row_is_valid(struct slice value)
 static enum err script_decode(uint64_t version, struct slice value, struct arena *arena, struct script *out)
 {
     if (version == 0 || !script_row_is_valid(value)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     char *name = arena_slice_str(arena, slice_sub(value, SCRIPT_HEAD_BYTES, value.n));
     TRY_ALLOC(name);
@@ -74,7 +74,7 @@ enum err scripts_load(const struct store *s, struct account_id a, struct arena *
             return store_optional(e);
         }
         if (rest.n != sizeof(uint64_t) || out->n == SCRIPTS_MAX + SCRIPT_DRAFTS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(script_decode(get_be64(rest.p), value, arena, &out->list[out->n]));
     }
@@ -166,7 +166,7 @@ enum err script_content_read(const struct store *s, struct account_id a, uint64_
         content_key(&k, s, a, version, from);
         TRY(store_required(store_get(s, &k, &row)));
         if (row.n < start + n) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append(out, row.p + start, n));
         from += n;

@@ -34,7 +34,7 @@ static enum err pointer_take(struct slice rest, struct slice value, struct arena
 {
     Pb__AccountPointer *p;
     if (!share_pointer_is_valid(rest, value) || io->n == SHARE_POINTERS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(account_pointer_new(arena, get_be64(rest.p), slice_sub(value, SHARE_POINTER_HEAD_BYTES, value.n), &p));
     p->generation = get_le64(value.p);

@@ -18,7 +18,7 @@ enum err size_estimate_get(const struct store *s, struct account_id a, uint32_t 
     }
     TRY(e);
     if (value.n != SIZE_ESTIMATE_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_le32(value.p);
     return OK;

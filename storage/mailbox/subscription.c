@@ -30,7 +30,7 @@ static enum err subscription_find(const struct store *s, struct account_id a, st
     TRY(scan_open(&sc, s, &prefix));
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         if (rest.n != 1) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (slice_eq(value, name)) {
             *out_sequence = rest.p[0];
@@ -64,7 +64,7 @@ enum err subscription_check(const struct store *s, struct account_id a, struct s
 }
 
 /* Turns the key of the subscription's own row into that of its row in the index. */
-static void index_key(struct key *io, const struct store *s, struct account_id a, struct slice name)
+static void name_index_key(struct key *io, const struct store *s, struct account_id a, struct slice name)
 {
     const struct key own = *io;
     subscription_index_key(io, s, a, name, slice_sub(key_slice(&own), own.n - SUBSCRIPTION_ID_BYTES, own.n));
@@ -78,7 +78,7 @@ enum err subscription_add(const struct store *s, struct account_id a, struct acc
     struct key k;
     enum err e = subscription_find(s, a, name, &sequence);
     if (e == ERR_LIMIT) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (e != ERR_NOTFOUND) {
         return e;
@@ -88,7 +88,7 @@ enum err subscription_add(const struct store *s, struct account_id a, struct acc
     acct->subscriptions++;
     TRY(subscription_index_exists(s, a, &indexed));
     if (indexed) {
-        index_key(&k, s, a, name);
+        name_index_key(&k, s, a, name);
         return store_put(s, &k, slice_str(""));
     }
     if (level >= LEVEL_SUBSCRIBED_NAMES && acct->subscriptions >= SUBSCRIPTION_INDEX_FROM) {
@@ -109,6 +109,6 @@ enum err subscription_remove(const struct store *s, struct account_id a, struct 
     name_key(&k, s, a, name, sequence);
     TRY(store_del_must(s, &k));
     acct->subscriptions--;
-    index_key(&k, s, a, name);
+    name_index_key(&k, s, a, name);
     return store_del_any(s, &k);
 }

@@ -34,7 +34,7 @@ static enum err key_next(const struct store *s, struct account_id a, struct key 
     TRY(scan_open(&sc, s, &table));
     TRY(scan_seek(&sc, io_at, &id, &name));
     if (id.n != SUBSCRIPTION_ID_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     subscription_index_key(out, s, a, name, id);
     *io_at = table;
@@ -62,7 +62,7 @@ static enum err name_get(const struct subscription_walk *w, struct slice place, 
     struct key k;
     if (place.n < SUBSCRIPTION_INDEX_KEY_BYTES_MIN || place.n > SUBSCRIPTION_INDEX_KEY_BYTES_MAX ||
         place.p[place.n - 1 - SUBSCRIPTION_ID_BYTES] != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (place.n < SUBSCRIPTION_INDEX_KEY_BYTES_MAX) {
         *out = slice_sub(place, 0, place.n - 1 - SUBSCRIPTION_ID_BYTES);

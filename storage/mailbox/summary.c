@@ -14,7 +14,7 @@ enum err summary_decode(struct slice rest, struct slice value, struct summary_ro
 {
     out->n = value.n / SUMMARY_RUN_BYTES;
     if (rest.n != 4 || value.n % SUMMARY_RUN_BYTES != 0 || out->n == 0 || out->n > SUMMARY_ROW_RUNS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->bound = get_be32(rest.p);
     uint64_t lowest = 1;
@@ -22,7 +22,7 @@ enum err summary_decode(struct slice rest, struct slice value, struct summary_ro
         struct summary_run r = {get_le32(value.p + i * SUMMARY_RUN_BYTES),
                                 get_le32(value.p + i * SUMMARY_RUN_BYTES + 4)};
         if (r.first < lowest || r.first > r.last || r.last > out->bound) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         out->runs[i] = r;
         lowest = (uint64_t)r.last + 2;
@@ -33,7 +33,7 @@ enum err summary_decode(struct slice rest, struct slice value, struct summary_ro
 enum err summary_row_append(const struct summary_row *row, struct uidset *io)
 {
     if (io->n > 0 && row->runs[0].first - 1 <= uidset_max(io)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < row->n; i++) {
         TRY(uidset_add_range(io, row->runs[i].first, row->runs[i].last));

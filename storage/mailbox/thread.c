@@ -19,7 +19,7 @@ static enum err thread_get(const struct store *s, const struct key *k, struct th
     memcpy(out->threadid, b, sizeof(out->threadid));
     out->refs = get_le32(b + 16);
     if (out->refs == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

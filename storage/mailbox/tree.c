@@ -14,12 +14,12 @@ static void child_key(struct key *k, const struct store *s, struct account_id a,
 static enum err entry_decode(struct slice v, struct tree_entry *out)
 {
     if (v.n != ENTRY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->node = get_le32(v.p);
     out->mailbox = get_le32(v.p + 4);
     if (out->node == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -95,7 +95,7 @@ static enum err node_up(const struct store *s, struct account_id a, uint32_t nod
     key_mailbox(&k, s, a, ACCOUNT_NODES, node);
     TRY(store_required(store_get(s, &k, &v)));
     if (v.n <= 4 || v.n > 4 + NAME_COMPONENT_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_parent = get_le32(v.p);
     *out_name = slice_sub(v, 4, v.n);
@@ -114,7 +114,7 @@ enum err tree_path(const struct store *s, struct account_id a, uint32_t node, st
     size_t n = 0;
     while (node != 0) {
         if (n == NAME_DEPTH_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(node_up(s, a, node, &node, &part[n]));
         n++;
@@ -138,7 +138,7 @@ enum err tree_is_below(const struct store *s, struct account_id a, uint32_t node
         }
         TRY(node_up(s, a, node, &node, &name));
     }
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 /* --- changes --- */
@@ -211,7 +211,7 @@ static enum err walk_take(struct tree_scan *w, struct slice from, struct tree_it
     struct tree_item item = {.depth = w->depth};
     if (l->name.n == 0 || l->name.n > NAME_COMPONENT_BYTES_MAX || w->depth > NAME_DEPTH_MAX ||
         w->given == TREE_NODES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(entry_decode(l->value, &item.entry));
     l->waiting = false;

@@ -51,7 +51,7 @@ static enum err page_add_row(struct page *p, struct slice rest, struct slice val
     struct summary_row row;
     TRY(summary_decode(rest, value, &row));
     if (row.runs[row.n - 1].last >= p->q->row->uidnext) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < row.n; i++) {
         TRY(page_advance(p, row.runs[i].first, false));

@@ -28,7 +28,7 @@ enum err name_page_walk(struct read_context *rc, const struct name_page *page, c
     for (int i = 0; e == OK && i < LOOKS_MAX && *page->n_taken < limit && bytes < NAMES_BYTES_MAX; i++) {
         const size_t taken = *page->n_taken;
         if (name.n > DIR_DOMAIN_BYTES_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         at.n = 0; /* the cursor's key does not outlast its next step */
         key_bytes(&at, name.p, name.n);

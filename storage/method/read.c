@@ -132,7 +132,7 @@ enum err overflow_add(struct overflow_columns *o, const struct store *s, struct 
         return OK;
     }
     if (o->low.p == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(flagset_get(s, a, mailbox, uid, flags, &set));
     column_bytes(&o->low, set.over, FLAG_OVERFLOW_BYTES);

@@ -82,7 +82,7 @@ static enum err owner_check(const struct node_common *n, struct kv *kv, struct b
         "%s: volume.mdb is the store of node %llu of cluster %s, not of the node in node.id: put the right "
         "one back",
         n->data_dir, (unsigned long long)have.node.v, hex);
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err checked_open(const struct node_common *n, const struct node_config *cfg, struct kv **out,
@@ -169,5 +169,5 @@ enum err node_store_whole(const struct node_common *n, struct buf *why)
                             "add --replace`)",
                             n->data_dir, found, n->replicas_always);
     (void)e; /* a courtesy */
-    return ERR_CORRUPT;
+    return ERR_HERE(ERR_CORRUPT);
 }

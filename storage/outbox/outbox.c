@@ -35,7 +35,7 @@ static enum err outbox_open(struct scan *sc, const struct store *s, enum outbox_
 static enum err position_decode(struct slice rest, uint64_t *out)
 {
     if (rest.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_be64(rest.p);
     return OK;
@@ -79,7 +79,7 @@ enum err outbox_row_check(enum outbox_kind kind, struct slice value)
     ProtobufCMessage *row;
     SCOPED_ARENA(arena, ROW_ARENA_BYTES);
     TRY(pb_unpack_stored(outbox_defs[kind].row, value, &arena, &row));
-    return outbox_defs[kind].is_valid(row) ? OK : ERR_CORRUPT;
+    return outbox_defs[kind].is_valid(row) ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 enum err outbox_request_append(struct buf *request, struct slice value)

@@ -20,7 +20,7 @@ enum err hold_get(const struct store *s, struct account_id a, struct hold *out)
     }
     TRY(e);
     if (value.n < 8 || value.n > 8 + QUEUE_REPLY_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct hold){.on = true, .since_ms = get_le64(value.p)};
     memcpy(out->reason, value.p + 8, value.n - 8);
@@ -43,7 +43,7 @@ enum err hold_next(const struct store *s, uint64_t from, struct account_id *out)
     index_key(&k, s, from);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->v = get_be64(rest.p);
     return OK;

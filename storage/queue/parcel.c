@@ -24,12 +24,12 @@ static enum err decode_value(struct parcel_id id, struct slice value, struct par
 {
     struct parcel_row row;
     if (value.n < sizeof(row) || value.n > KV_CHUNK_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(&row, value.p, sizeof(row));
     if (row.version != ROW_VERSION || row.state >= PARCEL_STATES || row.priority >= PARCEL_PRIORITIES ||
         row.command > PARCEL_COMMAND_BOUNCE || row.recipients == 0 || row.recipients > QUEUE_PARCEL_RCPTS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct parcel){.id = id, .row = row, .packed = slice_sub(value, sizeof(row), value.n)};
     return OK;
@@ -38,7 +38,7 @@ static enum err decode_value(struct parcel_id id, struct slice value, struct par
 enum err parcel_decode(struct account_id a, struct slice rest, struct slice value, struct parcel *out)
 {
     if (rest.n != PARCEL_KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return decode_value((struct parcel_id){a, get_be64(rest.p), get_be32(rest.p + 8)}, value, out);
 }
@@ -73,7 +73,7 @@ enum err parcel_unpack(const struct parcel *p, struct arena *arena, Pb__QueuePar
     bool needs_reply =
         p->row.state == PARCEL_HELD || p->row.command != PARCEL_COMMAND_NONE || parcel_is_notice(&p->row);
     if (content->n_rcpts != p->row.recipients || (needs_reply && content->reply == NULL)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     content->site = p->row.site;
     *out = content;
@@ -89,7 +89,7 @@ enum err parcel_put(const struct store *s, struct parcel_id id, const struct par
     stored.site = 0;
     size_t bytes = sizeof(*row) + pb__queue_parcel__get_packed_size(&stored);
     if (bytes > KV_CHUNK_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     parcel_key(&k, s, id);
     TRY(kv_reserve(s->t, key_slice(&k), bytes, &value));

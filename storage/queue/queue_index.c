@@ -38,7 +38,7 @@ void queue_index_key(struct key *k, const struct store *s, const struct queue_in
 enum err queue_index_decode(struct slice rest, struct slice value, struct queue_index_entry *out)
 {
     if (rest.n != KEY_BYTES || value.n != sizeof(out->aged_ms)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (struct queue_index_entry){
         .site = get_be64(rest.p),

@@ -14,7 +14,7 @@ static void queued_key(struct key *k, const struct store *s, struct account_id a
 enum err queued_decode(struct slice value, struct queued_row *out)
 {
     if (value.n < sizeof(*out) || get_le32(value.p) != ROW_VERSION) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
     return OK;
@@ -57,7 +57,7 @@ enum err queued_first(const struct store *s, struct account_id a, uint64_t *out_
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (rest.n != QUEUED_KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_email = get_be64(rest.p);
     return OK;

@@ -15,7 +15,7 @@ enum err source_queue_get(const struct store *s, struct account_id a, struct sou
     }
     TRY(e);
     if (value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
     return OK;

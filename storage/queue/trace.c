@@ -35,7 +35,7 @@ _Static_assert(USER_HEADS_BYTES_MAX + TRACE_FROM_BYTES_MAX <= QUEUE_REPLY_BYTES_
 enum err trace_row_decode(struct slice rest, struct slice value, struct trace_row *out)
 {
     if (rest.n != 8 || value.n < TIME_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->start = get_be64(rest.p);
     out->end = out->start + value.n + ROW_OVERHEAD_BYTES;

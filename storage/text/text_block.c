@@ -36,7 +36,7 @@ enum err text_block_next(struct text_block *b)
     b->single += b->one ? v >> 1 : 0;
     b->places = text_list_make(b->one ? slice_make(NULL, 0) : reader_bytes(&b->postings, v >> 1));
     if (end == NULL || b->postings.failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     b->word = slice_make(word, (size_t)(end - word));
     b->words = slice_make(end, b->words.n - 1 - b->word.n);

@@ -40,7 +40,7 @@ static void match_fini(struct match *m)
 static enum err places_add(const struct match *m, struct places *set, uint64_t place)
 {
     if (place >= m->segment->head.emails) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     set->bits[place / 64] |= UINT64_C(1) << place % 64;
     return OK;

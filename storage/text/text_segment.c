@@ -181,7 +181,7 @@ static enum err row_load(struct text_segment *s, uint32_t number)
     s->row.n = 0;
     TRY(store_required(store_get(&s->rows.store, &k, &value)));
     if (!row_sound(s->head.sum, &k, value, bytes)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     s->row = slice_make(value.p, bytes);
     s->row_number = number;
@@ -191,7 +191,7 @@ static enum err row_load(struct text_segment *s, uint32_t number)
 static enum err range_read(struct text_segment *s, uint64_t from, uint64_t to, struct buf *out)
 {
     if (from > to || to > s->head.bytes) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     buf_reset(out);
     while (from < to) {
@@ -243,7 +243,7 @@ static enum err id_compare(struct text_segment *s, const struct store *shard, ui
         return e == ERR_CORRUPT ? ERR_NOTFOUND : e;
     }
     if (!slice_eq(buf_slice(&id), slice_make(row.emailid, sizeof(uint64_t)))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return get_le64(row.emailid) == 0 ? ERR_NOTFOUND : OK;
 }
@@ -275,7 +275,7 @@ static enum err history_compare(struct text_segment *s, const struct store *shar
         }
     }
     TRY(store_optional(e));
-    return unknown == 0 ? OK : ERR_CORRUPT;
+    return unknown == 0 ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 static bool numbers_ascend(const struct text_segment *s)
@@ -297,12 +297,12 @@ enum err text_segment_open(struct text_segment *s, const struct text_rows *rows,
     buf_init(&s->offsets, TEXT_SEGMENT_BYTES_MAX);
     buf_init(&s->numbers, TEXT_SEGMENT_BYTES_MAX);
     if (!text_head_sound(h)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(range_read(s, 0, (text_blobs_of(h, TEXT_ZONE_BODY).end + 1) * sizeof(uint32_t), &s->offsets));
     TRY(text_segment_blob(s, TEXT_BLOB_NUMBERS, &s->numbers));
     if (s->numbers.len != h->emails * sizeof(uint32_t) || !numbers_ascend(s)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return history_compare(s, shard);
 }

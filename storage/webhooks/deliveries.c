@@ -55,7 +55,7 @@ enum err webhook_delivery_get(const struct store *s, uint64_t webhook, struct sl
     Pb__WebhookDelivery *d = (Pb__WebhookDelivery *)(void *)row;
     if (d->event == NULL || !slice_eq(pb_slice(d->event->id), event) || d->state < WEBHOOK_WAITING ||
         d->state > WEBHOOK_FAILED) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = d;
     return OK;

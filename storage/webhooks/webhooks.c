@@ -14,7 +14,7 @@ enum err webhook_row_put(const struct store *s, const struct key *k, const Proto
 {
     uint8_t value[KV_CHUNK_BYTES];
     if (protobuf_c_message_get_packed_size(row) > sizeof(value)) { /* requests are bounded, so the old row was bad */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return store_put(s, k, slice_make(value, protobuf_c_message_pack(row, value)));
 }
@@ -25,7 +25,7 @@ static enum err webhook_unpack(struct slice value, uint64_t id, struct arena *ar
     TRY(pb_unpack_stored(&pb__webhook__descriptor, value, arena, &row));
     Pb__Webhook *w = (Pb__Webhook *)(void *)row;
     if (w->id != id || w->rows_max == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = w;
     return OK;
@@ -45,7 +45,7 @@ enum err webhooks_get(const struct store *s, struct arena *arena, struct webhook
             return store_optional(e);
         }
         if (id.n != sizeof(uint64_t) || out->n == WEBHOOKS_STORED_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(webhook_unpack(value, get_be64(id.p), arena, &out->at[out->n]));
     }

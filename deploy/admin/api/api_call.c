@@ -30,7 +30,7 @@ static enum err server_config_give(struct verb *v, struct config *out, struct bu
 {
     const struct api_config *cfg = &api_call_of(v)->api->cfg;
     if (cfg->server_config(cfg->user, out, why) != OK) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

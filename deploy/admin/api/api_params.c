@@ -151,7 +151,7 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
     }
     SCOPED_JSON(object) = http_json_parse(bom_skip(r->body), JSON_REJECT_DUPLICATES);
     if (object == NULL) {
-        return body_refuse(r, b, ERR_PROTOCOL);
+        return body_refuse(r, b, ERR_HERE(ERR_PROTOCOL));
     }
     shown_members_drop(r->route, b, object);
     return verb_bind_json(b, object);

@@ -27,6 +27,7 @@ struct password_check {
     struct auth_request request;
     struct account_ref *account;
     enum err result;
+    struct err_origin origin;
     sem_t done;
 };
 
@@ -90,6 +91,7 @@ static void password_check_run(void *arg)
 {
     struct password_check *c = arg;
     c->result = auth_login(c->auth, NULL, &c->request, c->account);
+    c->origin = err_origin_of(c->result);
     sem_post(&c->done);
 }
 
@@ -133,7 +135,7 @@ enum err api_passwords_check(struct api_passwords *p, struct verb *v, const char
         log_info("api.login_failed", "login refused", LOG_STR("user", out->name), LOG_STR("ip", client),
                  LOG_ERR(c.result));
     }
-    return c.result;
+    return err_adopt(c.result, c.origin);
 }
 
 void api_passwords_record(struct api_passwords *p, const struct account_ref *account)

@@ -67,7 +67,7 @@ static void shape_finish(struct verb *v)
 static enum err result_has_room(struct verb *v)
 {
     if (result_of(v)->json.error != OK) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

@@ -88,7 +88,7 @@ enum err backup_verdict(struct verb *v, const struct backup_set *set)
                          ". Add an increment of all shards: one that succeeds repairs it");
     }
     if (backup_set_lacks(set)) {
-        return verb_fail(v, ERR_CORRUPT, NULL,
+        return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
                          "the backup is kept, but it lacks what is damaged. Keep older backups, and see "
                          "`pillarbox ctl restore --damaged`");
     }
@@ -289,7 +289,7 @@ enum err backup_make(struct backup *b, struct buf *why)
     b->began_us = clock_perf_us();
     TRY(verb_map(b->verb, &map));
     if (map->cluster_id.len != sizeof(b->set->cluster.b) || map->shards > SHARDS_MAX) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     memcpy(b->set->cluster.b, map->cluster_id.data, sizeof(b->set->cluster.b));
     TRY(replacement_check(b, why));

@@ -152,7 +152,7 @@ static enum err connection_shards(const struct backup_connection *connection, ui
     const Pb__ReadMapResult *map;
     TRY(backup_client_map(connection->ctx, &map));
     if (map->shards > SHARDS_MAX) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out = map->shards;
     return OK;

@@ -38,7 +38,7 @@ enum err tmp_store_open(const char *parent, uint64_t map_bytes, struct tmp_store
     snprintf(out->dir, sizeof(out->dir), "%s/pillarbox-restore-XXXXXX", parent);
     if (mkdtemp(out->dir) == NULL) {
         out->dir[0] = '\0';
-        return EXPLAIN(why, ERR_IO, "%s %s", parent, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s %s", parent, strerror(errno));
     }
     snprintf(path, sizeof(path), "%s/volume.mdb", out->dir);
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = map_bytes};

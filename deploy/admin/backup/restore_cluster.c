@@ -228,7 +228,7 @@ enum err restore_cluster(struct verb *v, const struct backup_set *set, const str
     int lock = -1;
     SCOPED_BUF(why, 8192);
     if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
-        return verb_fail(v, ERR_IO, NULL, "%s: %s", dir, strerror(errno));
+        return verb_fail(v, ERR_HERE(ERR_IO), NULL, "%s: %s", dir, strerror(errno));
     }
     TRY(verb_fail_why(v, backup_dir_lock(dir, &lock, &why), &why));
     enum err e = restore_cluster_locked(v, set, a, &why);

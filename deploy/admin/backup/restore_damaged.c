@@ -189,7 +189,7 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
         verb_say(m->verb, "still damaged: %s", after.at[i]);
     }
     if (after.n > 0) {
-        return EXPLAIN(why, ERR_CORRUPT,
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
                        "some damage is left: add an increment to the newest backup, or try an older one");
     }
     if (before->n == 0) {
@@ -205,7 +205,7 @@ static enum err damage_restore(struct repair_run *m, const char *from, struct bu
     SCOPED_ARENA(kept, m->verb->arena.limit_bytes);
     TRY(verb_map(m->verb, &map));
     if (map->cluster_id.len != sizeof(m->cluster.b)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     memcpy(m->cluster.b, map->cluster_id.data, sizeof(m->cluster.b));
     TRY(known_damage_find(m->verb, &m->damage));

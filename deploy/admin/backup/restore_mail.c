@@ -100,7 +100,7 @@ static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbo
     TRY(mail_side_call(side, METHOD_FETCH, &req.base, slice_str(""), &reply, attach));
     const Pb__ReadFetchResult *page = (const Pb__ReadFetchResult *)(const void *)reply;
     if (!fetch_columns_complete(page, columns)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out = page;
     return OK;
@@ -139,7 +139,7 @@ static enum err body_read(const struct mail_side *side, uint64_t mailbox, uint32
     req.length = n;
     TRY(mail_side_call(side, METHOD_BODY, &req.base, slice_str(""), &reply, out));
     if (out->len != n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

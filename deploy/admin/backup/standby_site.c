@@ -190,7 +190,7 @@ static bool is_lasting(const struct follower *f, enum err e)
     return f->asked->once || e == ERR_NONEMPTY || e == ERR_EXISTS || (!f->has_read && (e == ERR_AUTH || e == ERR_PERM));
 }
 
-static void failure_tell(struct follower *f, enum err e)
+static void standby_site_failure_tell(struct follower *f, enum err e)
 {
     struct slice why = buf_slice(&f->site->why);
     if (why.n == 0) {
@@ -212,7 +212,7 @@ static enum err follower_run(struct follower *f)
         }
         pause_ms = u32_min(pause_ms + POLL_MS, RETRY_MS_MAX);
         if (e != OK) {
-            failure_tell(f, e);
+            standby_site_failure_tell(f, e);
         } else {
             pause_ms = POLL_MS;
             f->warned = 0;
@@ -238,7 +238,7 @@ static enum err own_id_read(struct site *s, struct u128 *out)
     const Pb__ReadMapResult *map;
     TRY(backup_client_map(&s->running.connection, &map));
     if (map->cluster_id.len != sizeof(out->b)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     memcpy(out->b, map->cluster_id.data, sizeof(out->b));
     return OK;

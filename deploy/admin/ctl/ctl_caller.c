@@ -118,7 +118,7 @@ static enum err stdout_flush(struct verb *v)
 {
     (void)v;
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -171,7 +171,7 @@ static enum err input_read(struct verb *v, const char *path, struct buf *out, st
         TRY(buf_append(out, chunk, n));
     }
     if (ferror(stdin)) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }

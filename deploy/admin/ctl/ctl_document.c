@@ -13,9 +13,9 @@
 static enum err document_fail(struct verb *v, const struct ctl_document *d)
 {
     if (errno == EPIPE) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
-    return verb_fail(v, ERR_IO, NULL, "%s: %s", d->path, strerror(errno));
+    return verb_fail(v, ERR_HERE(ERR_IO), NULL, "%s: %s", d->path, strerror(errno));
 }
 
 /* A link, a pipe or a device is written in place. Anything else is replaced only by a whole document. */

@@ -75,7 +75,7 @@ static enum err key_file_make(char *path, struct buf *why)
     snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     int fd = mkstemp(temporary);
     if (fd < 0) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
     }
     bool made = write(fd, buf_slice(&text).p, text.len) == (ssize_t)text.len && fsync(fd) == 0 &&
                 (link(temporary, path) == 0 || errno == EEXIST);
@@ -83,7 +83,7 @@ static enum err key_file_make(char *path, struct buf *why)
     (void)close(fd);
     (void)unlink(temporary);
     if (!made) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(reason));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(reason));
     }
     return OK;
 }

@@ -59,7 +59,7 @@ static enum err quiet_read(const char *prompt, char *line, size_t n, size_t *out
     struct sigaction catch = {.sa_handler = on_signal};
     struct termios old;
     if (tcgetattr(STDIN_FILENO, &old) != 0 || pipe2(wake, O_CLOEXEC | O_NONBLOCK) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     struct termios quiet = old;
     quiet.c_lflag &= ~(tcflag_t)ECHO;

@@ -26,13 +26,13 @@ enum err direct_call_open(const char *url, const struct rpc_tls *tls, bool by_ct
 
 static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, ProtobufCMessage **out)
 {
-    TRY(call->reply.head.status);
+    TRY(ERR_RECEIVED(call->reply.head.status));
     if (out == NULL) {
         return OK;
     }
     enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
     if (e == ERR_INVAL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }
@@ -65,7 +65,7 @@ enum err direct_call_map(struct rpc_client *c, const Pb__ReadMap *request, struc
     const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
     bool whole = map->cluster_id.len == sizeof(struct u128) && map->shards != 0 && map->shards <= SHARDS_MAX;
     if (!whole && !(request->survey && map->waiting != NULL)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = map;
     return OK;

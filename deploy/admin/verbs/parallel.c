@@ -19,6 +19,7 @@ struct steps {
 
     /* Of the step that failed. */
     bool unanswered;
+    struct err_origin origin;
     enum err reported;
     const char *code;
 };
@@ -37,6 +38,7 @@ static void steps_fail(struct steps *s, const struct verb *v, enum err e)
     enum err none = OK;
     if (e != OK && __atomic_compare_exchange_n(&s->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
         s->unanswered = v->unanswered;
+        s->origin = err_origin_of(e);
         s->reported = v->reported;
         s->code = v->code;
     }
@@ -105,7 +107,7 @@ enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step ste
     v->unanswered = s.unanswered;
     if (s.failed != OK && s.reported == s.failed) {
         verb_code(v, s.code);
-        return verb_fail_as(v, VERB_FAILED, s.failed);
+        return verb_fail_as(v, VERB_FAILED, err_adopt(s.failed, s.origin));
     }
-    return s.failed;
+    return err_adopt(s.failed, s.origin);
 }

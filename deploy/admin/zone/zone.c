@@ -160,7 +160,7 @@ enum err zone_dkim_record(const char *domain, const Pb__DkimKey *key, struct are
     struct zone_record r = {.purpose = ZONE_DKIM, .type = DNS_TXT};
     SCOPED_BUF(text, KEY_RECORD_BYTES_MAX);
     if (!dkim_selector_valid(key->selector)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(dkim_key_record(key, &text));
     TRY(keep(arena_printf(arena, "%s._domainkey.%s", key->selector, domain), &r.name));

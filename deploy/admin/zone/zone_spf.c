@@ -24,7 +24,7 @@ static enum err walk_domain(struct walk *w, struct slice domain, bool *out_pass)
 static enum err permanent(struct walk *w, const char *why)
 {
     w->why = why;
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 /* Whether the sender lies in the network that the term's lengths make of the address. */

@@ -159,12 +159,14 @@ struct exchange {
     struct http_response *response;
     struct buf *why;
     enum err result;
+    struct err_origin origin;
 };
 
 static void exchange_fiber(void *arg)
 {
     struct exchange *x = arg;
     x->result = http_fetch(x->request, x->response, x->why);
+    x->origin = err_origin_of(x->result);
     loop_stop(fiber_loop());
 }
 
@@ -179,7 +181,7 @@ static enum err exchange_run(struct exchange *x)
         loop_run(loop);
     }
     loop_free(loop);
-    return x->result;
+    return err_adopt(x->result, x->origin);
 }
 
 static enum err object_fetch(const struct config *c, const struct kubernetes_object *o, const bool *stopped,

@@ -103,7 +103,7 @@ static enum err add_folders(struct files *f, const char *path, struct buf *why)
     size_t first = files_count(f);
     SCOPED(folder_close) DIR *dir = folder_open(path);
     if (dir == NULL) {
-        return EXPLAIN(why, ERR_IO, "tls.directory: %s: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "tls.directory: %s: %s", path, strerror(errno));
     }
     for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
         TRY(add_folder(f, path, dir, entry->d_name));

@@ -17,7 +17,7 @@ static enum err keys_print(const struct config *c)
     if (fwrite(s.p, 1, s.n, stdout) == s.n && fflush(stdout) == 0) {
         return OK;
     }
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 int config_command_run(const struct command *self, int argc, char **argv)

@@ -39,6 +39,7 @@ static const int common_calls[] = {
     /* threads and signals */
     SYS_set_robust_list, SYS_rseq, SYS_exit, SYS_exit_group, SYS_getpriority, SYS_setpriority, SYS_sigaltstack,
     SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn, SYS_rt_sigtimedwait,
+    SYS_setitimer, /* the deadline of a crash report */
     /* facts */
     SYS_getpid, SYS_getppid, SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getrandom, SYS_uname,
     SYS_sysinfo, SYS_getrusage, SYS_sched_getaffinity, SYS_getcpu, SYS_clock_gettime, SYS_clock_getres,

@@ -51,7 +51,7 @@ enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, 
     TRY(direct_call(c, METHOD_NODE_CLAIM, 0, &op.base, &arena, &reply));
     const uint64_t node = ((const Pb__OpNodeClaimResult *)(const void *)reply)->node;
     if (node == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(join_cluster_check(c, io_id)); /* the connection may have been made anew */
     io_id->node.v = node;
@@ -86,7 +86,7 @@ enum err join_group_read(struct rpc_client *c, uint32_t shard, struct join_serve
     TRY(direct_call(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
     const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
     if (group->n_servers == 0 || group->n_servers > NODE_GROUP_SERVERS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < group->n_servers; i++) {
         const Pb__ShardServer *s = group->servers[i];

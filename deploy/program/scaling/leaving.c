@@ -18,12 +18,12 @@ static enum err flush(const char *path, int flags, struct buf *why)
 {
     int fd = open(path, flags | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
     }
     int flushed = fsync(fd);
     (void)close(fd);
     if (flushed != 0) {
-        return EXPLAIN(why, ERR_IO, "%s cannot be flushed", path);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s cannot be flushed", path);
     }
     return OK;
 }

@@ -137,8 +137,8 @@ static enum err undo_call(struct rpc_client *client, struct node_id self)
                             .meta = buf_slice(&meta),
                             .timeout_ms = UNDO_MS};
     TRY(rpc_client_call(client, &call));
-    TRY(call.status);
-    enum err e = call.reply.head.status;
+    TRY(ERR_RECEIVED(call.status));
+    enum err e = ERR_RECEIVED(call.reply.head.status);
     rpc_reply_fini(&call.reply);
     return e;
 }
@@ -160,7 +160,7 @@ static enum err undo_send(const struct config *c)
 }
 
 /* False: it is to be tried again. ERR_NOTFOUND means that the drain was complete, and the node removed. */
-static bool drain_undo(const struct config *c)
+static bool scale_watch_drain_undo(const struct config *c)
 {
     enum err e = undo_send(c);
     if (e == OK) {
@@ -206,7 +206,7 @@ static uint64_t scale_look(struct scale_watch *w)
     members_count(w, scale.replicas);
     missing_log(w);
     if (leaving_has(c->data_dir, RETURNED_FILE) && !is_scaled_away(w, c->cluster_peer_address, scale.replicas) &&
-        !drain_undo(c)) {
+        !scale_watch_drain_undo(c)) {
         return UNDO_MS;
     }
     return POLL_MS;

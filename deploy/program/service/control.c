@@ -199,7 +199,7 @@ enum err control_call(const struct control_name *name, enum control_request requ
     uint8_t outcome;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     enum err e = control_exchange(fd, name, (uint8_t)request, &outcome);
     if (e == OK) {

@@ -192,14 +192,14 @@ static enum err monitor_fork(void)
     int pair[2];
     const pid_t parent = getpid();
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     (void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, the child's status is lost */
     const pid_t child = fork();
     (void)close(pair[child != 0]);
     if (child < 0) {
         (void)close(pair[0]);
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     if (child == 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)) {
         _exit(1);

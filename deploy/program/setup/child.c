@@ -30,7 +30,7 @@ static enum err child_spawn(const char *const *argv, int in, int out)
                    posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ) == 0;
     (void)posix_spawn_file_actions_destroy(&actions);
     if (!started || waitpid(pid, &status, 0) != pid || status != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     return OK;
 }
@@ -44,7 +44,7 @@ enum err child_run(const char *const *argv, const char *input, struct buf *out)
     if (input != NULL) {
         in_fd = memfd_create("input", MFD_CLOEXEC);
         if (in_fd < 0 || dprintf(in_fd, "%s\n", input) < 0 || lseek(in_fd, 0, SEEK_SET) != 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
     }
     if (out == NULL) {
@@ -52,7 +52,7 @@ enum err child_run(const char *const *argv, const char *input, struct buf *out)
     }
     out_fd = memfd_create("output", MFD_CLOEXEC);
     if (out_fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     TRY(child_spawn(argv, in_fd, out_fd));
     snprintf(path, sizeof(path), "/proc/self/fd/%d", out_fd);

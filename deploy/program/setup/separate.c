@@ -57,7 +57,7 @@ enum err separate_share_password(struct setup *s)
     }
     const struct group *relay = getgrnam(SETUP_RELAY_USER);
     if (relay == NULL || chown(file, st.st_uid, relay->gr_gid) != 0 || chmod(file, 0640) != 0) {
-        return EXPLAIN(&s->why, ERR_IO, "%s cannot be given to the group " SETUP_RELAY_USER, file);
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s cannot be given to the group " SETUP_RELAY_USER, file);
     }
     return OK;
 }
@@ -67,13 +67,14 @@ static enum err drop_in_link(struct setup *s)
 {
     char program[PATH_MAX];
     if (realpath("/proc/self/exe", program) == NULL) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     const char *file = arena_printf(&s->arena, "%s/share/pillarbox/separate.conf", dirname(dirname(program)));
     TRY_ALLOC(file);
     (void)mkdir(DROP_IN_FOLDER, 0755);
     if (access(file, R_OK) != 0 || symlink(file, DROP_IN) != 0) {
-        return EXPLAIN(&s->why, ERR_IO, "%s cannot be linked into " DROP_IN_FOLDER ": %s", file, strerror(errno));
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s cannot be linked into " DROP_IN_FOLDER ": %s", file,
+                       strerror(errno));
     }
     s->separated = true;
     return SYSTEMCTL("daemon-reload");

@@ -58,7 +58,7 @@ static enum err file_replace(const char *path, struct slice content, const struc
     snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0) {
-        return EXPLAIN(why, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s cannot be written: %s", path, strerror(errno));
     }
     errno = ENOSPC; /* a short write sets none */
     bool good = descriptor_fill(fd, content, like) && rename(temporary, path) == 0;
@@ -66,7 +66,7 @@ static enum err file_replace(const char *path, struct slice content, const struc
     (void)close(fd);
     if (!good) {
         (void)unlink(temporary);
-        return EXPLAIN(why, ERR_IO, "%s cannot be written: %s", path, strerror(error));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s cannot be written: %s", path, strerror(error));
     }
     return OK;
 }
@@ -83,7 +83,7 @@ static enum err configuration_replace(struct setup *s, struct slice text)
     char real[PATH_MAX];
     struct stat st;
     if (realpath(s->file, real) == NULL || stat(real, &st) != 0) {
-        return EXPLAIN(&s->why, ERR_IO, "%s: %s", s->file, strerror(errno));
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s: %s", s->file, strerror(errno));
     }
     return file_replace(real, text, &st, &s->why);
 }
@@ -402,10 +402,10 @@ static enum err edit_init(struct edit *e)
     char copy[PATH_MAX];
     snprintf(copy, sizeof(copy), "%s", s->file);
     if (realpath(dirname(copy), e->folder) == NULL) {
-        return EXPLAIN(&s->why, ERR_IO, "%s: %s", s->file, strerror(errno));
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s: %s", s->file, strerror(errno));
     }
     if (stat(s->config.data_dir, &e->server) != 0) {
-        return EXPLAIN(&s->why, ERR_IO, "the data directory %s: %s; run setup where the storage node runs",
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "the data directory %s: %s; run setup where the storage node runs",
                        s->config.data_dir, strerror(errno));
     }
     return buf_append_slice(e->text, buf_slice(&s->before));

@@ -212,9 +212,9 @@ static enum err message_stage(struct append *ap)
     }
     TRY(check_not_empty(ap));
     staging_wait(ap, STAGING_MAX, ap->message.taken_bytes);
-    TRY(ap->staging_err);
+    TRY(ERR_RECEIVED(ap->staging_err));
     staging_start(ap, st);
-    return ap->staging_err;
+    return ERR_RECEIVED(ap->staging_err);
 }
 
 /* RFC 4315, 3. Storage leaves UIDVALIDITY out for a guest who may not read the mailbox. */
@@ -236,7 +236,7 @@ static enum err store_messages(struct append *ap, struct imap_appended *out)
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     staging_wait(ap, 1, 0);
-    TRY(ap->staging_err);
+    TRY(ERR_RECEIVED(ap->staging_err));
     TRY(check_not_empty(ap));
     req.staged = ap->staged;
     req.n_staged = ap->n_staged;

@@ -142,7 +142,7 @@ static enum err listing_page(struct listing *l, bool *out_more)
     for (size_t i = 0; i < r->n_entries; i++) {
         const Pb__MetadataEntry *entry = r->entries[i];
         if (strlen(entry->name) >= sizeof(l->after) || strcmp(entry->name, l->after) <= 0) {
-            return ERR_CORRUPT; /* it might never end */
+            return ERR_HERE(ERR_CORRUPT); /* it might never end */
         }
         memcpy(l->after, entry->name, strlen(entry->name) + 1);
         listing_add(l, entry->name, slice_make(entry->value.data, entry->value.len));

@@ -202,7 +202,7 @@ static enum err send_long(struct binary *b, uint32_t from, uint32_t to)
 {
     TRY(pass_run(b, from, to, IMAP_READ_FIRST, put_long));
     if (b->decoder.place.decoded < to) {
-        return ERR_CORRUPT; /* fewer bytes than were counted */
+        return ERR_HERE(ERR_CORRUPT); /* fewer bytes than were counted */
     }
     return OK;
 }

@@ -102,7 +102,7 @@ enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct m
     SCOPED_REPLY(reply);
     TRY(body_call(run, &req, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return chunks_give(fn, user, reply.attach, io_range);
 }

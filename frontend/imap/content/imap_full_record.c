@@ -26,7 +26,7 @@ static enum err feed_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_
     TRY(imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req.base, &arena, &reply));
     *out_size = ((const Pb__ReadBodyResult *)reply.message)->size;
     if (reply.attach.n == 0 && req.offset < *out_size) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return msg_parser_feed(p, reply.attach);
 }

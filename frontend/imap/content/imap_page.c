@@ -19,7 +19,7 @@ enum err imap_page_init(struct imap_page *p, const Pb__ReadFetchResult *r, struc
 {
     if (!fetch_columns_complete(r, columns) ||
         (r->content_offsets.len != 0 && r->content_offsets.len != r->rows * sizeof(uint32_t))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *p = (struct imap_page){.r = r, .columns = columns, .attach = attach};
     for (unsigned id = 0; id < FETCH_N_COLUMNS; id++) {
@@ -45,7 +45,7 @@ static enum err take_texts(struct imap_page *p, struct imap_row *row)
         }
         uint32_t n = get_le32(len);
         if (n > p->attach.n - p->text_at) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         struct slice text = slice_make(p->attach.p + p->text_at, n);
         memcpy((char *)row + texts[t].field, &text, sizeof(text));

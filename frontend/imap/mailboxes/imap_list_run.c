@@ -73,7 +73,7 @@ static enum err page_read(struct pages *p, bool keep)
     TRY(imap_call(s, p->account, METHOD_MAILBOXES, &p->req.base, &p->arena, &reply));
     p->page = (Pb__ReadMailboxesResult *)reply.message;
     if (p->page->next != 0 && p->page->next <= p->req.from) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     return imap_quota_measure_deleted(s, p->account, &p->run->answer.list->status, p->page->mailboxes,
                                       p->page->n_mailboxes);
@@ -207,7 +207,7 @@ static enum err owner_list(struct pages *p)
         shares_prune(p->run->session->cfg->backend, p->account, &p->arena);
         return OK;
     }
-    return p->err;
+    return ERR_RECEIVED(p->err);
 }
 
 /* Lists the next owners that the patterns can reach. */

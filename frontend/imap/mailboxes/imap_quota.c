@@ -66,7 +66,7 @@ static enum err add_page_sizes(struct imap_session *s, struct account_ref *accou
     TRY(imap_call(s, account, METHOD_FETCH, &req->base, &arena, &reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     for (size_t at = 0; at + 4 <= r->size.len; at += 4) {
         io->bytes += get_le32(r->size.data + at);

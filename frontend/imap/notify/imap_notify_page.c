@@ -256,7 +256,7 @@ static enum err subscriptions_read(struct imap_session *s, const struct shared_n
     TRY(imap_call(s, &s->account, METHOD_SUBSCRIBED, &req.base, arena, &reply));
     const Pb__ReadSubscribedResult *r = (const Pb__ReadSubscribedResult *)reply.message;
     if (r->subscribed.len != list->n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < list->n; i++) {
         *list->subscribed[i] = r->subscribed.data[i] != 0;
@@ -322,7 +322,7 @@ static bool page_is_whole(const Pb__ReadFolderChangesResult *r)
 enum err imap_notify_page(const struct imap_notify_pass *p, Pb__ReadFolderChangesResult *r, struct arena *arena)
 {
     if (!page_is_whole(r)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (is_own(p)) {
         TRY(page_of_own(p->s, r, arena));

@@ -188,7 +188,7 @@ static enum err search_page(struct multisearch *ms, struct account_ref *account,
     TRY(imap_call(ms->s, account, METHOD_MAILBOXES, &req->base, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->next != 0 && r->next <= req->from) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     for (size_t i = 0; i < r->n_mailboxes && ms->s->out.err == OK; i++) {
         TRY(unless_missing(search_listed(ms, account, r->mailboxes[i], &arena)));

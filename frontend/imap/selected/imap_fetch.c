@@ -264,7 +264,7 @@ static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     TRY(on_page(run, f, r, reply.attach, req->columns, st));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     req->from_uid = r->next_uid;
     return OK;

@@ -33,7 +33,7 @@ static enum err vanished_page(struct imap_session *s, const struct uidset *named
     TRY(imap_call(s, imap_selected_account(s), METHOD_VANISHED, &req->base, &arena, &reply));
     const Pb__ReadVanishedResult *r = (const Pb__ReadVanishedResult *)reply.message;
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     TRY(imap_get_uids(&r->vanished, &page));
     TRY(uidset_intersect(&gone, &page, named));

@@ -116,7 +116,7 @@ enum err imap_selected_info(struct imap_session *s, struct arena *arena, const P
     TRY(imap_call(s, imap_selected_account(s), METHOD_SELECT, &req.base, arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r->info == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = r->info;
     return OK;
@@ -145,7 +145,7 @@ enum err imap_read_uids(struct imap_session *s, struct account_ref *account, con
             return ERR_LIMIT;
         }
         if (r->next_uid != 0 && r->next_uid <= next_uid) {
-            return ERR_CORRUPT; /* it would never end */
+            return ERR_HERE(ERR_CORRUPT); /* it would never end */
         }
         next_uid = r->next_uid;
     }
@@ -246,7 +246,7 @@ static enum err select_call(struct imap_session *s, const char *name, const stru
     TRY(imap_call(s, at->account, METHOD_SELECT, &req.base, &s->arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r->info == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (r->info->noselect || r->info->nonexistent) {
         return ERR_NOTFOUND;

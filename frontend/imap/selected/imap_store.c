@@ -53,7 +53,7 @@ static enum err take_rows(struct imap_stored *st, const Pb__OpStoreResult *r, co
 {
     size_t n = uidset_count(uids);
     if (r->flags.len != n * 8 || r->modseqs.len != n * 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (n == 0) {
         return OK;

@@ -177,7 +177,7 @@ static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResul
     TRY(imap_get_uids(&r->changed_uids, &set));
     uint32_t n = uidset_count(&set);
     if (r->changed_flags.len != (size_t)n * 8 || r->changed_modseqs.len != (size_t)n * 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct imap_view_walk walk = {0};
     struct imap_overflow overflow = {.rest = slice_make(r->changed_overflow.data, r->changed_overflow.len),
@@ -199,7 +199,7 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     struct imap_view *v = s->view;
     SCOPED_UIDSET(fresh);
     if (r->info == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     imap_announce_rights(s, r->rights);
     TRY(imap_announce_keywords(s, r->keywords, r->n_keywords));

@@ -82,7 +82,7 @@ enum err imap_overflow_next(struct imap_overflow *o, uint64_t flags, const uint8
         return OK;
     }
     if (o->rest.n < FLAG_OVERFLOW_BYTES || (o->more.n > 0 && o->more.n < FLAG_OVERFLOW_MORE_BYTES)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     size_t more = o->more.n > 0 ? FLAG_OVERFLOW_MORE_BYTES : 0;
     memset(o->bits, 0, sizeof(o->bits));

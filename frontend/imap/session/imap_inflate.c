@@ -31,7 +31,7 @@ static enum err inflate_error(int result)
     if (result == Z_MEM_ERROR) {
         return ERR_NOMEM;
     }
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 static void stream_free(struct imap_inflater *z)

@@ -23,7 +23,7 @@ static enum err search_step(struct imap_session *s, struct account_ref *account,
     TRY(imap_get_uids(&r->uids, &found));
     TRY(uidset_union(out, &found));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     io->matches = u64_max(r->modseq, io->matches);
     io->mailbox = r->highestmodseq;

@@ -31,7 +31,7 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
     req.cached_only = m->cached_only;
     TRY(imap_call(m->s, &m->s->account, METHOD_BODY, &req.base, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(spooled_write(&m->spooled, reply.attach, &body));
     m->read_bytes += (uint32_t)reply.attach.n;

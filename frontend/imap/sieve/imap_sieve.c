@@ -171,7 +171,7 @@ static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req, bo
         TRY(row_filter(run, r, &row, io_cold));
     }
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     req->from_uid = r->next_uid;
     return OK;

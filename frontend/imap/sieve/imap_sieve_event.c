@@ -107,7 +107,7 @@ static enum err event_changed_flags(void *user, uint32_t uid, struct arena *aren
     const struct event *ev = user;
     const Pb__OpStoreResult *r = ev->stored;
     if (!uidset_has(&ev->stored_uids, uid)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct imap_flags table = {.keywords = r->keywords, .n_keywords = r->n_keywords};
     return imap_flags_of(toggled_flags(ev, uid), r->event->toggled_more.data, table, arena, out);
@@ -120,7 +120,7 @@ static enum err event_list_toggled(struct event *ev)
     TRY(imap_get_uids(&ev->stored->changed_uids, &ev->stored_uids));
     if (due->toggled.len != (size_t)8 * uidset_count(&ev->stored_uids) ||
         due->toggled_more.len != IMAP_OVERFLOW_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint32_t uid = 0; (uid = uidset_next(&ev->stored_uids, uid)) != 0;) {
         if (toggled_flags(ev, uid) != 0) {

@@ -41,7 +41,7 @@ enum err sort_batch_add(struct sort_batch *b, struct slice rows, const struct ui
     for (struct slice rest = rows; rest.n > 0; rest = slice_sub(rest, sort_row_bytes(rest.p), rest.n)) {
         if (!row_is_whole(rest, b->links) || sort_row_uid(rest.p) <= last_uid ||
             !uidset_has(asked, sort_row_uid(rest.p))) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         last_uid = sort_row_uid(rest.p);
         n++;

@@ -74,7 +74,7 @@ static enum err read_keys_page(struct sort_work *w, const struct sort_table *old
     TRY(w->s->out.err);
     uint32_t next_uid = ((const Pb__ReadSortKeysResult *)reply.message)->next_uid;
     if (next_uid != 0 && next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
+        return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     req->from_uid = next_uid;
     TRY(sort_batch_add(batch, reply.attach, asked));

@@ -20,7 +20,7 @@ static enum err stls_run(struct pop3_session *s, struct slice args)
         return pop3_reply_bad(s, conn_is_tls(s->conn) ? "TLS is already on" : "TLS is not available");
     }
     if (conn_peek(s->conn).n > 0) {
-        return pop3_reply_close(s, ERR_PROTOCOL);
+        return pop3_reply_close(s, ERR_HERE(ERR_PROTOCOL));
     }
     enum err err = begin_tls(s);
     if (err != OK) {

@@ -135,7 +135,7 @@ static enum err read_reply_line(struct relay_reply *r, struct slice line)
     struct slice separator = slice_trim(slice_sub(line, CODE_BYTES, CODE_BYTES + 1));
     bool continued = slice_eq_str(separator, "-");
     if (code < 200 || code > 599 || (separator.n > 0 && !continued) || r->lines == RELAY_REPLY_LINES_MAX) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     struct slice words = slice_trim(slice_sub(line, CODE_BYTES + 1, line.n));
     memcpy(r->text, line.p, CODE_BYTES);
@@ -154,7 +154,7 @@ enum err relay_reply_parse(struct relay_reply *r, struct slice *io_input)
     while (!r->complete) {
         size_t end = slice_find(*io_input, '\n');
         if (end >= RELAY_REPLY_LINE_BYTES_MAX) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         if (end == io_input->n) {
             break;

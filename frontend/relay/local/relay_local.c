@@ -186,7 +186,7 @@ static enum err try_local_delivery(struct local_delivery *d)
         return ERR_SHUTDOWN;
     }
     if (p->work->parcel->n_rcpts != 1) { /* settling it would lose the others' mail */
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (relay_is_source_mail(p->work)) {
         TRY(find_switched_user(d));

@@ -132,7 +132,7 @@ static enum err spool_piece(struct backend *b, const Pb__QueueWork *notice, uint
     SCOPED_REPLY(reply);
     TRY(read_piece(b, notice, *io_offset, &arena, &reply, &piece));
     if (piece.n == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io_offset += (uint32_t)piece.n;
     return spooled_append(mail, piece);

@@ -248,7 +248,7 @@ static enum err commit_once(struct relay_shard *s, Pb__OpQueueReport *op)
     TRY(backend_call(s->relay->config.backend, &request, &arena, &reply));
     const Pb__OpQueueReportResult *answer = (const Pb__OpQueueReportResult *)reply.message;
     if (answer->n_receipts != op->n_results) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < op->n_results; i++) {
         read_receipt(pending_pop(s), op->results[i], answer->receipts[i], asked_ms);

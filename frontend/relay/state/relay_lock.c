@@ -89,18 +89,18 @@ enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struc
     *dir = (struct relay_lock_dir){.fd = -1};
     TRY(file_read(BOOT_ID_PATH, &boot_id, why));
     if (boot_id.len == 0 || boot_id.len > sizeof(dir->boot_id)) {
-        return EXPLAIN(why, ERR_IO, "%s has no boot id", BOOT_ID_PATH);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s has no boot id", BOOT_ID_PATH);
     }
     memcpy(dir->boot_id, buf_slice(&boot_id).p, boot_id.len);
     if (mkdir(path, 0700) == 0 || errno == EEXIST) {
         dir->fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     }
     if (dir->fd < 0) {
-        return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
     }
     if (fstat(dir->fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & S_IWOTH) != 0) {
         fd_close(&dir->fd);
-        return EXPLAIN(why, ERR_IO, "%s: another user can write to it", path);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: another user can write to it", path);
     }
     (void)flock(dir->fd, LOCK_SH | LOCK_NB); /* systemd-tmpfiles leaves a locked directory alone */
     return OK;
@@ -157,7 +157,7 @@ static enum err deliveries_read(int fd, size_t file_bytes, struct relay_dead *de
     for (size_t slot = 1; slot < n_slots; slot++) {
         struct relay_delivered what = {0};
         if (pread(fd, &what, sizeof(what), slot_offset(slot)) < 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
         if (what.crc == delivered_crc(&what) && what.n_rcpts <= QUEUE_PARCEL_RCPTS_MAX) {
             dead->deliveries[dead->n_deliveries++].what = what;
@@ -248,7 +248,7 @@ enum err relay_lock_take(struct relay_lock *lock, const struct relay_lock_dir *d
     name_of(id, name);
     lock->fd = openat(dir->fd, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (lock->fd < 0 || !lock_file_write(lock)) {
-        enum err e = EXPLAIN(why, ERR_IO, "%s: %s", name, strerror(errno));
+        enum err e = EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", name, strerror(errno));
         relay_lock_release(lock, false);
         return e;
     }

@@ -160,7 +160,7 @@ enum err relay_parcel_read_body(const struct relay_parcel *p, uint32_t *io_offse
                                       .timeout_ms = CHUNK_MS};
     TRY(backend_call(p->relay->config.backend, &request, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > read.length) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io_offset += (uint32_t)reply.attach.n;
     return write(to, reply.attach);

@@ -77,7 +77,7 @@ static enum err call_load(struct reader *code, uint8_t operation, struct sieve_r
     call->command = command_by_name(machine, io->name);
     if (code->failed || call->command == NULL || operation_of(call->command) != operation ||
         io->needs >> SIEVE_EXT_COUNT != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint64_t lacking = io->needs & ~machine->frame->extensions;
     if (lacking != 0) {
@@ -163,7 +163,7 @@ static enum err eval_operation(struct sieve_machine *machine, struct reader *cod
     uint32_t distance = reader_le32(code);
     if (code->failed || operation < SIEVE_OP_JUMP || operation > SIEVE_OP_JUMP_IF_FALSE ||
         distance > reader_left(code)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (operation == SIEVE_OP_JUMP || *io_truth == (operation == SIEVE_OP_JUMP_IF_TRUE)) {
         code->p += distance;
@@ -222,7 +222,7 @@ static enum err eval_frame(struct sieve_machine *machine, struct sieve_frame *fr
 {
     struct slice program = frame->script->program;
     if (!sieve_program_is_current(program)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     frame->extensions = sieve_program_required(program);
     uint64_t forbidden = frame->extensions & SIEVE_EXTENSIONS_THAT_ANSWER;

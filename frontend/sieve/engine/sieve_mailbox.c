@@ -130,7 +130,7 @@ static enum err copy_by_name(struct sieve_call *call, const struct sieve_argumen
 {
     const struct sieve_argument *use = sieve_tag(call, "specialuse");
     if (mailbox->n_strings == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     copy->create = sieve_has_tag(call, "create");
     copy->wants_junk = use != NULL && slice_ieq_str(use->text, "\\Junk");

@@ -50,7 +50,7 @@ static enum err paths_take_operation(struct paths *p)
     if (operation == SIEVE_OP_BLOCK || operation >= SIEVE_OP_JUMP) {
         uint32_t distance = reader_le32(&p->code);
         if (distance > reader_left(&p->code)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         p->jumped[reader_left(&p->code) - distance] |= p->here;
     }
@@ -58,7 +58,7 @@ static enum err paths_take_operation(struct paths *p)
         p->here = 0;
     }
     if (p->code.failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     p->here |= p->jumped[reader_left(&p->code)];
     return OK;

@@ -111,7 +111,7 @@ static enum err load_strings(struct reader *code, struct sieve_read_call *io, st
 {
     uint64_t n = reader_varint(code);
     if (n == 0 || n > reader_left(code) || n > UINT32_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(sieve_charge(&io->call, n * STEPS_OF_A_STRING));
     struct slice *strings = room_for_strings(io, n);
@@ -150,7 +150,7 @@ static enum err load_tags(struct reader *code, struct sieve_read_call *io)
 {
     uint8_t n = reader_u8(code);
     if (n > SIEVE_TAGS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint8_t i = 0; i < n; i++) {
         io->tags[i].name = reader_bytes(code, reader_u8(code));
@@ -177,7 +177,7 @@ enum err sieve_program_read_call(struct reader *code, struct sieve_read_call *io
         }
     }
     if (code->failed || n > SIEVE_POSITIONS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

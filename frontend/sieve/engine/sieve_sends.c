@@ -74,7 +74,7 @@ enum err sieve_program_sends(struct slice program, enum err (*visit)(void *user,
             (void)reader_le32(&code);
         }
         if (code.failed) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         const enum err e = command_visit(&s, &call);
         if (e != ERR_INVAL) {

@@ -114,7 +114,7 @@ enum err sieve_variable_store(struct sieve_call *call, struct slice name, struct
 {
     struct sieve_variable_name parsed;
     if (name.n > 2 * SIEVE_VARIABLE_NAME_BYTES_MAX || !sieve_variable_name_parse(name, &parsed)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct sieve_scope *scope;
     struct sieve_variable *variable = variable_find(call, &parsed, &scope);

@@ -34,7 +34,7 @@ static enum err piece_fetch(struct sieve_mail *mail, uint64_t off, struct slice 
     buf_reset(&mail->scratch);
     TRY(mail->message->read(mail->message->user, off, &mail->scratch, &piece));
     if (piece.n == 0) {
-        return ERR_IO; /* the body is shorter than it was said to be */
+        return ERR_HERE(ERR_IO); /* the body is shorter than it was said to be */
     }
     if (piece.p == buf_slice(&mail->scratch).p) {
         mail->window = piece;

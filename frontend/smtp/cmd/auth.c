@@ -18,7 +18,7 @@ static bool auth_offered(const struct smtp_session *s)
 static enum err auth_decode(struct slice text, struct buf *out)
 {
     if (slice_eq_str(text, "*")) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (slice_eq_str(text, "=")) {
         return OK;

@@ -18,11 +18,8 @@ static struct dmarc_result result_of_domain(const char *domain)
 void dmarc_begin(struct resolver *dns, struct slice header, bool whole, struct arena *arena, struct dmarc_result *out)
 {
     const char *why = "the header is too long";
-    enum err e = ERR_PROTOCOL;
     *out = result_of_domain("");
-    if (whole) {
-        e = dmarc_author(header, arena, &out->domain, &out->others, &why);
-    }
+    const enum err e = whole ? dmarc_author(header, arena, &out->domain, &out->others, &why) : ERR_HERE(ERR_PROTOCOL);
     if (e == OK) {
         dmarc_walk_prefetch(dns, out->domain);
     } else if (e == ERR_NOTFOUND) {

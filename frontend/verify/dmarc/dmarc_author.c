@@ -23,7 +23,7 @@
 static enum err ambiguous(const char **out_why, const char *why)
 {
     *out_why = why;
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 static size_t count_of(struct slice text, uint8_t c)
@@ -385,14 +385,14 @@ static enum err read_lenient(struct slice value, struct arena *arena, const char
     struct readings r = {.arena = arena};
     struct slice name, host;
     if (!split_last_address(value, &name, &host)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     enum err e = lexical_domain(host, arena, &r.author);
     if (e == OK) {
         e = add_all_readings(&r, value, name);
     }
     if (e != OK) {
-        return e == ERR_NOMEM ? e : ERR_PROTOCOL;
+        return e == ERR_NOMEM ? e : ERR_HERE(ERR_PROTOCOL);
     }
     *out_domain = r.author;
     *out = r.others;

@@ -7,7 +7,7 @@
 enum err spf_permerror(struct spf_client *c, const char *why)
 {
     c->why = why;
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 enum err spf_lookup(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,

@@ -38,13 +38,13 @@ static bool visible(struct slice s)
 enum err rpc_hello_decode(struct slice bytes, struct rpc_hello *out)
 {
     if (bytes.n < 5 || memcmp(bytes.p, MAGIC, 4) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (bytes.p[4] != VERSION) {
         return ERR_UNSUPPORTED;
     }
     if (bytes.n < FIXED_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct rpc_hello h = {.lane = bytes.p[5],
                           .from = {get_le64(bytes.p + 24)},
@@ -54,7 +54,7 @@ enum err rpc_hello_decode(struct slice bytes, struct rpc_hello *out)
     memcpy(h.cluster.b, bytes.p + 8, 16);
     if (h.address.n != get_le16(bytes.p + 6) || h.address.n > RPC_HELLO_ADDRESS_BYTES_MAX || h.lane >= RPC_LANES ||
         h.from.v == 0 || h.to.v == 0 || h.epoch == 0 || !visible(h.address)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = h;
     return OK;

@@ -54,19 +54,19 @@ static void head_fields(const uint8_t *p, struct rpc_head *h)
 enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, struct slice *out_meta, struct slice *out_attach)
 {
     if (frame.n < RPC_HEAD_BYTES || frame.n > RPC_LARGE_REPLY_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_le32(frame.p) != FRAME_MAGIC || frame.p[4] != FRAME_VERSION) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint64_t meta = get_le32(frame.p + 52);
     uint64_t attach = get_le32(frame.p + 56);
     if (RPC_HEAD_BYTES + meta + attach != frame.n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     head_fields(frame.p, out);
     if (frame.n > RPC_FRAME_BYTES_MAX && !out->reply) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_meta = slice_make(frame.p + RPC_HEAD_BYTES, (size_t)meta);
     *out_attach = slice_make(frame.p + RPC_HEAD_BYTES + meta, (size_t)attach);
@@ -89,7 +89,7 @@ void rpc_hint_encode(const struct rpc_hint *h, uint8_t out[RPC_HINT_BYTES])
 enum err rpc_hint_decode(struct slice frame, struct rpc_hint *out)
 {
     if (frame.n != RPC_HINT_BYTES || memcmp(frame.p, HINT_TOPIC, 4) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->shard.v = get_le32(frame.p + 4);
     out->epoch = get_le64(frame.p + 8);

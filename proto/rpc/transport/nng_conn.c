@@ -8,6 +8,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/base/thread.h"
 #include "proto/rpc/tls/tls_nng.h"
 #include "proto/rpc/transport/nng_dial.h"
 #include "proto/rpc/transport/nng_tasks.h"
@@ -193,7 +194,7 @@ enum err rpc_nng_conn_dial(struct rpc_nng_conn *c, uint32_t timeout_ms, int canc
 {
     int result = rpc_nng_dial(c->dialer, timeout_ms, cancel, &c->failed_fd);
     if (result == NNG_EPROTO) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (result != 0 || !__atomic_load_n(&c->connected, __ATOMIC_ACQUIRE)) {
         return ERR_UNAVAILABLE;
@@ -218,10 +219,8 @@ static bool protocol_open(struct rpc_nng_conn *c)
 static enum err socket_open(struct rpc_nng_conn *c)
 {
     static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER; /* nng asks without a lock whether it has started */
-    sigset_t all, before;
-    (void)sigfillset(&all);
-    (void)sigdelset(&all, SIGSYS); /* a confined process handles it on each thread */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    sigset_t before;
+    thread_signals_block(&before);
     (void)pthread_mutex_lock(&opening);
     bool opened = protocol_open(c);
     (void)pthread_mutex_unlock(&opening);

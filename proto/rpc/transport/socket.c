@@ -50,7 +50,7 @@ enum err rpc_socket_error(int error, const char *what, const char *url, struct b
     case ENOMEM:
         return ERR_NOMEM;
     default:
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
 }
 

@@ -71,7 +71,7 @@ static enum err backtrace_measure(struct slice in, size_t message_bytes, size_t 
             return OK;
         }
     }
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 static enum err request_decode(bool ipc, struct slice in, struct rpc_prefix *out, size_t *out_bytes)
@@ -79,7 +79,7 @@ static enum err request_decode(bool ipc, struct slice in, struct rpc_prefix *out
     size_t length_at = ipc ? 1 : 0;
     size_t message_at = length_at + SP_LENGTH_BYTES;
     if (ipc && in.p[0] != SP_IPC_MESSAGE) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (in.n < message_at) {
         *out_bytes = 0;
@@ -110,7 +110,7 @@ enum err rpc_prefix_decode(struct rpc_wire w, struct slice in, struct rpc_prefix
     case RPC_PROTOCOL_PUB:
         break; /* a subscriber sends nothing */
     }
-    return ERR_PROTOCOL;
+    return ERR_HERE(ERR_PROTOCOL);
 }
 
 size_t rpc_prefix_encode(struct rpc_wire w, const struct rpc_prefix *p, uint8_t out[RPC_PREFIX_BYTES_MAX])

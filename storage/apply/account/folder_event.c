@@ -108,7 +108,7 @@ static enum err grant_add(struct draft *d, struct grants *g, const struct rights
         }
     }
     if (g->n == RIGHTS_GRANTEES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (g->list == NULL) {
         g->list = arena_calloc(&d->arena, RIGHTS_GRANTEES_MAX, sizeof(Pb__FolderGrant *));

@@ -117,7 +117,7 @@ static enum err lazy_expunge_collect(struct op_context *ox, struct account_id a,
         n++;
     }
     if (n == 0 && ms != NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_n = n;
     return OK;

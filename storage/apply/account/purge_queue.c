@@ -26,7 +26,7 @@ enum err purge_queue_get(const struct store *s, struct account_id a, uint32_t ma
     queue_key(&k, s, a, mailbox);
     TRY(store_get(s, &k, &v));
     if (v.n < sizeof(out->entry_ms)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->entry_ms = get_le64(v.p);
     out->keep_as = slice_sub(v, sizeof(out->entry_ms), v.n);

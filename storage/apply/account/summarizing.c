@@ -47,7 +47,7 @@ static enum err find_step(const struct store *s, struct scan *accounts, struct s
     key_mailbox(&k, s, at->account, ACCOUNT_MAILBOXES, at->mailbox);
     TRY(scan_seek(accounts, &k, &rest, &value));
     if (rest.n < 9) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_be64(rest.p) != at->account.v) {
         *at = (struct summarizing_place){.account = {get_be64(rest.p)}};
@@ -94,7 +94,7 @@ static enum err extend_step(struct summary_edit *edit, struct message_walk *walk
     }
     TRY(e);
     if (uid >= row->uidnext) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     row->summarized = uid + 1;
     TRY(summary_edit_change(edit, row, from, uid - 1, 0, SUMMARY_OF_GONE));

@@ -20,7 +20,7 @@ enum err op_arrival(struct op_context *ox, uint64_t account, ProtobufCBinaryData
     }
     TRY(store_required(op_account_any(ox, account, &a)));
     if (a->row.state != (row.ready ? ACCOUNT_ARRIVED : ACCOUNT_ARRIVING)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = a;
     *out_row = row;

@@ -306,7 +306,7 @@ void op_mask_flags(uint32_t rights, struct flagset *io)
 enum err op_uid_room(const struct op_mailbox *m, uint32_t messages)
 {
     if (m->row.uidnext == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (UINT32_MAX - m->row.uidnext <= messages) {
         return ERR_LIMIT;

@@ -56,7 +56,7 @@ static enum err bucket_seek(const struct store *s, struct account_id a, uint32_t
     key_u32(&at, *io_bucket);
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n < 4) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io_bucket = get_be32(rest.p);
     return OK;
@@ -112,7 +112,7 @@ static enum err dedupe_settle(const struct store *s, const struct key *table, st
     }
     TRY(e);
     if (rest.n < 4) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     row->dedupe_from = get_be32(rest.p);
     return OK;
@@ -146,7 +146,7 @@ static enum err drop_old(const struct store *s, const struct key *table, uint32_
             return store_optional(e);
         }
         if (rest.n < 4) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (get_be32(rest.p) >= oldest) {
             return OK;

@@ -32,7 +32,7 @@ enum err entry_decode(struct slice data, struct entry_head *out, struct slice *o
 {
     if (data.n < ENTRY_HEAD_BYTES || data.p[0] != ENTRY_VERSION || (data.p[1] & ~ENTRY_KEEP) == ENTRY_LEVELS ||
         data.p[3] > RESTRICTED_RELAY) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->keep = (data.p[1] & ENTRY_KEEP) != 0;
     out->level = (uint8_t)((data.p[1] & ~ENTRY_KEEP) + 1);

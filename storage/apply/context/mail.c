@@ -120,7 +120,7 @@ enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const 
 enum err op_mail_staged(struct op_mail_request req, uint64_t index, const struct stage_row *row, struct op_mail *out)
 {
     if (req.body == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = mail_of(req);
     out->body.ref.index = index;

@@ -37,7 +37,7 @@ enum err stage_get(const struct store *s, uint64_t index, struct stage_row *out)
     stage_key(&k, s, index);
     TRY(store_get(s, &k, &value));
     if (!stage_decode(value, out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -159,7 +159,7 @@ enum err stage_release(struct op_context *ox, uint64_t index, const struct stage
     TRY(stage_payers(ox, row->account, payer));
     for (size_t i = 0; i < payer_count(payer); i++) {
         if (payer[i]->row.staged_bytes < row->staged || payer[i]->row.uploads == 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     stage_key(&k, &ox->store, index);

@@ -186,7 +186,7 @@ static enum err account_event_add(struct op_context *ox, struct account_id accou
     io->name = arena_slice_str(ox->arena, secret.name);
     TRY_ALLOC(io->name);
     if (!webhook_event_is_of_account(io)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return outbox_add(&ox->store, OUTBOX_EVENTS, &io->base, ox->head.entry_ms);
 }

@@ -17,11 +17,11 @@ static void record_key(struct key *k, const struct store *s, struct account_id a
 enum err copy_record_decode(struct slice value, struct copy_record *out)
 {
     if (value.n < HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, HEAD_BYTES);
     if (out->n > COPY_RUNS_MAX || value.n != HEAD_BYTES + out->n * sizeof(struct copy_run)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out->runs, value.p + HEAD_BYTES, out->n * sizeof(struct copy_run));
     return OK;

@@ -41,7 +41,7 @@ static enum err plan_keywords(struct op_context *ox, const struct keyword_table 
     }
     for (size_t i = 0; i < n; i++) {
         if (used[i] >= table.n) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         names[i] = slice_str(table.names[used[i]]);
     }

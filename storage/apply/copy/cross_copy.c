@@ -37,7 +37,7 @@ static enum err key_step(const struct store *s, enum account_table table, bool f
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != CROSS_COPY_KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(io->id.b, rest.p, sizeof(io->id.b));
     return OK;
@@ -81,7 +81,7 @@ enum err cross_copy_get(const struct store *s, const struct cross_key *name, str
     TRY(store_get_long(s, &k, &value));
     TRY(pb_unpack_stored(&pb__cross_copy__descriptor, buf_slice(&value), arena, &m));
     if (((Pb__CrossCopy *)m)->start == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = (Pb__CrossCopy *)m;
     return OK;
@@ -140,7 +140,7 @@ static enum err next_listed(const struct store *s, struct account_id *io)
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     io->v = get_be64(rest.p);
     return OK;

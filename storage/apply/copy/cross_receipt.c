@@ -16,7 +16,7 @@ enum err receipt_get(const struct store *s, const struct cross_key *name, struct
     cross_key_in(&k, s, ACCOUNT_RECEIPTS, name);
     TRY(store_get_long(s, &k, &value));
     if (value.len < RECEIPT_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     buf_consume(&value, RECEIPT_HEAD_BYTES);
     TRY(pb_unpack_stored(&pb__cross_copy_receipt__descriptor, buf_slice(&value), arena, &m));
@@ -52,7 +52,7 @@ static enum err take_first_email(const struct store *s, const struct key *prefix
     TRY(scan_open(&sc, s, prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (value.n != sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = get_le64(value.p);
     return scan_del(&sc);
@@ -92,7 +92,7 @@ enum err receipt_find_expired(const struct store *s, struct account_id a, uint64
         struct slice value;
         TRY(scan_next(&sc, &rest, &value));
         if (rest.n != CROSS_COPY_KEY_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (get_be16(rest.p + sizeof(out->id.b)) == 0 && value.n >= RECEIPT_HEAD_BYTES && get_le64(value.p) <= now_ms) {
             return cross_key_of(a.v, pb_bytes(slice_sub(rest, 0, sizeof(out->id.b))), out);

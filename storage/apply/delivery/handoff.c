@@ -20,11 +20,11 @@ void handoff_pending_key(struct key *k, const struct store *s, uint64_t index, s
 enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op)
 {
     if (value.n < sizeof(*out)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
     if (out->body_ordinal > UINT16_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_op = slice_sub(value, sizeof(*out), value.n);
     return OK;

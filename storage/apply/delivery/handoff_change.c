@@ -45,7 +45,7 @@ static enum err row_read(const struct store *s, struct row *io)
     TRY(pb_unpack_stored(&pb__op_send__descriptor, op, io->arena, &io->op));
     io->send = (Pb__OpSend *)io->op;
     io->copies = sending_local_delivery(io->send);
-    return io->send->n_mails > 0 && io->send->mails[0]->message != NULL ? OK : ERR_CORRUPT;
+    return io->send->n_mails > 0 && io->send->mails[0]->message != NULL ? OK : ERR_HERE(ERR_CORRUPT);
 }
 
 static enum err row_write(struct op_context *ox, const struct row *r)

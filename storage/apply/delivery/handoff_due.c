@@ -32,7 +32,7 @@ enum err handoff_due_find(const struct store *s, uint64_t index, uint32_t slot, 
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != 14) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->index = get_be64(rest.p);
     out->slot = get_be32(rest.p + 8);

@@ -178,7 +178,7 @@ static enum err source_seek(const struct store *s, uint32_t *io_from)
     TRY(scan_open(&sc, s, &table));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n < FENCE_REST_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *io_from = get_be32(rest.p);
     return OK;

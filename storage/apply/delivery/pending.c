@@ -40,7 +40,7 @@ static enum err pending_row_first(const struct store *s, const struct key *prefi
     TRY(scan_open(&sc, s, prefix));
     TRY(scan_next(&sc, &rest, &value));
     if (k.n + rest.n != STORE_PREFIX_BYTES + 1 + 14) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     key_bytes(&k, rest.p, rest.n);
     TRY(handoff_decode(value, &out->head, &op));

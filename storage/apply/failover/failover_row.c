@@ -17,7 +17,7 @@ enum err failover_get(const struct store *s, struct failover_row *out)
     failover_key(&k, s);
     TRY(store_optional(store_get_row(s, &k, &row, sizeof(row))));
     if (row.version != ROW_VERSION || row.state > FAILOVER_REPLACED || row.ranges > AHEAD_RANGES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = row;
     return OK;

@@ -5,7 +5,7 @@
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/moving.h"
 
-struct plan {
+struct arrive_keep_plan {
     struct op_account *account;
     struct arrival_row arrival;
     uint64_t *drop;
@@ -21,7 +21,7 @@ static bool is_named(ProtobufCBinaryData emails, size_t *io_at, uint64_t email)
     return *io_at + 8 <= emails.len && get_le64(emails.data + *io_at) == email;
 }
 
-static enum err arrive_keep_collect(struct op_context *ox, const Pb__OpArriveKeep *req, struct plan *p)
+static enum err arrive_keep_collect(struct op_context *ox, const Pb__OpArriveKeep *req, struct arrive_keep_plan *p)
 {
     struct key prefix;
     struct slice rest;
@@ -52,7 +52,7 @@ static enum err arrive_keep_collect(struct op_context *ox, const Pb__OpArriveKee
 static enum err arrive_keep_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpArriveKeep *req = request;
-    struct plan *p = plan;
+    struct arrive_keep_plan *p = plan;
     TRY(op_arrival(ox, req->account, req->id, &p->account, &p->arrival));
     if (p->arrival.ready) {
         return ERR_STALE;
@@ -70,7 +70,7 @@ static enum err arrive_keep_prepare(struct op_context *ox, const void *request, 
 
 static enum err arrive_keep_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    struct plan *p = plan;
+    struct arrive_keep_plan *p = plan;
     Pb__OpArriveKeepResult answer = PB__OP_ARRIVE_KEEP_RESULT__INIT;
     (void)request;
     answer.more = p->more;
@@ -81,7 +81,7 @@ static enum err arrive_keep_commit(struct op_context *ox, const void *request, v
         TRY(email_drop_row(&ox->store, p->account->id, p->drop[i], ox->head.entry_ms));
     }
     if (p->arrival.emails < p->n_drop) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     ox->changed = true;
     p->arrival.emails -= p->n_drop;
@@ -93,7 +93,7 @@ STORAGE_OP(arrive_keep) = {
     .method = METHOD_ARRIVE_KEEP,
     .gate = OP_GATE_OPEN,
     .level = LEVEL_MOVES,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct arrive_keep_plan),
     .prepare = arrive_keep_prepare,
     .commit = arrive_keep_commit,
 };

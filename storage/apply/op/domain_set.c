@@ -22,7 +22,7 @@ struct spelling {
     struct dir_domain row;
 };
 
-struct plan {
+struct domain_set_plan {
     struct spelling written[1 + OTHER_SPELLINGS_MAX];
     size_t n;
     struct spelling removed; /* with `remove` */
@@ -32,7 +32,7 @@ struct plan {
     bool suspends;
 };
 
-static enum err owner_change(struct op_context *ox, struct spelling d, uint64_t tenant, struct plan *p)
+static enum err owner_change(struct op_context *ox, struct spelling d, uint64_t tenant, struct domain_set_plan *p)
 {
     uint64_t budget = UINT64_MAX;
     if (d.row.proof.claimant != 0) {
@@ -57,7 +57,7 @@ static enum err owner_change(struct op_context *ox, struct spelling d, uint64_t 
 }
 
 /* The claimant's limit was checked when the yielding began. ERR_NOTFOUND: the claimant is gone. */
-static enum err grant_plan(struct op_context *ox, struct plan *p)
+static enum err grant_plan(struct op_context *ox, struct domain_set_plan *p)
 {
     const struct dir_proof *yielded = &p->removed.row.proof;
     struct spelling d = {.name = p->removed.name};
@@ -68,7 +68,8 @@ static enum err grant_plan(struct op_context *ox, struct plan *p)
     return owner_change(ox, d, claimant.id, p);
 }
 
-static enum err removal_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner, struct plan *p)
+static enum err removal_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner,
+                             struct domain_set_plan *p)
 {
     struct spelling *d = &p->removed;
     bool used;
@@ -89,7 +90,8 @@ static enum err removal_plan(struct op_context *ox, struct slice name, const Pb_
 }
 
 /* ERR_NOTFOUND: this spelling is no domain. */
-static enum err existing_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner, struct plan *p)
+static enum err existing_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner,
+                              struct domain_set_plan *p)
 {
     struct spelling d = {.name = name};
     for (size_t i = 0; i < p->n; i++) {
@@ -107,7 +109,8 @@ static enum err existing_plan(struct op_context *ox, struct slice name, const Pb
     return owner_change(ox, d, owner->tenant, p);
 }
 
-static enum err addition_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner, struct plan *p)
+static enum err addition_plan(struct op_context *ox, struct slice name, const Pb__DomainOwner *owner,
+                              struct domain_set_plan *p)
 {
     struct dir_tenant tenant = {.id = 0};
     if (owner != NULL && owner->tenant != 0) {
@@ -138,7 +141,7 @@ static enum err domain_set_prepare(struct op_context *ox, const void *request, v
 {
     const Pb__OpDomainSet *req = request;
     const Pb__DomainOwner *owner = NULL;
-    struct plan *p = plan;
+    struct domain_set_plan *p = plan;
     struct slice name;
     if (ox->head.level >= LEVEL_TENANTS) {
         owner = req->owner;
@@ -167,7 +170,7 @@ static enum err former_owner_note(struct op_context *ox, struct slice domain)
     return dir_usage_note_owner(&ox->store, domain, ox->head.entry_ms);
 }
 
-static enum err removal_commit(struct op_context *ox, struct plan *p)
+static enum err removal_commit(struct op_context *ox, struct domain_set_plan *p)
 {
     const struct spelling *d = &p->removed;
     if (ox->head.level >= LEVEL_TENANTS) {
@@ -186,7 +189,7 @@ static enum err removal_commit(struct op_context *ox, struct plan *p)
 }
 
 /* It needs the domains' old rows. */
-static enum err serials_commit(struct op_context *ox, struct plan *p)
+static enum err serials_commit(struct op_context *ox, struct domain_set_plan *p)
 {
     for (size_t i = 0; i < p->n; i++) {
         TRY(former_owner_note(ox, p->written[i].name));
@@ -199,7 +202,7 @@ static enum err serials_commit(struct op_context *ox, struct plan *p)
 static enum err domain_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDomainSet *req = request;
-    struct plan *p = plan;
+    struct domain_set_plan *p = plan;
     (void)result;
     if (p->n == 0 && !req->remove) {
         return OK;
@@ -233,7 +236,7 @@ STORAGE_OP(domain_set) = {
     .method = METHOD_DOMAIN_SET,
     .grows = true,
     .level_of = domain_set_level,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct domain_set_plan),
     .prepare = domain_set_prepare,
     .commit = domain_set_commit,
 };

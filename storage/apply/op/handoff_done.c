@@ -10,13 +10,14 @@
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/apply/delivery/sending.h"
 
-struct plan {
+struct handoff_done_plan {
     bool there;
     struct handoff_head head;
     Pb__OpDeliver *refused; /* the handoff, if recipients were refused */
 };
 
-static enum err read_refused(struct op_context *ox, const Pb__OpHandoffDone *req, struct slice op, struct plan *p)
+static enum err read_refused(struct op_context *ox, const Pb__OpHandoffDone *req, struct slice op,
+                             struct handoff_done_plan *p)
 {
     ProtobufCMessage *m;
     if (req->n_statuses == 0 || ox->head.level < LEVEL_NOTICES || planted(PLANT_HANDOFF_UNTOLD)) {
@@ -28,18 +29,18 @@ static enum err read_refused(struct op_context *ox, const Pb__OpHandoffDone *req
     TRY(pb_unpack_stored(&pb__op_deliver__descriptor, op, ox->arena, &m));
     p->refused = (Pb__OpDeliver *)m;
     if (p->refused->n_recipients != req->n_statuses) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
 
-static struct shard_id target_of(const Pb__OpHandoffDone *req, const struct plan *p)
+static struct shard_id target_of(const Pb__OpHandoffDone *req, const struct handoff_done_plan *p)
 {
     return (struct shard_id){(p->head.flags & HANDOFF_ACTIVATED) != 0 ? req->shard & HANDOFF_SHARD_MAX : req->shard};
 }
 
 /* Whether it has waited for room, and found none. Such a try leaves no record. */
-static bool wait_expired(const struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
+static bool wait_expired(const struct op_context *ox, const Pb__OpHandoffDone *req, const struct handoff_done_plan *p)
 {
     for (size_t i = 0; i < req->n_statuses; i++) {
         if (req->statuses[i] != ERR_QUOTA) {
@@ -54,7 +55,7 @@ static enum err answer_differs(struct op_context *ox, struct slice answer, bool 
 {
     ProtobufCMessage *m;
     if (answer.n < APPLY_RESULT_HEAD_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_le32(answer.p) != OK) {
         *out = get_le32(answer.p) != ERR_QUOTA;
@@ -71,7 +72,7 @@ static enum err answer_differs(struct op_context *ox, struct slice answer, bool 
 
 /* Records the refusal as the handoff's answer, so that a late try cannot deliver what is given up.
  * Sets *io_overtaken if such a try came first: its answer counts instead. */
-static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p,
+static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, const struct handoff_done_plan *p,
                                bool *io_overtaken)
 {
     const struct u128 id = handoff_request_id(ox->head.shard, req->index, req->shard);
@@ -98,7 +99,7 @@ static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *r
     return dedupe_put(&ox->store, owner->id, &owner->row, ox->head.entry_ms, &id, slice_make(refusal, sizeof(refusal)));
 }
 
-static enum err notify_refused(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p)
+static enum err notify_refused(struct op_context *ox, const Pb__OpHandoffDone *req, const struct handoff_done_plan *p)
 {
     struct op_mail mail = {.body = {.ref = handoff_body(&p->head), .uses = 1}, /* the row's */
                            .packed = (uint16_t)p->refused->packed,
@@ -112,7 +113,7 @@ static enum err handoff_done_prepare(struct op_context *ox, const void *request,
     const Pb__OpHandoffDone *req = request;
     struct key k;
     struct slice op;
-    struct plan *p = plan;
+    struct handoff_done_plan *p = plan;
     SCOPED_BUF(value, SIZE_MAX / 2);
     handoff_key(&k, &ox->store, req->index, req->shard);
     enum err e = store_get_long(&ox->store, &k, &value);
@@ -127,7 +128,7 @@ static enum err handoff_done_prepare(struct op_context *ox, const void *request,
 static enum err handoff_done_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpHandoffDone *req = request;
-    const struct plan *p = plan;
+    const struct handoff_done_plan *p = plan;
     struct key k;
     (void)result;
     ox->unrecorded = true; /* no record is needed: the row never comes back */
@@ -150,7 +151,7 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
 
 STORAGE_OP(handoff_done) = {
     .method = METHOD_HANDOFF_DONE,
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct handoff_done_plan),
     .prepare = handoff_done_prepare,
     .commit = handoff_done_commit,
 };

@@ -16,7 +16,7 @@ struct change {
     uint32_t old_rights;
 };
 
-struct plan {
+struct rights_set_plan {
     struct op_account *account;
     struct change *changes;
     size_t n;
@@ -35,7 +35,7 @@ static uint32_t rights_after(const Pb__OpRightsSet *req, uint32_t before)
     return req->rights;
 }
 
-static enum err plan_node(struct op_context *ox, const Pb__OpRightsSet *req, uint32_t node, struct plan *p)
+static enum err plan_node(struct op_context *ox, const Pb__OpRightsSet *req, uint32_t node, struct rights_set_plan *p)
 {
     uint32_t before;
     TRY(rights_get((struct rights_place){&ox->store, p->account->id, node}, req->grantee, &before));
@@ -44,14 +44,14 @@ static enum err plan_node(struct op_context *ox, const Pb__OpRightsSet *req, uin
         return OK;
     }
     if (p->n == p->cap) {
-        return ERR_CORRUPT; /* more than the account has counted */
+        return ERR_HERE(ERR_CORRUPT); /* more than the account has counted */
     }
     p->changes[p->n++] = (struct change){.node = node, .rights = after, .old_rights = before};
     p->new_rows += before == 0;
     return OK;
 }
 
-static enum err plan_below(struct op_context *ox, const Pb__OpRightsSet *req, uint32_t top, struct plan *p)
+static enum err plan_below(struct op_context *ox, const Pb__OpRightsSet *req, uint32_t top, struct rights_set_plan *p)
 {
     struct tree_item item;
     enum err e;
@@ -66,7 +66,7 @@ static enum err plan_below(struct op_context *ox, const Pb__OpRightsSet *req, ui
 }
 
 /* The top of a subtree may be the root, or \NoSelect. */
-static enum err plan_changes(struct op_context *ox, const Pb__OpRightsSet *req, struct plan *p)
+static enum err plan_changes(struct op_context *ox, const Pb__OpRightsSet *req, struct rights_set_plan *p)
 {
     struct name_path path;
     struct tree_entry top = {.node = 0};
@@ -89,7 +89,7 @@ static enum err plan_changes(struct op_context *ox, const Pb__OpRightsSet *req, 
     return OK;
 }
 
-static enum err check_domain(struct op_context *ox, const Pb__OpRightsSet *req, const struct plan *p)
+static enum err check_domain(struct op_context *ox, const Pb__OpRightsSet *req, const struct rights_set_plan *p)
 {
     struct secret secret;
     if (req->grantee != GRANTEE_ANYONE || req->address[0] == '\0') {
@@ -102,7 +102,7 @@ static enum err check_domain(struct op_context *ox, const Pb__OpRightsSet *req, 
     return OK;
 }
 
-static enum err check_new_rows(struct op_context *ox, const Pb__OpRightsSet *req, const struct plan *p)
+static enum err check_new_rows(struct op_context *ox, const Pb__OpRightsSet *req, const struct rights_set_plan *p)
 {
     struct rights_totals totals;
     struct grantee_row known;
@@ -129,7 +129,7 @@ static enum err check_new_rows(struct op_context *ox, const Pb__OpRightsSet *req
 static enum err rights_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpRightsSet *req = request;
-    struct plan *p = plan;
+    struct rights_set_plan *p = plan;
     if ((unsigned)req->mode > PB__OP_RIGHTS_SET__MODE__REMOVE || (req->rights & ~RIGHTS_ALL) != 0 ||
         req->grantee == 0 || req->grantee == req->account || strlen(req->address) > SECRET_NAME_BYTES_MAX) {
         return ERR_INVAL;
@@ -151,7 +151,7 @@ static enum err rights_set_prepare(struct op_context *ox, const void *request, v
 static enum err rights_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpRightsSet *req = request;
-    const struct plan *p = plan;
+    const struct rights_set_plan *p = plan;
     Pb__OpRightsSetResult answer = PB__OP_RIGHTS_SET_RESULT__INIT;
     struct rights_totals totals;
     struct grantee_row left = {.folders = 0};
@@ -179,7 +179,7 @@ STORAGE_OP(rights_set) = {
     .method = METHOD_RIGHTS_SET, /* not `grows`: rights can be taken away on a full disk */
     .level = LEVEL_SHARES,
     .access = {.needs = {{.name = "mailbox", .all = RIGHT_ADMIN}}},
-    .plan_bytes = sizeof(struct plan),
+    .plan_bytes = sizeof(struct rights_set_plan),
     .prepare = rights_set_prepare,
     .commit = rights_set_commit,
 };

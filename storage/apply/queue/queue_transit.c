@@ -39,13 +39,13 @@ static enum err arrival_read(struct op_context *ox, const struct moving_row *row
         return queued_decode(row->value, &message);
     }
     if (row->key.p[0] == ACCOUNT_SCHEDULED && row->value.n != sizeof(struct future_release)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (row->key.p[0] == ACCOUNT_SOURCE_QUEUE && row->value.n != sizeof(struct source_queue)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (row->key.p[0] == ACCOUNT_SEND_COUNTS && row->value.n != sizeof(struct send_counter)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

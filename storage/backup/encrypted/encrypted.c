@@ -76,7 +76,7 @@ enum err encrypted_newest_intact(const struct backup_objects *o, const struct ma
         buf_reset(&later_why);
         e = manifest_find(o, &candidate, &candidate, &later_why);
         if (candidate.text[0] == '\0') {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (e == OK) {
             e = intact_get(o, &candidate, io, &later_why);
@@ -120,7 +120,7 @@ enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf 
     TRY(manifest_gather(m, 0, io, why));
     for (size_t i = 0; i < io->n; i++) {
         if (!backup_entry_continues(&io->files[i], backup_set_before(io, &io->files[i]))) {
-            return backup_objects_explain(&io->objects, "", ERR_CORRUPT,
+            return backup_objects_explain(&io->objects, "", ERR_HERE(ERR_CORRUPT),
                                           "a log does not go on where the one before ends", why);
         }
     }

@@ -28,7 +28,8 @@ static enum err rival_check(const struct encrypted_run *r, struct buf *why)
         return backup_objects_explain(&r->set->objects, "", ERR_LOCKED, "another process works on this backup", why);
     }
     if (order < 0) {
-        return backup_objects_explain(&r->set->objects, "", ERR_IO, "its newest manifest has disappeared", why);
+        return backup_objects_explain(&r->set->objects, "", ERR_HERE(ERR_IO), "its newest manifest has disappeared",
+                                      why);
     }
     return OK;
 }
@@ -50,7 +51,8 @@ static enum err manifest_add(struct encrypted_run *r, struct manifest_head *head
 {
     const unsigned long long number = manifest_name_number(&r->newest);
     if (number >= NUMBER_MAX) {
-        return backup_objects_explain(&set->objects, "", ERR_CORRUPT, "has a manifest with the highest number", why);
+        return backup_objects_explain(&set->objects, "", ERR_HERE(ERR_CORRUPT),
+                                      "has a manifest with the highest number", why);
     }
     snprintf(head->name.text, sizeof(head->name.text), "%010llu-%s", number % NUMBER_MAX + 1, set->objects.run);
     keys_list(r, head);
@@ -160,9 +162,9 @@ static enum err loss_classify(void *ctx, const struct backup_entry *file)
 {
     const struct encrypted_run *r = ctx;
     if (r->incremental && strncmp(file->name, r->set->objects.run, BACKUP_RUN_DIGITS) != 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
-    return ERR_IO;
+    return ERR_HERE(ERR_IO);
 }
 
 static enum err finished_add(struct encrypted_run *r, struct manifest_head *head, const struct backup_set *set,

@@ -27,7 +27,7 @@ static const char *root_of(const struct bucket *b)
 static enum err object_path(const struct bucket *b, const char *key, char out[BACKUP_PATH_BYTES_MAX], struct buf *why)
 {
     if (snprintf(out, BACKUP_PATH_BYTES_MAX, "%s/%s", root_of(b), key) >= BACKUP_PATH_BYTES_MAX) {
-        return EXPLAIN(why, ERR_IO, "%s: the path is too long", root_of(b));
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: the path is too long", root_of(b));
     }
     return OK;
 }
@@ -63,7 +63,7 @@ static enum err fd_read_whole(int fd, struct buf *out)
     struct stat st;
     uint8_t *to;
     if (fstat(fd, &st) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     buf_reset(out);
     TRY(buf_reserve(out, (size_t)st.st_size, &to));
@@ -132,7 +132,7 @@ static enum err level_enter(struct folder_walk *w)
     char path[BACKUP_PATH_BYTES_MAX];
     TRY(object_path(w->bucket, w->key, path, w->why));
     if (w->depth == DEPTH_MAX) {
-        return EXPLAIN(w->why, ERR_IO, "%s: lies deeper than any folder of a backup", path);
+        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: lies deeper than any folder of a backup", path);
     }
     DIR *dir = opendir(path);
     if (dir == NULL) {
@@ -166,7 +166,7 @@ static enum err name_visit(struct folder_walk *w, struct folder_level *level, co
         return errno == ENOENT ? OK : backup_io_explain(root_of(w->bucket), w->why);
     }
     if ((size_t)snprintf(w->key + level->key_bytes, room, "%s%.*s", name, S_ISDIR(st.st_mode), "/") >= room) {
-        return EXPLAIN(w->why, ERR_IO, "%s: a path in it is too long", root_of(w->bucket));
+        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: a path in it is too long", root_of(w->bucket));
     }
     if (S_ISDIR(st.st_mode) && !w->listing->shallow) {
         return level_enter(w);

@@ -138,7 +138,7 @@ static enum err files_decode(Pb__BackupFile *const *files, size_t n, struct back
                                      .raw_bytes = f->raw_bytes,
                                      .may_merge = f->may_merge && f->first != 0};
         if (!file_is_sound(f, set->shards)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         memcpy(entry.name, f->name, strlen(f->name));
         TRY(backup_set_add(set, &entry));
@@ -150,7 +150,7 @@ static enum err manifest_head_decode(const Pb__BackupManifest *m, struct manifes
 {
     if (m->n_key_ids == 0 || m->n_key_ids > KEYRING_KEYS_MAX ||
         (m->increments > 0 && (m->unfinished || !manifest_name_parse(slice_str(m->parent), &h->parent)))) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     h->unfinished = m->unfinished;
     h->increments = m->increments;
@@ -173,7 +173,7 @@ enum err manifest_decode(struct slice bytes, struct manifest *io)
     }
     if (m->cluster.len != sizeof(set->cluster.b) || m->shards == 0 || m->shards > SHARDS_MAX || m->object_bytes == 0 ||
         m->object_bytes > BACKUP_OBJECT_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(manifest_head_decode(m, &io->head));
     memcpy(set->cluster.b, m->cluster.data, sizeof(set->cluster.b));

@@ -101,7 +101,7 @@ static enum err content_get(const struct backup_objects *o, const struct manifes
     }
     const enum err second = backup_objects_get(o, copy_name_of(name, 1, object), out, &second_why);
     if (is_bad_copy(second)) {
-        return first == ERR_AUTH ? ERR_AUTH : ERR_CORRUPT;
+        return first == ERR_AUTH ? ERR_AUTH : ERR_HERE(ERR_CORRUPT);
     }
     buf_truncate(why, said);
     TRY(buf_append_slice(why, buf_slice(&second_why)));
@@ -148,7 +148,7 @@ enum err manifest_verify(const struct manifest *m, struct buf *why)
         }
         buf_truncate(why, said);
         if (e != ERR_NOTFOUND || copy == 0) {
-            return backup_objects_explain(&m->set.objects, name, ERR_CORRUPT,
+            return backup_objects_explain(&m->set.objects, name, ERR_HERE(ERR_CORRUPT),
                                           "is missing or damaged; a restore uses its other copy", why);
         }
     }
@@ -165,7 +165,7 @@ enum err manifest_get_parent(struct manifest *io, struct buf *why)
     TRY(manifest_get(&io->set.objects, &io->head.parent, io, why));
     if (io->head.increments != increments || io->head.unfinished || !u128_eq(&cluster, &io->set.cluster) ||
         io->set.shards > shards) {
-        return manifest_explain(io, ERR_CORRUPT, "does not fit the manifest that follows it", why);
+        return manifest_explain(io, ERR_HERE(ERR_CORRUPT), "does not fit the manifest that follows it", why);
     }
     return OK;
 }

@@ -39,7 +39,7 @@ static enum err block_copy(struct merged_file *to, struct slice block)
         const struct slice before = block;
         struct repl_entry entry;
         if (saved_entry_get(&block, &entry) != OK) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(backup_writer_add(to->writer, slice_sub(before, 0, before.n - block.n)));
         to->records++;

@@ -79,7 +79,7 @@ enum err presence_check(const struct presence *p, struct buf *why)
         if (f->bytes == backup_parts_bytes(x.objects, f->file)) {
             continue;
         }
-        const enum err e = p->lost == NULL ? ERR_CORRUPT : p->lost(p->ctx, f->file);
+        const enum err e = p->lost == NULL ? ERR_HERE(ERR_CORRUPT) : p->lost(p->ctx, f->file);
         if (e != OK) {
             return backup_objects_explain(x.objects, f->stem, e, "an object of this file is missing or cut", why);
         }

@@ -97,7 +97,7 @@ static enum err record_fill(struct stream_input *in, size_t bytes)
         TRY(buf_reserve(&in->record, n, &to));
         TRY(in->read(in->ctx, to, n, &n));
         if (n == 0) {
-            return EXPLAIN(in->why, ERR_CORRUPT, STREAM "it ended without its manifest: it is not complete");
+            return EXPLAIN(in->why, ERR_HERE(ERR_CORRUPT), STREAM "it ended without its manifest: it is not complete");
         }
         buf_commit(&in->record, n);
     }
@@ -125,13 +125,13 @@ static enum err record_receive(struct stream_input *in)
     const uint32_t crc = get_le32(head + 16);
     if (memcmp(head, STREAM_BUCKET_MAGIC, MAGIC_BYTES) != 0 || name_bytes >= sizeof(in->name) ||
         bytes > in->record.limit_bytes) {
-        return EXPLAIN(in->why, ERR_CORRUPT, STREAM "the head of an object is damaged");
+        return EXPLAIN(in->why, ERR_HERE(ERR_CORRUPT), STREAM "the head of an object is damaged");
     }
     TRY(record_fill(in, bytes));
     const struct slice name = slice_make(in->record.base, name_bytes);
     in->crc = crc_add(in->crc, name, slice_sub(buf_slice(&in->record), name_bytes, bytes));
     if (in->crc != crc || !is_object_name(name)) {
-        return EXPLAIN(in->why, ERR_CORRUPT, STREAM "an object is damaged or missing");
+        return EXPLAIN(in->why, ERR_HERE(ERR_CORRUPT), STREAM "an object is damaged or missing");
     }
     memcpy(in->name, name.p, name.n);
     in->name[name.n] = '\0';
@@ -154,7 +154,7 @@ enum err stream_bucket_receive(backup_read_fn read, void *ctx, const struct back
     }
     TRY(read(ctx, &more, 1, &n));
     if (n > 0) {
-        return EXPLAIN(why, ERR_CORRUPT, STREAM "something follows the end");
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), STREAM "something follows the end");
     }
     *out_objects = objects;
     return OK;

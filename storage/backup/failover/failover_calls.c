@@ -18,7 +18,7 @@ static enum err status_decode(const Pb__OpRestoreResult *answer, struct failover
         return OK;
     }
     if (answer->failover.len != sizeof(out->row)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     memcpy(&out->row, answer->failover.data, sizeof(out->row));
     return OK;
@@ -63,7 +63,7 @@ enum err failover_read(const struct backup_connection *l, struct shard_id shard,
         req.from = pb_bytes(buf_slice(&from));
         enum err e = l->call(l, shard, METHOD_FAILOVER, &req.base, &reply, &items);
         if (e == OK && items.len % read->item_bytes != 0) {
-            e = ERR_PROTOCOL;
+            e = ERR_HERE(ERR_PROTOCOL);
         }
         if (e != OK) {
             return EXPLAIN(why, e, "shard %u: %s", shard.v, err_text(e));

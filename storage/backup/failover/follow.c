@@ -72,7 +72,7 @@ static bool overlap_find(const struct pass *x, const struct failover_status *at,
 static enum err goal_find(const struct pass *x, struct shard_id shard, struct series *out, struct buf *why)
 {
     if (!series_find(x->in.set, shard, 0, out)) {
-        return EXPLAIN(why, ERR_CORRUPT, "shard %u: the backup has nothing of it", shard.v);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "shard %u: the backup has nothing of it", shard.v);
     }
     return OK;
 }
@@ -175,7 +175,7 @@ static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
 
 static enum err ahead_explain(struct buf *why)
 {
-    return EXPLAIN(why, ERR_CORRUPT, "the bucket has lost a run of which the site has a part");
+    return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "the bucket has lost a run of which the site has a part");
 }
 
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
@@ -265,7 +265,8 @@ static enum err pass_survey(const struct backup_connection *l, struct pass *x, c
         TRY(backup_lacks_state(&x->in, &lacks_rows, why));
     }
     if (lacks_rows) {
-        return EXPLAIN(why, ERR_CORRUPT, "the backup lacks damaged rows, and replicas cannot do without them");
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
+                       "the backup lacks damaged rows, and replicas cannot do without them");
     }
     return OK;
 }

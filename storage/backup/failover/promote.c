@@ -18,7 +18,7 @@ struct promoting {
     struct buf *why;
 };
 
-static const struct shard_id directory = {0};
+static const struct shard_id promote_directory = {0};
 static const struct backup_load_config no_backup = {.until_ms = BACKUP_NOW};
 
 /* --- the last pass --- */
@@ -31,7 +31,7 @@ static enum err shard_stop(const struct backup_connection *l, struct shard_id sh
     step.failover.urgent = true;
     TRY(failover_step_send(l, x->phases, shard, &step, &at, why));
     if (at.full != 0 && at.index == 0) {
-        return EXPLAIN(why, ERR_CORRUPT, "shard %u has only a part of its full backup", shard.v);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "shard %u has only a part of its full backup", shard.v);
     }
     return OK;
 }
@@ -43,9 +43,9 @@ enum err promote_stop_pass(const struct backup_connection *l, struct buf *why)
     struct promoting x = {.phases = &phases};
     TRY(backup_phases_init(&phases, &no_backup, &loaded, why));
     TRY(l->shards(l, &loaded.shards));
-    TRY(failover_status_get(l, directory, &x.directory, why));
+    TRY(failover_status_get(l, promote_directory, &x.directory, why));
     phases.attempt = x.directory.attempt + 1;
-    TRY(shard_stop(l, directory, &x, why));
+    TRY(shard_stop(l, promote_directory, &x, why));
     return l->each(l, 1, loaded.shards, shard_stop, &x, why);
 }
 
@@ -105,7 +105,7 @@ static enum err shadow_read(void *ctx, const struct backup_visitor *v)
     const struct promoting *x = ctx;
     const struct failover_read read = {
         .what = PB__READ_FAILOVER__WHAT__DIRECTORY, .item_bytes = 1, .take = v->rows, .ctx = v->ctx};
-    TRY(failover_read(x->connection, directory, &read, x->why));
+    TRY(failover_read(x->connection, promote_directory, &read, x->why));
     return v->full_end(v->ctx, 1, 1);
 }
 
@@ -129,7 +129,7 @@ static enum err directory_fill(struct promoting *x)
     TRY(backup_settle(l, p->attempt, p->store.shards, &p->directory, &p->out->totals, x->why));
     TRY(l->each(l, 1, p->store.shards, shard_inherit, p, x->why));
     TRY(account_ids_skip(&p->directory, x->directory.row.ranges));
-    struct backup_upload u = backup_phases_upload(l, p, directory, x->why);
+    struct backup_upload u = backup_phases_upload(l, p, promote_directory, x->why);
     return backup_upload_shard(&u, &p->directory);
 }
 
@@ -138,12 +138,12 @@ static enum err directory_promote(struct promoting *x)
 {
     const struct backup_connection *l = x->connection;
     struct failover_step step = promote_step_of(x, x->cfg->ranges);
-    TRY(failover_status_get(l, directory, &x->directory, x->why));
+    TRY(failover_status_get(l, promote_directory, &x->directory, x->why));
     x->phases->attempt = x->directory.attempt;
-    TRY(failover_step_send(l, x->phases, directory, &step, &x->directory, x->why));
+    TRY(failover_step_send(l, x->phases, promote_directory, &step, &x->directory, x->why));
     x->phases->attempt = x->directory.attempt;
     TRY(l->shards(l, &x->phases->out->shards));
-    return failover_step_send(l, x->phases, directory, &step, &x->directory, x->why);
+    return failover_step_send(l, x->phases, promote_directory, &step, &x->directory, x->why);
 }
 
 /* Unlike a restore, it does not wait for replicas that are behind: one may be in the middle of its copy. */

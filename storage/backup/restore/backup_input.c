@@ -47,7 +47,7 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
     if (!x->any_level && backup_entry_command(entry, &head, &op) && head.level > LEVEL_NOW) {
         return damaged(x, ERR_UNSUPPORTED, "an entry of a later version of Pillarbox");
     }
-    enum err e = entry->head.index == ++x->index ? x->v->entry(x->v->ctx, entry) : ERR_CORRUPT;
+    enum err e = entry->head.index == ++x->index ? x->v->entry(x->v->ctx, entry) : ERR_HERE(ERR_CORRUPT);
     return damaged(x, e, "an entry that cannot be applied");
 }
 
@@ -61,7 +61,7 @@ static enum err block_visit(struct reading *x, struct slice block)
     while (block.n > 0 && !x->over) {
         struct repl_entry entry;
         if (saved_entry_get(&block, &entry) != OK) {
-            return damaged(x, ERR_CORRUPT, "not whole entries");
+            return damaged(x, ERR_HERE(ERR_CORRUPT), "not whole entries");
         }
         TRY(entry_visit(x, &entry));
     }

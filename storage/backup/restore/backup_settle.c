@@ -69,7 +69,7 @@ static enum err handoffs_file(struct settling *x, struct slice data)
 static enum err answer_keep(struct settling *x, struct slice data)
 {
     if (data.n % x->item_bytes != 0) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     pthread_mutex_lock(&x->lock);
     enum err e =

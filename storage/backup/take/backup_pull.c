@@ -161,7 +161,7 @@ static enum err full_once(const struct backup_pull *p)
         TRY(backup_pull_explain(p, "copying it", e));
         const Pb__ReadBackupRowsResult *batch = (const Pb__ReadBackupRowsResult *)(const void *)reply;
         if (batch->sequence != ++pull.arrived) {
-            return backup_pull_explain(p, "the node sent another batch", ERR_PROTOCOL);
+            return backup_pull_explain(p, "the node sent another batch", ERR_HERE(ERR_PROTOCOL));
         }
         TRY(batch_take(&b, batch, buf_slice(&rows)));
         if (batch->last) {
@@ -263,7 +263,7 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
             return OK;
         }
         if (e != OK || entry.head.index != l->index + 1 || entry.head.term < l->term) {
-            return backup_pull_explain(l->pull, "the node sent no entries of its log", ERR_PROTOCOL);
+            return backup_pull_explain(l->pull, "the node sent no entries of its log", ERR_HERE(ERR_PROTOCOL));
         }
         TRY(entry_pulled(l, &entry, slice_sub(buf_slice(carry), 0, carry->len - rest.n)));
         l->index = entry.head.index;
@@ -313,7 +313,7 @@ static enum err log_read(struct log_pull *l)
         TRY(buf_append_slice(&carry, buf_slice(&attach)));
         TRY(entries_take(l, &carry));
         if (attach.len == 0 && l->index < l->upto) {
-            return backup_pull_explain(p, "the node sent nothing of its log", ERR_PROTOCOL);
+            return backup_pull_explain(p, "the node sent nothing of its log", ERR_HERE(ERR_PROTOCOL));
         }
     }
     return OK;

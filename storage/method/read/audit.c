@@ -86,7 +86,7 @@ static enum err audit_page_fill(struct audit_page *p)
     for (unsigned looked = 0;; looked++) {
         TRY(scan_prev(&sc, &rest, &value));
         if (rest.n != p->rest_bytes) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         const struct slice id = slice_sub(rest, rest.n - AUDIT_ID_BYTES, rest.n);
         if (get_be64(id.p) < p->req->since_ms) {

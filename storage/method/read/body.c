@@ -20,7 +20,7 @@ static enum err known_damage_check(const struct read_context *rc, const struct s
             TRY(content_body_has(s, body, d.index, d.ordinal, &has));
         }
         if (has) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     return OK;

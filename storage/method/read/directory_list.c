@@ -85,7 +85,7 @@ static enum err take_name(struct lister *l, const struct dir_name *name)
         return ERR_LIMIT;
     }
     if (name->local.n > DIR_LOCAL_BYTES_MAX || name->domain.n > DIR_DOMAIN_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (l->table != DIRECTORY_DOMAINS) {
         end = mempcpy(end, name->local.p, name->local.n);
@@ -117,7 +117,7 @@ static enum err add_alias_target(struct lister *l, Pb__DirectoryItem *item, stru
         return ERR_NOMEM;
     }
     if (item->n_targets == DIR_TARGETS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     item->targets[item->n_targets++] = text;
     l->bytes += target.n + 4;
@@ -189,7 +189,7 @@ static enum err take_row(struct lister *l, struct slice rest, struct slice value
         TRY(take_name(l, &name));
     }
     if (l->last[0] == '\0') {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (!l->matches) {
         l->passed++;

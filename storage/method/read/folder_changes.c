@@ -17,7 +17,7 @@
 #define PAGE_BYTES (96 * 1024)
 #define EVENTS_MAX (FOLDER_LOG_BYTES_MAX / FOLDER_LOG_ROW_BYTES)
 
-struct page {
+struct folder_changes_page {
     struct read_context *rc;
     struct store store;
     struct account_id account;
@@ -30,13 +30,13 @@ struct page {
     struct uidset opened;
 };
 
-static void page_fini(struct page *p)
+static void page_fini(struct folder_changes_page *p)
 {
     uidset_fini(&p->renamed);
     uidset_fini(&p->opened);
 }
 
-static bool page_is_full(const struct page *p)
+static bool page_is_full(const struct folder_changes_page *p)
 {
     size_t items = p->answer.n_events + p->answer.n_mailboxes;
     return p->bytes >= PAGE_BYTES || items >= PAGE_ITEMS_MAX || (p->req->max_items != 0 && items >= p->req->max_items);
@@ -57,13 +57,13 @@ static bool guest_sees(const struct guest *g, Pb__FolderEvent *io)
 }
 
 /* *out is NULL for an event that is not for the caller. */
-static enum err event_unpack(const struct page *p, struct slice packed, Pb__FolderEvent **out)
+static enum err event_unpack(const struct folder_changes_page *p, struct slice packed, Pb__FolderEvent **out)
 {
     ProtobufCMessage *message;
     TRY(pb_unpack_stored(&pb__folder_event__descriptor, packed, p->rc->arena, &message));
     Pb__FolderEvent *e = (Pb__FolderEvent *)(void *)message;
     if (e->folder == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     e->folder->rights = e->old_rights = RIGHTS_ALL;
     bool told = p->rc->guest == NULL ? e->kind != PB__FOLDER_EVENT__KIND__RIGHTS : guest_sees(p->rc->guest, e);
@@ -74,7 +74,7 @@ static enum err event_unpack(const struct page *p, struct slice packed, Pb__Fold
     return OK;
 }
 
-static enum err event_note(struct page *p, const Pb__FolderEvent *e)
+static enum err event_note(struct folder_changes_page *p, const Pb__FolderEvent *e)
 {
     if (e->kind == PB__FOLDER_EVENT__KIND__RENAME && e->node != 0) {
         return uidset_add(&p->renamed, e->node);
@@ -85,14 +85,14 @@ static enum err event_note(struct page *p, const Pb__FolderEvent *e)
     return OK;
 }
 
-static enum err event_add(struct page *p, Pb__FolderEvent *e)
+static enum err event_add(struct folder_changes_page *p, Pb__FolderEvent *e)
 {
     if (p->answer.events == NULL) {
         p->answer.events = arena_calloc(p->rc->arena, EVENTS_MAX, sizeof(Pb__FolderEvent *));
     }
     TRY_ALLOC(p->answer.events);
     if (p->answer.n_events == EVENTS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     e->node = 0;
     e->n_grants = e->n_grants_below = 0;
@@ -103,7 +103,7 @@ static enum err event_add(struct page *p, Pb__FolderEvent *e)
 }
 
 /* Events that the caller has had are read too, as far as they place mailboxes that it has not had. */
-static enum err read_events(struct page *p, uint64_t since)
+static enum err read_events(struct folder_changes_page *p, uint64_t since)
 {
     const uint64_t told = p->at.events_modseq;
     SCOPED_BUF(packed, FOLDER_LOG_BYTES_MAX);
@@ -131,7 +131,7 @@ static enum err read_events(struct page *p, uint64_t since)
 
 /* --- mailboxes --- */
 
-static enum err is_placed(const struct page *p, const struct mailbox_row *row, bool *out)
+static enum err is_placed(const struct folder_changes_page *p, const struct mailbox_row *row, bool *out)
 {
     uint32_t node = row->node;
     *out = row->created_modseq > p->at.modseq || uidset_has(&p->opened, node);
@@ -143,8 +143,8 @@ static enum err is_placed(const struct page *p, const struct mailbox_row *row, b
 }
 
 /* The last row of a mailbox in one of its tables. ERR_NOTFOUND. */
-static enum err last_row(const struct page *p, enum account_table table, uint32_t mailbox, struct slice *out_rest,
-                         struct slice *out_value)
+static enum err last_row(const struct folder_changes_page *p, enum account_table table, uint32_t mailbox,
+                         struct slice *out_rest, struct slice *out_value)
 {
     struct key prefix;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
@@ -154,7 +154,7 @@ static enum err last_row(const struct page *p, enum account_table table, uint32_
 }
 
 /* The newest expunge is always in the history, and the newest message is the last one unless it was expunged. */
-static enum err messages_changed(const struct page *p, uint32_t mailbox, uint64_t since, bool *out)
+static enum err messages_changed(const struct folder_changes_page *p, uint32_t mailbox, uint64_t since, bool *out)
 {
     struct slice rest;
     struct slice value;
@@ -176,8 +176,8 @@ struct reported {
     struct mailbox_row row; /* the info points into it */
 };
 
-static enum err mailbox_add(struct page *p, uint32_t mailbox, const struct mailbox_row *row, uint32_t rights,
-                            Pb__MailboxChange **out)
+static enum err mailbox_add(struct folder_changes_page *p, uint32_t mailbox, const struct mailbox_row *row,
+                            uint32_t rights, Pb__MailboxChange **out)
 {
     struct reported *x = arena_alloc(p->rc->arena, sizeof(*x));
     TRY_ALLOC(x);
@@ -195,7 +195,7 @@ static enum err mailbox_add(struct page *p, uint32_t mailbox, const struct mailb
     return OK;
 }
 
-static enum err read_mailbox(struct page *p, uint32_t mailbox, const struct mailbox_row *row)
+static enum err read_mailbox(struct folder_changes_page *p, uint32_t mailbox, const struct mailbox_row *row)
 {
     const uint64_t since = mailbox == p->req->left_mailbox ? p->req->left_modseq : p->at.modseq;
     Pb__MailboxChange *change;
@@ -219,7 +219,7 @@ static enum err read_mailbox(struct page *p, uint32_t mailbox, const struct mail
     return OK;
 }
 
-static enum err read_mailboxes(struct page *p)
+static enum err read_mailboxes(struct folder_changes_page *p)
 {
     struct key k;
     struct slice rest;
@@ -234,7 +234,7 @@ static enum err read_mailboxes(struct page *p)
     for (; e == OK; e = scan_next(&sc, &rest, &value)) {
         struct mailbox_row row = {.summarized = 0};
         if (rest.n != 4 || value.n < MAILBOX_ROW_SHORT_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         if (page_is_full(p)) {
             p->at.mailbox = get_be32(rest.p);
@@ -251,7 +251,7 @@ static enum err read_mailboxes(struct page *p)
 
 /* --- the page --- */
 
-static uint64_t callers_floor(const struct page *p, const struct folder_log_head *head)
+static uint64_t callers_floor(const struct folder_changes_page *p, const struct folder_log_head *head)
 {
     if (p->rc->guest == NULL) {
         return folder_log_floor(head, p->account.v);
@@ -261,7 +261,7 @@ static uint64_t callers_floor(const struct page *p, const struct folder_log_head
                    g->anyone_counts ? folder_log_floor(head, GRANTEE_ANYONE) : 0);
 }
 
-static enum err read_page(struct page *p, uint64_t now)
+static enum err folder_changes_read_page(struct folder_changes_page *p, uint64_t now)
 {
     struct folder_log_head head;
     const uint64_t since = p->at.modseq != 0 ? p->at.modseq : p->at.events_modseq;
@@ -291,7 +291,7 @@ static enum err read_page(struct page *p, uint64_t now)
 
 /* A guest whose last right has gone must still hear of that, but not of the owner's later addresses. One of another
  * domain hears nothing. */
-static enum err owner_name(struct page *p)
+static enum err owner_name(struct folder_changes_page *p)
 {
     struct secret secret;
     TRY(store_required(secret_get(&p->store, p->account, &secret)));
@@ -311,7 +311,8 @@ static enum err folder_changes_run(struct read_context *rc, const ProtobufCMessa
 {
     const Pb__ReadFolderChanges *req = (const Pb__ReadFolderChanges *)request;
     struct account_row acct;
-    SCOPED(page_fini) struct page p = {.rc = rc, .store = method_store(rc), .account = {req->account}, .req = req};
+    SCOPED(page_fini)
+    struct folder_changes_page p = {.rc = rc, .store = method_store(rc), .account = {req->account}, .req = req};
     (void)attach;
     pb__folder_position__init(&p.at);
     pb__read_folder_changes_result__init(&p.answer);
@@ -325,7 +326,7 @@ static enum err folder_changes_run(struct read_context *rc, const ProtobufCMessa
         p.at = *req->position;
     }
     p.answer.position = &p.at;
-    enum err e = read_page(&p, acct.modseq);
+    enum err e = folder_changes_read_page(&p, acct.modseq);
     if (e == ERR_STALE) {
         pb__read_folder_changes_result__init(&p.answer);
         p.answer.overflow = true;

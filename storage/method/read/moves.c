@@ -6,14 +6,14 @@
 
 #define LIST_MAX (2 * MOVES_MAX)
 
-struct listing {
+struct moves_listing {
     struct read_context *rc;
     struct store store;
     Pb__MoveInfo *rows;
     Pb__ReadMovesResult answer;
 };
 
-static enum err add_row(struct listing *l, struct account_id a, const Pb__MoveInfo *info)
+static enum err moves_add_row(struct moves_listing *l, struct account_id a, const Pb__MoveInfo *info)
 {
     struct secret secret;
     Pb__MoveInfo *row = &l->rows[l->answer.n_moves];
@@ -29,7 +29,7 @@ static enum err add_row(struct listing *l, struct account_id a, const Pb__MoveIn
     return OK;
 }
 
-static enum err move_row(struct listing *l, struct account_id a, struct slice value)
+static enum err move_row(struct moves_listing *l, struct account_id a, struct slice value)
 {
     struct move_row row;
     Pb__MoveInfo info = PB__MOVE_INFO__INIT;
@@ -38,10 +38,10 @@ static enum err move_row(struct listing *l, struct account_id a, struct slice va
     info.state = row.state;
     info.started_ms = row.started_ms;
     info.state_ms = row.state_ms;
-    return add_row(l, a, &info);
+    return moves_add_row(l, a, &info);
 }
 
-static enum err arrival_row(struct listing *l, struct account_id a, struct slice value)
+static enum err arrival_row(struct moves_listing *l, struct account_id a, struct slice value)
 {
     struct arrival_row row;
     Pb__MoveInfo info = PB__MOVE_INFO__INIT;
@@ -52,11 +52,11 @@ static enum err arrival_row(struct listing *l, struct account_id a, struct slice
     info.started_ms = row.started_ms;
     info.emails = row.emails;
     info.rows = row.rows;
-    return add_row(l, a, &info);
+    return moves_add_row(l, a, &info);
 }
 
-static enum err list_table(struct listing *l, enum shard_table table,
-                           enum err (*take_row)(struct listing *l, struct account_id a, struct slice value))
+static enum err list_table(struct moves_listing *l, enum shard_table table,
+                           enum err (*take_row)(struct moves_listing *l, struct account_id a, struct slice value))
 {
     struct key prefix;
     key_shard(&prefix, &l->store, table);
@@ -70,7 +70,7 @@ static enum err list_table(struct listing *l, enum shard_table table,
             return store_optional(e);
         }
         if (rest.n != 8) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(take_row(l, (struct account_id){get_be64(rest.p)}, value));
     }
@@ -80,7 +80,7 @@ static enum err list_table(struct listing *l, enum shard_table table,
 static enum err moves_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                           struct buf *attach)
 {
-    struct listing l = {.rc = rc, .store = method_store(rc), .answer = PB__READ_MOVES_RESULT__INIT};
+    struct moves_listing l = {.rc = rc, .store = method_store(rc), .answer = PB__READ_MOVES_RESULT__INIT};
     (void)request;
     (void)attach;
     l.rows = arena_calloc(rc->arena, LIST_MAX, sizeof(*l.rows));

@@ -19,7 +19,7 @@
 #define STATES (PB__QUEUE_ITEM__STATE__NOTICE + 1)
 
 /* The functions of a page return ERR_LIMIT when it is full. */
-struct page {
+struct queue_list_page {
     struct store store;
     const Pb__QueueFilter *filter;
     bool count_only;
@@ -51,7 +51,7 @@ static Pb__QueueItem__State shown_state(const struct parcel_row *row, const stru
     return row->state == PARCEL_READY ? PB__QUEUE_ITEM__STATE__READY : PB__QUEUE_ITEM__STATE__WAITING;
 }
 
-static void explain_hold(struct page *p, const struct parcel_row *row, Pb__QueueItem *item)
+static void explain_hold(struct queue_list_page *p, const struct parcel_row *row, Pb__QueueItem *item)
 {
     item->account_held = p->hold.on && !parcel_is_source_mail(row);
     item->held = p->hold.reason;
@@ -63,7 +63,7 @@ static void explain_hold(struct page *p, const struct parcel_row *row, Pb__Queue
 }
 
 /* Packed messages that follow each other read as one, so each item is packed as a result of its own. */
-static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__QueueItem item)
+static enum err item_pack(struct queue_list_page *p, const struct parcel *parcel, Pb__QueueItem item)
 {
     Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
     Pb__QueueItem *items[] = {&item};
@@ -94,7 +94,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     return pb_pack(&result.base, p->meta);
 }
 
-static enum err destination_find(struct page *p, const Pb__QueueItem *item, Pb__QueueDestination **out)
+static enum err destination_find(struct queue_list_page *p, const Pb__QueueItem *item, Pb__QueueDestination **out)
 {
     Pb__QueueDestination fresh = PB__QUEUE_DESTINATION__INIT;
     for (size_t i = 0; i < p->n_destinations; i++) {
@@ -114,7 +114,7 @@ static enum err destination_find(struct page *p, const Pb__QueueItem *item, Pb__
     return OK;
 }
 
-static enum err destination_count(struct page *p, const struct parcel_row *row, const Pb__QueueItem *item)
+static enum err destination_count(struct queue_list_page *p, const struct parcel_row *row, const Pb__QueueItem *item)
 {
     Pb__QueueDestination *d;
     const char *reason = "";
@@ -133,7 +133,7 @@ static enum err destination_count(struct page *p, const struct parcel_row *row, 
     return OK;
 }
 
-static enum err check_parcel(struct page *p, const struct parcel *parcel)
+static enum err check_parcel(struct queue_list_page *p, const struct parcel *parcel)
 {
     const Pb__QueueFilter *f = p->filter;
     Pb__QueueItem item = PB__QUEUE_ITEM__INIT;
@@ -167,7 +167,7 @@ static enum err check_parcel(struct page *p, const struct parcel *parcel)
     return item_pack(p, parcel, item);
 }
 
-static enum err take_step(struct page *p)
+static enum err take_step(struct queue_list_page *p)
 {
     if (p->looked++ == LOOK_MAX || p->items == p->items_max || p->n_destinations == DESTINATIONS_MAX ||
         p->meta->len > REPLY_BYTES_MAX - ITEM_BYTES_MAX) {
@@ -177,7 +177,7 @@ static enum err take_step(struct page *p)
 }
 
 /* ERR_NOTFOUND at their end. */
-static enum err check_parcels(struct page *p)
+static enum err check_parcels(struct queue_list_page *p)
 {
     struct parcel parcel;
     TRY(parcel_next(&p->store, p->at, &parcel));
@@ -194,7 +194,7 @@ static enum err check_parcels(struct page *p)
 }
 
 /* Goes on to the first account from the position on. ERR_NOTFOUND. */
-static enum err seek_account(struct page *p)
+static enum err seek_account(struct queue_list_page *p)
 {
     struct key k;
     struct slice rest;
@@ -205,7 +205,7 @@ static enum err seek_account(struct page *p)
     key_u64(&k, p->at.account.v);
     TRY(scan_seek(&sc, &k, &rest, &value));
     if (rest.n < 8) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (get_be64(rest.p) != p->at.account.v) {
         p->at = (struct parcel_id){.account = {get_be64(rest.p)}};
@@ -213,7 +213,7 @@ static enum err seek_account(struct page *p)
     return OK;
 }
 
-static enum err check_shard(struct page *p)
+static enum err check_shard(struct queue_list_page *p)
 {
     do {
         struct account_row row;
@@ -228,7 +228,7 @@ static enum err check_shard(struct page *p)
     return OK;
 }
 
-static enum err page_fill(struct page *p)
+static enum err queue_list_page_fill(struct queue_list_page *p)
 {
     struct account_row row;
     TRY(hold_get_switch(&p->store, &p->stop));
@@ -240,11 +240,11 @@ static enum err page_fill(struct page *p)
     return store_optional(check_parcels(p));
 }
 
-static enum err page_answer(struct page *p)
+static enum err page_answer(struct queue_list_page *p)
 {
     Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
     struct key next = {.n = 0};
-    enum err e = page_fill(p);
+    enum err e = queue_list_page_fill(p);
     if (e == ERR_LIMIT) {
         key_u64(&next, p->at.account.v);
         key_u64(&next, p->at.email);
@@ -266,13 +266,13 @@ static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *
 {
     static const Pb__QueueFilter all = PB__QUEUE_FILTER__INIT;
     const Pb__ReadQueueList *req = (const Pb__ReadQueueList *)request;
-    struct page p = {.store = method_store(rc),
-                     .filter = &all,
-                     .count_only = req->count_only,
-                     .meta = meta,
-                     .oldest_ms = UINT64_MAX,
-                     .items_max = ITEMS_MAX,
-                     .arena = rc->arena};
+    struct queue_list_page p = {.store = method_store(rc),
+                                .filter = &all,
+                                .count_only = req->count_only,
+                                .meta = meta,
+                                .oldest_ms = UINT64_MAX,
+                                .items_max = ITEMS_MAX,
+                                .arena = rc->arena};
     Pb__QueueDestination *destinations[DESTINATIONS_MAX];
     (void)attach;
     if (req->handoffs) {

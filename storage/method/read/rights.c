@@ -38,7 +38,7 @@ static enum err grantees_append(struct rights_place at, uint64_t only, struct ar
     TRY(scan_open(&sc, at.store, &k));
     while ((e = scan_next(&sc, &rest, &value)) == OK) {
         if (rest.n != sizeof(uint64_t)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(grantee_decode(value, &row));
         TRY(grantee_append(arena, get_be64(rest.p), row.address, meta));
@@ -106,7 +106,7 @@ static enum err page_append(struct rights_place at, struct arena *arena, struct 
         TRY(rights_list_get(at, arena, &list));
         TRY(folder_append(at, &list, meta));
         if (++at.node == 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     return store_optional(e);

@@ -34,7 +34,7 @@ static enum err count_accounts(const struct store *s, Pb__ShardStatus *out)
             return store_optional(e);
         }
         if (rest.n < 9) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         next = get_be64(rest.p) + 1;
         if (rest.n == 9 && rest.p[8] == ACCOUNT_ROW && value.n == sizeof(row)) {

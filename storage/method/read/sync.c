@@ -71,7 +71,7 @@ static enum err collect_changed(struct sync *y, struct changes_walk *w)
             return OK;
         }
         if (y->n == SYNC_ROWS_MAX) {
-            return ERR_CORRUPT; /* no entry changes so many */
+            return ERR_HERE(ERR_CORRUPT); /* no entry changes so many */
         }
         y->changed[y->n++] = (struct changed){.uid = uid, .flags = row.flags, .modseq = row.modseq};
     }

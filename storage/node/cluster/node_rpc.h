@@ -40,5 +40,5 @@ MUST_CHECK enum err node_rpc_call(struct node_rpc *o, struct node_id to, struct 
 /* What became of a call: its own failure, or the status that the other node answered. */
 static inline MUST_CHECK enum err node_rpc_result(const struct rpc_call *call)
 {
-    return call->status != OK ? call->status : call->reply.head.status;
+    return ERR_RECEIVED(call->status != OK ? call->status : call->reply.head.status);
 }

@@ -118,12 +118,12 @@ enum err stamps_file_encode(const struct stamps *s, uint64_t own, struct buf *ou
 enum err stamps_file_decode(struct slice bytes, struct stamps *out)
 {
     if (bytes.n < PEERS_AT + CHECKSUM_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const size_t end = bytes.n - CHECKSUM_BYTES;
     if (memcmp(bytes.p, MAGIC, OWN_AT) != 0 || (end - PEERS_AT) % PEER_BYTES != 0 ||
         (end - PEERS_AT) / PEER_BYTES > DIR_NODES_ROWS_MAX || crc32c(0, bytes.p, end) != get_le32(bytes.p + end)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     out->at_start = out->own = get_le64(bytes.p + OWN_AT);
     for (size_t at = PEERS_AT; at < end; at += PEER_BYTES) {

@@ -28,7 +28,7 @@ static enum err node_take(const struct tables_row *from, struct arena *arena, st
     TRY(pb_unpack_stored(&pb__node_row__descriptor, from->value, arena, &m));
     const Pb__NodeRow *r = (const Pb__NodeRow *)(const void *)m;
     if (r->node == 0 || r->node != from->id || c->n_rows == DIR_NODES_ROWS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct node_table_row *to = &c->rows[c->n_rows++];
     to->id.v = r->node;
@@ -40,7 +40,7 @@ static enum err node_take(const struct tables_row *from, struct arena *arena, st
     to->reported_zone = r->location == NULL ? 0 : node_table_name_hash(r->location->zone);
     to->host = node_table_name_hash(dir_node_host(r));
     if (!address_copy(to->peer, r->peer) || !address_copy(to->rpc, r->rpc) || !address_copy(to->events, r->events)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }

@@ -42,7 +42,7 @@ static enum err rows_decode(struct slice rest, struct tables *out)
 {
     while (rest.n > 0) {
         if (rest.n < ROW_HEAD_BYTES || get_le32(rest.p + 12) > rest.n - ROW_HEAD_BYTES) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         const struct slice value = slice_make(rest.p + ROW_HEAD_BYTES, get_le32(rest.p + 12));
         TRY(tables_append(out, (Pb__TableKind)get_le32(rest.p), get_le64(rest.p + 4), value));
@@ -54,12 +54,12 @@ static enum err rows_decode(struct slice rest, struct tables *out)
 enum err tables_file_decode(struct slice bytes, const struct u128 *cluster, struct tables *out, uint64_t *out_version)
 {
     if (bytes.n < HEAD_BYTES + CHECKSUM_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const size_t end = bytes.n - CHECKSUM_BYTES;
     if (memcmp(bytes.p, MAGIC, CLUSTER_AT) != 0 || crc32c(0, bytes.p, end) != get_le32(bytes.p + end) ||
         get_le64(bytes.p + VERSION_AT) == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (memcmp(bytes.p + CLUSTER_AT, cluster->b, sizeof(cluster->b)) != 0) {
         return ERR_STALE;

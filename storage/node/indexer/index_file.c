@@ -94,7 +94,7 @@ static enum err header_check(struct index_file *f, struct kv *kv, struct buf *wh
     TRY(kv_begin(kv, false, &t));
     if (kv_get(t, slice_str(HEADER_KEY), &have) != OK || have.n != HEADER_BYTES ||
         memcmp(have.p, want, HEADER_OWNER_BYTES) != 0) {
-        return EXPLAIN(why, ERR_CORRUPT, "%s: it is of another store or of another version", f->path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: it is of another store or of another version", f->path);
     }
     f->swept_ms = get_le64(have.p + HEADER_OWNER_BYTES);
     return OK;

@@ -34,7 +34,7 @@ static enum err indexed_next(const struct index_round *r, struct shard_id shard,
     TRY(store_optional(e));
     *out = e == OK && memcmp(next.prefix, after.prefix, sizeof(next.prefix)) == 0 ? next.account.v : 0;
     if (*out != 0 && *out < from) {
-        return ERR_CORRUPT; /* a damaged tree must not lead in a circle */
+        return ERR_HERE(ERR_CORRUPT); /* a damaged tree must not lead in a circle */
     }
     return OK;
 }
@@ -224,7 +224,7 @@ static enum err replicas_step(const struct index_round *r, struct index_write *o
         after = out->owner;
         after.account.v = UINT64_MAX;
     }
-    return ERR_CORRUPT; /* a replica has come twice */
+    return ERR_HERE(ERR_CORRUPT); /* a replica has come twice */
 }
 
 enum err index_job_step(const struct index_round *r, struct index_job *io_job, struct index_write *out, bool *out_more)

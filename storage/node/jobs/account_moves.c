@@ -151,7 +151,8 @@ static void record_failure(const struct move_run *t, const struct sent *s)
 {
     if (s->step.status != OK && t->row.state != MOVE_COPYING) {
         log_info("move.waits", "a step of a move has to be repeated", LOG_U64("account", t->mover.account.v),
-                 LOG_U64("shard", s->request.shard.v), LOG_U64("method", s->request.method), LOG_ERR(s->step.status));
+                 LOG_U64("shard", s->request.shard.v), LOG_U64("method", s->request.method),
+                 LOG_ERR(ERR_RECEIVED(s->step.status)));
     }
 }
 
@@ -162,7 +163,7 @@ static bool batch_answered(struct move_run *t)
     for (size_t i = 0; i < t->n; i++) {
         struct sent *s = &t->at[i];
         record_failure(t, s);
-        good = mover_answered(&t->mover, &s->request, s->step.status, buf_slice(&s->result),
+        good = mover_answered(&t->mover, &s->request, ERR_RECEIVED(s->step.status), buf_slice(&s->result),
                               clock_wall_ms(t->moves->node->clock)) &&
                good;
     }

@@ -16,7 +16,8 @@
 #define PAUSE_MS 100   /* after a batch that failed */
 #define REMOTE_MS 5000 /* a leader that has died is asked again elsewhere well within CROSS_STALL_MS */
 
-METRIC_COUNTER(metric_bytes, "pillarbox_cross_copy_bytes_total", "Bytes sent for COPY and MOVE between accounts");
+METRIC_COUNTER(metric_cross_copies_bytes, "pillarbox_cross_copy_bytes_total",
+               "Bytes sent for COPY and MOVE between accounts");
 METRIC_COUNTER(metric_retries, "pillarbox_cross_copy_retries_total",
                "Steps of COPY and MOVE between accounts that had to be repeated");
 
@@ -98,17 +99,18 @@ static void batch_send(const struct cross_copies *c, struct run *r)
                                      .remote_ms = REMOTE_MS};
         fault_pass(q->own_id ? FAULT_HANDOFF_AFTER : FAULT_HANDOFF_BEFORE); /* the same moments as of a handoff */
         buf_reset(&r->results[i]);
-        metric_add(&metric_bytes, (int64_t)(q->op.len + q->body.len));
+        metric_add(&metric_cross_copies_bytes, (int64_t)(q->op.len + q->body.len));
         propose_wait_add(&c->worker, &spec, &r->wait, &r->steps[i], &r->results[i]);
     }
     r->sent = true;
 }
 
 /* False: it has failed. */
-static bool batch_answered(const struct cross_copies *c, struct run *r)
+static bool cross_copies_batch_answered(const struct cross_copies *c, struct run *r)
 {
     for (size_t i = 0; i < r->driver.n; i++) {
-        cross_driver_answered(&r->driver, &r->driver.batch[i], r->steps[i].status, buf_slice(&r->results[i]));
+        cross_driver_answered(&r->driver, &r->driver.batch[i], ERR_RECEIVED(r->steps[i].status),
+                              buf_slice(&r->results[i]));
     }
     r->sent = false;
     return cross_driver_batch_end(&r->driver, clock_wall_ms(c->worker.node->clock));
@@ -126,7 +128,7 @@ static void failure_log(struct shard_id shard, enum err e)
 static bool run_advance(const struct cross_copies *c, struct run *r, uint64_t now_ms)
 {
     while (propose_wait_is_over(&r->wait)) {
-        if (r->sent && !batch_answered(c, r)) {
+        if (r->sent && !cross_copies_batch_answered(c, r)) {
             metric_inc(&metric_retries);
             r->next_ms = now_ms + PAUSE_MS;
         }

@@ -172,7 +172,7 @@ enum err propose_and_wait(const struct worker *by, struct proposal_spec *spec, s
     propose_wait_add(by, spec, &w, &s, result);
     propose_wait_all(&w);
     propose_wait_fini(&w);
-    return s.status;
+    return ERR_RECEIVED(s.status);
 }
 
 enum err propose_op_and_wait(const struct worker *by, struct proposal_spec *spec, const ProtobufCMessage *op)

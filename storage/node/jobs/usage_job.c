@@ -125,7 +125,7 @@ static enum err tenant_list(struct measurement *m, struct slice id, struct slice
     struct key prefix;
     (void)value;
     if (id.n != sizeof(size.tenant)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     size.tenant = get_be64(id.p);
     TRY(buf_append(&m->sizes, &size, sizeof(size)));
@@ -164,7 +164,7 @@ static enum err users_read(const struct usage_job *j, const struct measured_user
     TRY(worker_read(&j->worker, (struct shard_id){users[0].shard}, METHOD_ACCOUNTS, &req.base, &arena, &reply));
     const Pb__ReadAccountsResult *r = (const Pb__ReadAccountsResult *)(const void *)reply;
     if (r->n_accounts == 0 || r->n_accounts > req.n_accounts) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < r->n_accounts; i++) {
         sizes[users[i].tenant].bytes += r->accounts[i]->used_bytes;

@@ -45,12 +45,12 @@ static enum err text_file_read(const char *path, char text[FILE_BYTES_MAX])
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
+        return errno == ENOENT ? ERR_NOTFOUND : ERR_HERE(ERR_IO);
     }
     ssize_t n = read(fd, text, FILE_BYTES_MAX - 1);
     close(fd);
     if (n < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     text[n] = '\0';
     return OK;
@@ -74,14 +74,14 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     uint64_t format;
     uint64_t shards;
     if (slice_u64(line_value(text, "pillarbox-data"), &format) != OK) {
-        return explain(why, ERR_CORRUPT, path, "not a Pillarbox data directory's node.id");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path, "not a Pillarbox data directory's node.id");
     }
     if (format != NODE_DIR_FORMAT && format != NODE_DIR_FORMAT_LEVEL) {
         return explain(why, ERR_UNSUPPORTED, path, "written by another version of Pillarbox");
     }
     uint64_t level = LEVEL_FIRST;
     if (format == NODE_DIR_FORMAT_LEVEL && slice_u64(line_value(text, "level"), &level) != OK) {
-        return explain(why, ERR_CORRUPT, path, "damaged: a level is expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path, "damaged: a level is expected");
     }
     if (level < LEVEL_FIRST || level > LEVEL_NOW) {
         return explain(why, ERR_UNSUPPORTED, path,
@@ -90,7 +90,7 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     if (u128_from_hex(line_value(text, "cluster"), &id.cluster) != OK ||
         slice_u64(line_value(text, "node"), &id.node.v) != OK || id.node.v == 0 ||
         slice_u64(line_value(text, "shards"), &shards) != OK || shards == 0 || shards > SHARDS_MAX) {
-        return explain(why, ERR_CORRUPT, path, "damaged: cluster, node and shards are expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path, "damaged: cluster, node and shards are expected");
     }
     id.shards = (uint32_t)shards;
     id.made = slice_eq_str(line_value(text, "made"), "yes");
@@ -125,22 +125,22 @@ static enum err synced_write(const char *path, const char *text, size_t n)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     bool good = write(fd, text, n) == (ssize_t)n && fsync(fd) == 0;
     good = close(fd) == 0 && good;
-    return good ? OK : ERR_IO;
+    return good ? OK : ERR_HERE(ERR_IO);
 }
 
 static enum err dir_sync(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     bool good = fsync(fd) == 0;
     close(fd);
-    return good ? OK : ERR_IO;
+    return good ? OK : ERR_HERE(ERR_IO);
 }
 
 /* Another process may be making the same file: the first one wins, by link. */
@@ -149,7 +149,7 @@ static enum err file_name(const char *fresh, const char *file, bool replace)
     if ((replace ? rename(fresh, file) : link(fresh, file)) == 0) {
         return OK;
     }
-    return errno == EEXIST ? ERR_EXISTS : ERR_IO;
+    return errno == EEXIST ? ERR_EXISTS : ERR_HERE(ERR_IO);
 }
 
 /* Writes a file that is whole or absent: under another name first, flushed, then its own, and the directory flushed. */
@@ -209,7 +209,7 @@ static enum err dir_make(const char *path, struct buf *why)
 {
     char parent[PATH_BYTES_MAX];
     if (mkdir(path, 0700) != 0) {
-        return errno == EEXIST ? OK : explain(why, ERR_IO, path, strerror(errno));
+        return errno == EEXIST ? OK : explain(why, ERR_HERE(ERR_IO), path, strerror(errno));
     }
     TRY(path_join(parent, path, ".."));
     return explain_failure(why, dir_sync(parent), parent); /* the folder's own name */
@@ -231,7 +231,7 @@ static bool dir_has_store(const char *path)
 static enum err first_identity(const char *path, const struct node_identity *id, struct buf *why)
 {
     if (dir_has_store(path)) {
-        return explain(why, ERR_CORRUPT, path,
+        return explain(why, ERR_HERE(ERR_CORRUPT), path,
                        "has a store (volume.mdb, volume.mdb-*) but no node.id: put the file back, or move all of the "
                        "store away");
     }
@@ -343,7 +343,7 @@ enum err node_dir_claim_token(const char *path, struct u128 *out, struct buf *wh
     TRY(path_join(file, path, "node.claim"));
     if (!slice_eq_str(line_value(text, "pillarbox-claim"), "1") ||
         u128_from_hex(line_value(text, "token"), out) != OK) {
-        return explain(why, ERR_CORRUPT, file, "damaged: a token is expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), file, "damaged: a token is expected");
     }
     return OK;
 }
@@ -360,7 +360,7 @@ enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *
     }
     TRY(node_dir_read(path, out, why));
     if (out->made && !dir_has(path, "volume.mdb")) {
-        return explain(why, ERR_CORRUPT, path,
+        return explain(why, ERR_HERE(ERR_CORRUPT), path,
                        "its store (volume.mdb) is gone, and with it the votes of this node: put it back "
                        "beside the volume.mdb-* that belong to it, or empty the directory and let the node join anew "
                        "(`pillarbox ctl node add --replace`)");
@@ -474,7 +474,7 @@ static enum err files_move(DIR *d, const char *to)
         char file[PATH_BYTES_MAX];
         TRY(path_join(file, to, it->d_name));
         if (is_of_node(it->d_name) && renameat(dirfd(d), it->d_name, AT_FDCWD, file) != 0) {
-            return ERR_IO;
+            return ERR_HERE(ERR_IO);
         }
     }
     return OK;
@@ -484,7 +484,7 @@ static enum err aside_fill(const char *path, const char *aside, struct buf *why)
 {
     DIR *d = opendir(path);
     if (d == NULL) {
-        return explain_failure(why, ERR_IO, path);
+        return explain_failure(why, ERR_HERE(ERR_IO), path);
     }
     enum err e = explain_failure(why, files_move(d, aside), aside);
     closedir(d);

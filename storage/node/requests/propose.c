@@ -63,7 +63,7 @@ void proposer_free(struct proposer *p)
     mem_free(p);
 }
 
-static void refuse(struct rpc_request *r, enum err e)
+static void propose_refuse(struct rpc_request *r, enum err e)
 {
     rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
 }
@@ -153,11 +153,11 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     const struct proposer *p = w->proposer;
     writer_answered(p->writer);
     if (status != OK || w->write.proposal.staged_index != 0) {
-        w->done(w, status, result);
+        w->done(w, ERR_RECEIVED(status), result);
         return;
     }
     if (result.n < APPLY_RESULT_HEAD_BYTES) {
-        w->done(w, ERR_CORRUPT, result);
+        w->done(w, ERR_HERE(ERR_CORRUPT), result);
         return;
     }
     status = err_from_wire(get_le32(result.p));
@@ -276,7 +276,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
 {
     if (!storage_issue_ok(r->head.issue_ms, clock_wall_ms(p->node->clock))) {
         metric_inc(&metric_expired);
-        refuse(r, ERR_EXPIRED);
+        propose_refuse(r, ERR_EXPIRED);
         return;
     }
     uint64_t term;
@@ -289,16 +289,16 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         e = import_admit(p->node, r);
     }
     if (e != OK) {
-        refuse(r, e);
+        propose_refuse(r, e);
         return;
     }
     if (r->head.method == METHOD_CLUSTER_SET && pb_has_field(r->meta, CLUSTER_FIELD_LEVEL)) {
-        refuse(r, ERR_PERM); /* the directory's leader alone knows when (level.c) */
+        propose_refuse(r, ERR_PERM); /* the directory's leader alone knows when (level.c) */
         return;
     }
     struct node_write *w = write_new(p, r->meta.n, r->head.shard.v, r->head.account, r->head.method);
     if (w == NULL) {
-        refuse(r, ERR_NOMEM);
+        propose_refuse(r, ERR_NOMEM);
         return;
     }
     struct entry_head h = head_of(r);
@@ -337,7 +337,7 @@ static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struc
     TRY(check_bytes(p, r));
     Pb__OpStageChunk *op = pb__op_stage_chunk__unpack(NULL, r->meta.n, r->meta.p);
     if (op == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     uint64_t staged_index = op->staged_index;
     uint64_t staged_offset = op->offset;
@@ -357,7 +357,7 @@ static void chunk_propose(struct proposer *p, struct rpc_request *r)
     struct node_write *w;
     enum err e = chunk_write_new(p, r, &w);
     if (e != OK) {
-        refuse(r, e);
+        propose_refuse(r, e);
         return;
     }
     w->write.proposal.body = r->attach;
@@ -398,7 +398,7 @@ void propose_checked(struct proposer *p, struct rpc_request *r, struct kv_txn *t
     } else if (e == ERR_MOVED) {
         rpc_request_reply(r, e, propose_moved_to(p->node, r, t), slice_str(""), slice_str(""));
     } else if (e != OK) {
-        refuse(r, damage_status(p->node, r->head.shard, e));
+        propose_refuse(r, damage_status(p->node, r->head.shard, e));
     } else if (done && s.n >= APPLY_RESULT_HEAD_BYTES) {
         rpc_request_reply(r, err_from_wire(get_le32(s.p)), 0, slice_sub(s, APPLY_RESULT_HEAD_BYTES, s.n),
                           slice_str(""));

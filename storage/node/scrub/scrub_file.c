@@ -40,7 +40,7 @@ static enum err line_take(struct slice *io_text, const char *name, size_t n, uin
         good = good && slice_u64(piece_cut(&line, ' '), &out_numbers[i]) == OK;
     }
     if (!good || line.n > 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -51,7 +51,7 @@ static enum err damaged_take(struct slice text, bool *out_damaged)
         uint64_t shard;
         TRY(line_take(&text, "damaged", 1, &shard));
         if (shard > SHARDS_MAX) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         out_damaged[shard] = true;
     }
@@ -69,7 +69,7 @@ enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out
     TRY(line_take(&text, "last", 4, last));
     TRY(line_take(&text, "pass", 5, pass));
     if (format != FORMAT || pass[1] > SHARDS_MAX + 1) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(damaged_take(text, out_damaged));
     *out =

@@ -102,7 +102,7 @@ static enum err replica_open(struct shard *s, const struct dir_founding *voters)
 static enum err shard_open(struct shards *all, struct shard_id id, const struct dir_founding *voters)
 {
     if (id.v > SHARDS_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct shard *s = &all->at[id.v];
     struct storage_fsm_config cfg = all->each;

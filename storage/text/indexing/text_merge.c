@@ -31,7 +31,7 @@ enum err text_segment_live(const struct text_segment *s, const struct store *sha
     while ((e = text_walk_next(&w, &email)) == OK) {
         uint32_t place = text_segment_place(s, email);
         if (place == s->head.emails || text_segment_number(s, place) != email) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(text_numbers_add(out, place));
     }
@@ -43,7 +43,7 @@ static enum err take_emails(struct merge *m, const struct text_numbers *live, st
     uint32_t emails = m->segment->head.emails;
     TRY(text_segment_blob(m->segment, TEXT_BLOB_IDS, &m->blob));
     if (m->blob.len != emails * sizeof(uint64_t)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (uint32_t place = 0; place < emails; place++) {
         TRY(text_numbers_add(&m->places, GONE));
@@ -60,7 +60,7 @@ static enum err take_emails(struct merge *m, const struct text_numbers *live, st
 static enum err take_place(const struct merge *m, uint32_t term, uint64_t place, struct text_numbers *out)
 {
     if (place >= m->places.n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (m->places.at[place] == GONE) {
         return OK;
@@ -71,7 +71,7 @@ static enum err take_place(const struct merge *m, uint32_t term, uint64_t place,
 static enum err take_posting(struct merge *m, uint32_t term, uint64_t place, struct text_numbers *out)
 {
     if (m->postings_left-- == 0) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return take_place(m, term, place, out);
 }
@@ -92,11 +92,11 @@ static enum err take_word(struct merge *m, struct text_block *block, uint32_t ma
     uint32_t word;
     uint64_t place;
     if (block->word.n == 0 || block->word.n > TEXT_WORD_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     enum err e = text_builder_word(z, block->word, &word);
     if (e == ERR_LIMIT || (e == OK && z->marks.at[word] == mark)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(e);
     z->marks.at[word] = mark;
@@ -126,7 +126,7 @@ static enum err take_grams(struct merge *m, uint32_t blob, uint32_t block, unsig
     TRY(text_segment_blob(m->segment, blob, &m->blob));
     for (struct text_list l = text_list_make(buf_slice(&m->blob)); text_list_next(&l, &v);) {
         if (v >= emails << lower_bits) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(take_posting(m, (block << lower_bits) + (uint32_t)(v / emails), v % emails, out));
     }

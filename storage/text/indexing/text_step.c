@@ -101,7 +101,7 @@ static enum err drop_unsound(struct work *w)
     for (size_t i = 0; i < w->heads.n && w->change->drop.n < DROP_SEGMENTS_MAX; i++) {
         const struct text_head *h = &w->heads.at[i];
         if (!head_usable(w, h)) {
-            TRY(drop_if_unsound(w, h, ERR_CORRUPT));
+            TRY(drop_if_unsound(w, h, ERR_HERE(ERR_CORRUPT)));
         } else if (i == w->heads.n - 1) {
             TRY(drop_if_unsound(w, h, try_open(w, h)));
         }
@@ -223,7 +223,7 @@ static enum err verify(const struct work *w, const struct text_head *h, size_t *
     SCOPED(text_numbers_fini) struct text_numbers live = {.n = 0};
     SCOPED_BUF(blob, TEXT_SEGMENT_BYTES_MAX);
     if (!head_usable(w, h)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(text_segment_open(&s, &w->rows, h, w->shard));
     for (uint32_t i = 0, n = text_blobs_of(h, TEXT_ZONE_BODY).end; i < n; i++) {

@@ -10,13 +10,13 @@
 
 #define WHY_BYTES_MAX 4096
 
-static const struct verb_param params[] = {
+static const struct verb_param archive_verify_params[] = {
     {"read", PARAM_FLAG, PARAM_OPTION, "download each pack and compare its hash, instead of its size"},
     {"adopt", PARAM_FLAG, PARAM_OPTION, "make dead packs of the strays, so that they are deleted after archive.keep"},
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell archive_verify_fields[] = {
     {"packs", CELL_NUMBER, "that were checked"},
     {"repaired", CELL_NUMBER, "objects that were copied from the other bucket"},
     {"missing", CELL_NUMBER, "objects that are still missing"},
@@ -142,7 +142,7 @@ static enum err archive_verify_run(struct verb *v)
     verb_end(v);
     TRY(verb_archive_report(v, &r));
     if (r.missing + r.damaged > 0) {
-        return verb_fail_quietly(v, ERR_CORRUPT);
+        return verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT));
     }
     return e;
 }
@@ -152,8 +152,8 @@ CTL_CMD(archive_verify) = {
     .group = GROUP_RUNNING,
     .help = "check the archive's packs, repair one bucket from the other, and count stray objects (exit status 1 if an "
             "object stays missing or damaged)",
-    .params = params,
-    .fields = fields,
+    .params = archive_verify_params,
+    .fields = archive_verify_fields,
     .forms = FORMS_ALL,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_verify_run,

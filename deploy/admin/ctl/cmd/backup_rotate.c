@@ -21,7 +21,7 @@
 /* The logs may not reach back to an older run, and its chain would then get a second full backup. */
 #define OVERLAP_AGE_MS_MAX (12 * 3600 * 1000)
 
-static const struct verb_param params[] = {
+static const struct verb_param backup_rotate_params[] = {
     {"folder", PARAM_TEXT, PARAM_ARG, "the folder or bucket URL of the chains"},
     {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
      .otherwise = "7d"},
@@ -295,7 +295,7 @@ static enum err full_take(struct rotation *r)
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
     if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
-        return EXPLAIN(&r->why, ERR_CORRUPT, "the next run begins a new chain");
+        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT), "the next run begins a new chain");
     }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
@@ -483,6 +483,6 @@ CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
     .group = GROUP_RUNNING,
     .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
-    .params = params,
+    .params = backup_rotate_params,
     .run = backup_rotate_run,
 };

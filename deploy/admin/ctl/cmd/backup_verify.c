@@ -10,7 +10,7 @@
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param backup_verify_params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG, "the directory or bucket URL of a backup, or of chains"},
     {NULL},
 };
@@ -92,7 +92,7 @@ static enum err backup_verify_one(struct place *place, uint64_t chain, struct bu
     }
     lacks_tell(v, &set, BACKUP_NOW);
     if (x.damaged > 0 || backup_set_lacks(&set)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
 }
@@ -126,6 +126,6 @@ CTL_CMD(backup_verify) = {
     .name = "backup verify",
     .group = GROUP_RUNNING,
     .help = "read a whole backup and check it, without restoring",
-    .params = params,
+    .params = backup_verify_params,
     .run = backup_verify_run,
 };

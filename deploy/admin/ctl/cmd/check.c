@@ -164,11 +164,11 @@ static enum err check_store(struct verb *v, struct kv *kv, const struct node_ide
         printf("%llu findings in the checksums of rows: nothing else was checked; start the node, and run "
                "`pillarbox ctl scrub start` to repair them\n",
                (unsigned long long)damaged);
-        return verb_fail_quietly(v, ERR_CORRUPT);
+        return verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT));
     }
     TRY(verb_report(v, store_read(kv, id, &c, &log), ctl_of(v)->data_dir));
     if (!check_print(&c, &log)) {
-        return verb_fail_quietly(v, ERR_CORRUPT);
+        return verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT));
     }
     return OK;
 }
@@ -214,7 +214,7 @@ static enum err dir_check(struct verb *v, const char *dir, struct buf *why)
     if (damaged > 0) {
         printf("%llu findings in the pages of the store: its rows were not read; restore the directory from a copy\n",
                (unsigned long long)damaged);
-        return verb_fail_quietly(v, ERR_CORRUPT);
+        return verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT));
     }
     return rows_check(v, path, &id, why);
 }

@@ -9,7 +9,7 @@
 #define EXPORT_TEXTS_BYTES_MAX ((size_t)256 << 20)
 #define EXPORT_LINE_BYTES_MAX ((size_t)64 << 10)
 
-static const struct verb_param params[] = {
+static const struct verb_param mail_export_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"dir", PARAM_WORD, PARAM_ARG, "the Maildir: missing, empty or an earlier export; scripts go to DIR/../sieve"},
     {"layout", PARAM_CHOICE, PARAM_OPTION, "folders as .A.B, or as A/B", .choices = "maildir++|fs",
@@ -23,7 +23,7 @@ static const struct verb_cell finding_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell mail_export_fields[] = {
     {"folders", CELL_NUMBER, "that the Maildir has now"},
     {"messages", CELL_NUMBER, "that it has now"},
     {"added", CELL_NUMBER, "messages that were written"},
@@ -184,15 +184,15 @@ static enum err mail_export_run(struct verb *v)
     verb_progress_end(&x.progress);
     TRY(verb_fail_why(v, e, &why));
     export_result_give(&x, &counts);
-    return x.has_problem ? verb_fail_quietly(v, ERR_CORRUPT) : OK;
+    return x.has_problem ? verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT)) : OK;
 }
 
 CTL_CMD(mail_export) = {
     .name = "mail export",
     .group = GROUP_MOVING_IN,
     .help = "write a user's mail and scripts as a Maildir for Dovecot",
-    .params = params,
-    .fields = fields,
+    .params = mail_export_params,
+    .fields = mail_export_fields,
     .forms = FORM_JSON,
     .missing = VERB_NO_USER,
     .run = mail_export_run,

@@ -32,7 +32,7 @@ static enum err until_check(struct verb *v, const struct verb_param *p, const ch
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param restore_params[] = {
     {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the directory or bucket URL of a backup, or of chains",
      .label = "DIR"},
     {"until", PARAM_TIME, PARAM_OPTION, "restore the state at this time", .label = "TIME", .check = until_check},
@@ -154,7 +154,7 @@ static enum err restore_from(struct verb *v, struct backup_set *set, struct rest
         return restore_cluster(v, set, a);
     }
     if (a->has_damaged_rows) {
-        return verb_fail(v, ERR_CORRUPT, NULL,
+        return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
                          "%s lacks rows, and replicas cannot do without them: restore an older backup, or this one "
                          "into the empty data directory of a single server",
                          a->from);
@@ -209,7 +209,7 @@ CTL_CMD(restore) = {
     .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
             "Restored, or what is damaged there",
-    .params = params,
+    .params = restore_params,
     .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--follow [--once] [--lag-max TIME]] "
              "[--damaged [--tmp DIR]] "
              "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",

@@ -179,7 +179,7 @@ static enum err visit_note(struct file_count *f, int fd, struct inode_id *out)
 {
     struct stat st;
     if (fstat(fd, &st) != 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out = (struct inode_id){st.st_dev, st.st_ino};
     return buf_append(&f->visited, out, sizeof(*out));
@@ -241,11 +241,11 @@ static enum err file_kind_read(const struct counted_directory *d, const char *na
     uint8_t start[FILE_KIND_BYTES];
     SCOPED(tree_close_fd) const int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     if (fd < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     const ssize_t n = pread(fd, start, sizeof(start), 0); /* a pipe that has taken the file's place refuses this */
     if (n < 0) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out = file_kind_of(name, slice_make(start, (size_t)n));
     if (*out == FILE_KIND_PACKED && (d->has_mboxes || strstr(name, "mbox") != NULL)) {

@@ -42,12 +42,12 @@ enum err message_files_next(DIR *dir, const struct dirent **out)
         entry = readdir(dir);
     } while (entry != NULL && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
     if (entry == NULL) {
-        return errno == 0 ? ERR_NOTFOUND : ERR_IO;
+        return errno == 0 ? ERR_NOTFOUND : ERR_HERE(ERR_IO);
     }
     if (entry->d_type == DT_UNKNOWN && fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
         entry->d_type = (unsigned char)IFTODT(st.st_mode);
     } else if (entry->d_type == DT_UNKNOWN && errno != ENOENT) {
-        return ERR_IO;
+        return ERR_HERE(ERR_IO);
     }
     *out = entry;
     return OK;
@@ -58,7 +58,7 @@ static enum err message_key_add(DIR *dir, const char *name, struct buf *keys)
 {
     struct stat st;
     if (fstatat(dirfd(dir), name, &st, 0) != 0) {
-        return errno == ENOENT || errno == ELOOP ? OK : ERR_IO;
+        return errno == ENOENT || errno == ELOOP ? OK : ERR_HERE(ERR_IO);
     }
     const uint64_t key = hash_table_key(name, strcspn(name, ":")) ^ st.st_ino;
     if (st.st_size == 0 || !S_ISREG(st.st_mode)) {
@@ -74,7 +74,7 @@ static enum err message_names_count(int folder, const char *part, bool links, si
     const struct dirent *entry;
     enum err e;
     if (dir == NULL) {
-        return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? OK : ERR_IO;
+        return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? OK : ERR_HERE(ERR_IO);
     }
     while ((e = message_files_next(dir, &entry)) == OK) {
         const bool is_message =

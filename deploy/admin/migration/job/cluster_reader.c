@@ -310,7 +310,7 @@ static enum err bodies_large_read(struct cluster_bodies *b, const struct fetch_r
         req.length = u32_min(row->size - req.offset, STAGE_CHUNK_BYTES);
         TRY(cluster_read(b->reader, METHOD_BODY, &req.base, &arena, &result, out));
         if (out->len != req.offset + req.length) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     return OK;
@@ -323,7 +323,7 @@ static enum err bodies_row_give(void *user, const Pb__ReadFetchResult *page, con
     (void)page;
     TRY(bodies_skip_below(b, row->uid));
     if (b->next == b->n) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     if (row->content.n == row->size) {
         return bodies_give(b, OK, row->content);

@@ -64,13 +64,13 @@ static enum err parse_keyword_numbers(struct slice line, const struct slice *nam
 {
     SCOPED_BUF(list, KEYWORD_TABLE_BYTES_MAX);
     if (slice_find(line, ':') == line.n) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     struct listed_file *f = file_list_find(s, piece_cut(&line, ':'));
     for (; line.n > 0; line = slice_trim(line)) {
         uint32_t number;
         if (!lines_number(piece_cut(&line, ' '), &number) || number >= n) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(add_if_allowed(names[number], &list));
     }

@@ -70,8 +70,8 @@ static enum err command_ended(struct imap_client *c, struct imap_wait *w, const 
     uint64_t tag;
     if (r->tag.p[0] != 'c' || slice_u64(slice_sub(r->tag, 1, r->tag.n), &tag) != OK ||
         tag - c->first_tag >= c->n_tags || (w->ended >> (tag - c->first_tag) & 1) != 0) {
-        return server_link_fail(&c->link, ERR_PROTOCOL, "the server answers a command that is not under way", r->tag,
-                                why);
+        return server_link_fail(&c->link, ERR_HERE(ERR_PROTOCOL), "the server answers a command that is not under way",
+                                r->tag, why);
     }
     w->ended |= UINT64_C(1) << (tag - c->first_tag);
     w->n_ended++;
@@ -90,7 +90,7 @@ static enum err response_take(struct imap_client *c, struct imap_wait *w, struct
     TRY(server_link_response(&c->link, &text, why));
     if (imap_response_parse(text, &arena, &r) != OK) {
         /* A literal may be somebody's mail. */
-        return server_link_fail(&c->link, ERR_PROTOCOL, "a response cannot be understood",
+        return server_link_fail(&c->link, ERR_HERE(ERR_PROTOCOL), "a response cannot be understood",
                                 slice_trim(piece_cut(&text, '\n')), why);
     }
     if ((r.kind == IMAP_RESPONSE_BYE || r.kind == IMAP_RESPONSE_REFUSED) && c->busy.kind != SOURCE_THROTTLES) {
@@ -254,7 +254,7 @@ static enum err folder_examine(struct imap_client *c, const char *quoted_name, s
     }
     TRY(command_run(c, "EXAMINE", quoted_name, parameters, opening_take, &o, why));
     if (!o.counted || o.counts.uidvalidity == 0) {
-        return EXPLAIN(why, ERR_PROTOCOL, "IMAP: the answer to EXAMINE lacks EXISTS or UIDVALIDITY");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the answer to EXAMINE lacks EXISTS or UIDVALIDITY");
     }
     if (o.counts.messages > LINK_MESSAGES_MAX) {
         return EXPLAIN(why, ERR_LIMIT, "IMAP: the folder has more than %d messages", LINK_MESSAGES_MAX);

@@ -165,10 +165,10 @@ static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
         return b->fetch->miss(b->fetch->user, b->first + i, ERR_EXPUNGED, NULL);
     }
     if (++*b->unreadable_in_a_row > UNREADABLE_IN_A_ROW_MAX) {
-        return EXPLAIN(why, ERR_IO, "more than %d messages in a row cannot be read; of the last one, %s",
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "more than %d messages in a row cannot be read; of the last one, %s",
                        UNREADABLE_IN_A_ROW_MAX, reason);
     }
-    return b->fetch->miss(b->fetch->user, b->first + i, ERR_IO, reason);
+    return b->fetch->miss(b->fetch->user, b->first + i, ERR_HERE(ERR_IO), reason);
 }
 
 static enum err batch_fetch(struct fetch_batch *b, struct buf *why)

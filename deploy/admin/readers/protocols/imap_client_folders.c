@@ -85,7 +85,7 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     }
     const struct imap_namespace *n = main_namespace(w);
     if (w->n_namespaces == 0 || n->kind != IMAP_NAMESPACE_PERSONAL) {
-        return EXPLAIN(why, ERR_PROTOCOL, "IMAP: the server names no personal namespace");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the server names no personal namespace");
     }
     char separator[2] = "/";
     if (n->separator != '\0') {
@@ -507,7 +507,7 @@ enum err imap_client_rights(struct imap_client *c, const struct reader_folder *f
         TRY(imap_client_run(c, "GETACL", own->quoted_name, NULL, acl_take, &a, why));
     }
     if (!folder->noselect && a.rights == NULL) {
-        return EXPLAIN(why, ERR_PROTOCOL, "IMAP: the answer to GETACL has no rights");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the answer to GETACL has no rights");
     }
     *out_rights = a.rights;
     *out_n = a.n;

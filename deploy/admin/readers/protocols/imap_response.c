@@ -413,7 +413,7 @@ enum err imap_response_parse(struct slice text, struct arena *arena, struct imap
     struct imap_response r = {.kind = IMAP_RESPONSE_OTHER};
     imap_cursor_init(&c, text, arena, &response_limits);
     if (!any_response_parse(&c, &r)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out = r;
     return OK;

@@ -37,7 +37,7 @@ static void pop3_reading_fini(struct pop3_reading *p)
 
 static enum err pop3_unexpected(struct pop3_reading *p, struct slice line, struct buf *why)
 {
-    return server_link_fail(&p->link, ERR_PROTOCOL, "a reply cannot be understood", line, why);
+    return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "a reply cannot be understood", line, why);
 }
 
 static enum err pop3_status_read(struct pop3_reading *p, bool *out_ok, struct slice *out_line, struct buf *why)
@@ -73,8 +73,8 @@ static enum err pop3_listing_read(struct pop3_reading *p, size_t index, struct s
     uint64_t number;
     TRY(server_link_line(&p->link, &line, why));
     if (slice_eq_str(line, ".")) {
-        return server_link_fail(&p->link, ERR_PROTOCOL, "the server lists fewer messages than it counts", slice_str(""),
-                                why);
+        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "the server lists fewer messages than it counts",
+                                slice_str(""), why);
     }
     struct slice rest = line;
     if (slice_u64(piece_cut(&rest, ' '), &number) != OK || number != index + 1 || slice_trim(rest).n == 0 ||
@@ -90,7 +90,8 @@ static enum err pop3_listing_end(struct pop3_reading *p, struct buf *why)
     struct slice line;
     TRY(server_link_line(&p->link, &line, why));
     if (!slice_eq_str(line, ".")) {
-        return server_link_fail(&p->link, ERR_PROTOCOL, "the server lists more messages than it counts", line, why);
+        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "the server lists more messages than it counts", line,
+                                why);
     }
     return OK;
 }

@@ -19,7 +19,7 @@ static enum err sieve_unescaped_name_parse(struct slice text, struct sieve_line 
         text.n -= mark.n;
     }
     if (text.n < 3 || text.p[0] != '"' || text.p[text.n - 1] != '"') {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out = (struct sieve_line){SIEVE_LINE_STRING, slice_sub(text, 1, text.n - 1), active, .unescaped = true};
     return OK;
@@ -73,7 +73,7 @@ static enum err sieve_line_read(struct sieve_reading *s, struct sieve_line *out,
     SCOPED_ARENA(scratch, 2 * RESPONSE_LINES_BYTES_MAX);
     TRY(server_link_response(&s->link, &text, why));
     if (sieve_client_parse(text, &scratch, out) != OK) {
-        return server_link_fail(&s->link, ERR_PROTOCOL, "a response cannot be understood", text, why);
+        return server_link_fail(&s->link, ERR_HERE(ERR_PROTOCOL), "a response cannot be understood", text, why);
     }
     if (out->kind == SIEVE_LINE_BYE) {
         return server_link_fail(&s->link, ERR_CLOSED, "the server ended the session", out->text, why);
@@ -128,8 +128,8 @@ static enum err sieve_text_read(struct sieve_reading *s, struct reader_script *s
         return OK;
     }
     if (line.kind != SIEVE_LINE_OK || text.p == NULL) {
-        return server_link_fail(&s->link, ERR_PROTOCOL, "the answer to GETSCRIPT is not one script", slice_str(""),
-                                why);
+        return server_link_fail(&s->link, ERR_HERE(ERR_PROTOCOL), "the answer to GETSCRIPT is not one script",
+                                slice_str(""), why);
     }
     script->text = text;
     return OK;

@@ -184,7 +184,7 @@ static enum err probe_exchange(struct probing *p, const char *command, const cha
         bytes += line.n + 1;
     } while (!p->protocol->ends(line, command) && bytes < OFFER_BYTES_MAX);
     if (bytes >= OFFER_BYTES_MAX || !slice_istarts_with(line, success)) {
-        return server_link_fail(&p->link, ERR_PROTOCOL, "the server's answer is not as expected", line, why);
+        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "the server's answer is not as expected", line, why);
     }
     return OK;
 }

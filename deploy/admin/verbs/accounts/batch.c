@@ -115,7 +115,7 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
     TRY(e);
     const Pb__OpDirAccountAddManyResult *placed = (const Pb__OpDirAccountAddManyResult *)(const void *)reply;
     if (placed->n_accounts != op.n_names) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < op.n_names; i++) {
         r->items[at + i] =

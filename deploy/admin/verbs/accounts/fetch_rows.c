@@ -4,7 +4,7 @@ enum err fetch_rows_begin(const Pb__ReadFetchResult *page, uint32_t columns, str
                           struct fetch_rows *out)
 {
     if (!fetch_columns_complete(page, columns)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     *out = (struct fetch_rows){.page = page, .columns = columns, .texts = reader_make(attach)};
     return OK;
@@ -27,7 +27,7 @@ static enum err row_overflow_take(struct fetch_rows *r, struct fetch_row *io_row
     const Pb__ReadFetchResult *page = r->page;
     const size_t i = r->overflows++;
     if (page->overflow.len < FLAG_OVERFLOW_BYTES * r->overflows) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     io_row->overflow = page->overflow.data + FLAG_OVERFLOW_BYTES * i;
     if (page->overflow_more.len >= FLAG_OVERFLOW_MORE_BYTES * r->overflows) {
@@ -49,7 +49,7 @@ enum err fetch_rows_next(struct fetch_rows *r, struct fetch_row *out)
     }
     row.content = reader_bytes(&r->texts, row_number(r, FETCH_LENS));
     if (r->texts.failed) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     r->next++;
     *out = row;

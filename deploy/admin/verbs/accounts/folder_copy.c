@@ -129,7 +129,7 @@ static enum err digests_read(struct verb *v, const struct account_ref *account, 
         TRY(verb_call(v, account->shard, account->id, METHOD_DIGESTS, &req.base, &reply));
         const Pb__ReadDigestsResult *page = (const Pb__ReadDigestsResult *)(const void *)reply;
         if (page->n_sizes != page->n_uids || page->n_digests != page->n_uids) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         TRY(visit(v, page, r));
         req.from_uid = page->next_uid;

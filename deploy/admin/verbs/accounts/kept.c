@@ -40,7 +40,7 @@ static enum err page_visit(struct verb *v, const Pb__ReadKeptResult *r, verb_kep
 {
     struct slice texts = slice_make(r->texts.data, r->texts.len);
     if (!page_sound(r)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < r->rows; i++) {
         struct verb_kept kept = {.key = {get_le64(r->time_ms.data + 8 * i), get_le32(r->mailbox.data + 4 * i),

@@ -79,7 +79,7 @@ static enum err upload_chunk_send(struct verb_upload *u, uint32_t octets)
 enum err verb_upload_write(struct verb_upload *u, struct slice octets)
 {
     if (octets.n == 0) {
-        return ERR_CORRUPT; /* the store takes no empty message */
+        return ERR_HERE(ERR_CORRUPT); /* the store takes no empty message */
     }
     TRY(msg_parser_feed(u->parser, octets));
     u->piece = octets;

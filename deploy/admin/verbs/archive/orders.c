@@ -226,7 +226,7 @@ enum err verb_archive_report(struct verb *v, const Pb__ReadArchiveOrderResult *r
         verb_warn(v, "%.*s", (int)line.n, (const char *)line.p);
     }
     if (r->failures > 0) {
-        return verb_fail_quietly(v, ERR_IO);
+        return verb_fail_quietly(v, ERR_HERE(ERR_IO));
     }
     return OK;
 }

@@ -11,14 +11,14 @@
 #define POLLS_STUCK (60000 / POLL_MS)
 #define POLLS_A_LINE 25
 
-static const struct shard_id directory = {0};
+static const struct shard_id growth_directory = {0};
 static const struct account_id nobody = {0};
 
 enum err verb_growth_read(struct verb *v, struct verb_shard_growth *out)
 {
     const Pb__ReadGrowth req = PB__READ_GROWTH__INIT;
     ProtobufCMessage *reply;
-    TRY(verb_call(v, directory, nobody, METHOD_GROWTH, &req.base, &reply));
+    TRY(verb_call(v, growth_directory, nobody, METHOD_GROWTH, &req.base, &reply));
     out->read = (const Pb__ReadGrowthResult *)(const void *)reply;
     TRY(verb_shards(v, &out->shards));
     out->shards = v->shards = u32_max(out->shards, out->read->shards);
@@ -68,7 +68,7 @@ enum err verb_shards_add(struct verb *v, Pb__OpShardAdd op, uint32_t *out_before
     op.shards = g.shards;
     verb_audit(v, "cluster", arena_printf(&v->arena, "shards=%u", before),
                arena_printf(&v->arena, "shards=%u", u32_max(before + op.more, op.total)));
-    TRY(verb_call(v, directory, nobody, METHOD_SHARD_ADD, &op.base, &reply));
+    TRY(verb_call(v, growth_directory, nobody, METHOD_SHARD_ADD, &op.base, &reply));
     const Pb__OpShardAddResult *added = (const Pb__OpShardAddResult *)(const void *)reply;
     struct adding a = {.total = added->wanted};
     *out_before = g.shards;
@@ -107,10 +107,10 @@ enum err verb_split_start(struct verb *v, struct dir_split *io_split)
     TRY(verb_shards(v, &op.shards));
     verb_audit(v, arena_printf(&v->arena, "shard %u", split.from), "",
                split.to == 0 ? "split_to=new" : arena_printf(&v->arena, "split_to=%u", split.to));
-    TRY(verb_call(v, directory, nobody, METHOD_SPLIT_START, &op.base, &reply));
+    TRY(verb_call(v, growth_directory, nobody, METHOD_SPLIT_START, &op.base, &reply));
     const Pb__OpSplitStartResult *started = (const Pb__OpSplitStartResult *)(const void *)reply;
     if (started->n_to != 1) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     io_split->to.v = started->to[0];
     return OK;

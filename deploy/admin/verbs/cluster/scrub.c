@@ -198,7 +198,7 @@ enum err verb_scrub_status(struct verb *v, const struct verb_node_list *nodes)
     }
     verb_end(v);
     if (unsound.n > 0) {
-        return verb_end_unhealthy(v, ERR_CORRUPT);
+        return verb_end_unhealthy(v, ERR_HERE(ERR_CORRUPT));
     }
     return failed;
 }

@@ -17,7 +17,7 @@
 #define STATE_BYTES_MAX (16 * 1024)
 #define HIDDEN "(hidden)"
 
-static const struct verb_param params[] = {
+static const struct verb_param audit_list_params[] = {
     {"subject", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only the changes of this user, alias or other thing"},
     {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "only those within this domain"},
     {"tenant", PARAM_TENANT, PARAM_OPTION, "only those of this tenant"},
@@ -26,7 +26,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell audit_list_rows[] = {
     {"time", CELL_TIME_MS, "when it was asked for"},
     {"who", CELL_TEXT,
      "the login or the token, as the caller has claimed it; for a customer \"provider\" if it is none of its own"},
@@ -150,7 +150,7 @@ static enum err line_give(struct verb *v, Pb__AuditLine *line)
     char request[2 * sizeof(struct u128) + 1] = "";
     if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
         line->request.len != sizeof(struct u128)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     if (verb_is_scoped(v)) {
         TRY(line_hide(v, line));
@@ -235,7 +235,7 @@ static enum err reading_step(struct verb *v, struct audit_reading *r, size_t *io
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_AUDIT, &r->req.base, &reply));
     const Pb__ReadAuditResult *page = (const Pb__ReadAuditResult *)(const void *)reply;
     if (page->next.len > sizeof(r->cursor) || page->n_lines > *io_left) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < page->n_lines; i++) {
         TRY(line_give(v, page->lines[i]));
@@ -270,8 +270,8 @@ VERB(audit_list) = {
     .name = "audit list",
     .group = GROUP_CUSTOMERS,
     .help = "list who has changed what, the newest first",
-    .params = params,
-    .rows = rows,
+    .params = audit_list_params,
+    .rows = audit_list_rows,
     .forms = FORMS_ALL,
     .errors = {{ERR_INVAL, "no page of this list has ended there"}},
     .run = audit_list_run,

@@ -5,7 +5,7 @@
 
 #define POLL_MS 50
 
-static const struct verb_param params[] = {
+static const struct verb_param index_build_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
     {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the mail is indexed"},
     {NULL},
@@ -28,8 +28,8 @@ static enum err node_request(struct verb *v, const struct verb_index *x, const s
                          "node %" PRIu64 ": there is no room for its index (see index.no_room in its log)", node->id);
     }
     if (r->state == PB__INDEX_STATE__INDEX_FAILED) {
-        return verb_fail(v, ERR_IO, NULL, "node %" PRIu64 ": its index has failed (see index.failed in its log)",
-                         node->id);
+        return verb_fail(v, ERR_HERE(ERR_IO), NULL,
+                         "node %" PRIu64 ": its index has failed (see index.failed in its log)", node->id);
     }
     *out_building = r->building;
     return OK;
@@ -70,7 +70,7 @@ VERB(index_build) = {
     .name = "index build",
     .group = GROUP_USERS,
     .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
-    .params = params,
+    .params = index_build_params,
     .run = index_build_run,
     .route = "POST /v1/index/build",
     .traits = VERB_LONG,

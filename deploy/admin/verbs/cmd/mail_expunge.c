@@ -28,7 +28,7 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
     return OK;
 }
 
-static const struct verb_param params[] = {
+static const struct verb_param mail_expunge_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "remove messages older than this", .label = "DATE|AGE",
      .check = past_check},
@@ -46,7 +46,7 @@ static const struct verb_cell mailbox_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell mail_expunge_fields[] = {
     {"mailboxes", CELL_LIST, "those that had such messages", mailbox_cells},
     {"before", CELL_TIME, "the time, as it was understood"},
     {"total_messages", CELL_NUMBER, "of all mailboxes"},
@@ -127,7 +127,7 @@ static enum err step_run(struct verb *v, struct sweep *s)
 static enum err page_sweep(struct verb *v, struct sweep *s, const Pb__ReadFetchResult *page)
 {
     if (!fetch_columns_complete(page, COLUMNS)) {
-        return ERR_PROTOCOL;
+        return ERR_HERE(ERR_PROTOCOL);
     }
     for (size_t i = 0; i < page->rows; i++) {
         if ((int64_t)get_le64(fetch_column_value(page, s->asked->date, i)) >= s->asked->before_s) {
@@ -235,8 +235,8 @@ VERB(mail_expunge) = {
     .group = GROUP_RUNNING,
     .help = "remove messages that arrived before a time (--saved: that were put into their mailbox before it); "
             "`account undelete` brings them back within storage.undelete_retention",
-    .params = params,
-    .fields = fields,
+    .params = mail_expunge_params,
+    .fields = mail_expunge_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = mail_expunge_run,

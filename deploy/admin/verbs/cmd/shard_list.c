@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/cluster/balance.h"
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell shard_list_rows[] = {
     {"shard", CELL_NUMBER, "0 is the directory"},
     {"bytes", CELL_BYTES, "of one replica", .before = "\tbytes=", .title = "size"},
     {"requests_per_minute", CELL_NUMBER, "its load", .before = "\trequests/min=", .title = "requests/min"},
@@ -13,7 +13,7 @@ static const struct verb_cell rows[] = {
 static enum err shard_row(struct verb *v, const Pb__BalanceShard *s)
 {
     if (s->plan == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     VERB_ROW(v, {"shard", .number = s->plan->shard}, {"bytes", .number = s->bytes, .none = !s->reported},
              {"requests_per_minute", .number = s->requests, .none = !s->reported || s->plan->shard == 0},
@@ -43,7 +43,7 @@ VERB(shard_list) = {
     .name = "shard list",
     .group = GROUP_CLUSTER,
     .help = "list each shard's size, load and leader, the nodes that it is planned on, and whether it is pinned",
-    .rows = rows,
+    .rows = shard_list_rows,
     .forms = FORMS_ALL,
     .run = shard_list_run,
     .route = "GET /v1/shards",

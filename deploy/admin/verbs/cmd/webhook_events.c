@@ -5,14 +5,14 @@
 
 #define CURSOR_BYTES (sizeof(uint64_t) + WEBHOOK_EVENT_ID_BYTES)
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_events_params[] = {
     VERB_WEBHOOK_PARAM,
     {"state", PARAM_CHOICE, PARAM_OPTION, "only events in this state", .choices = "waiting|delivered|failed"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
+static const struct verb_cell webhook_events_rows[] = {
     {"id", CELL_TEXT, "as the receiver gets it in webhook-id"},
     {"time", CELL_TIME_MS, "when it happened"},
     {"type", CELL_TEXT, "such as user.created"},
@@ -58,7 +58,7 @@ static enum err page_give(struct verb *v, Pb__ReadWebhookDeliveries *io, size_t 
     io->limit = (uint32_t)u64_min(*io_left, VERB_PAGE_ROWS_MAX);
     TRY(verb_webhook_deliveries_read(v, io, &page));
     if (page->next.len > CURSOR_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < page->n_deliveries; i++) {
         TRY(delivery_give(v, page->deliveries[i]));
@@ -103,8 +103,8 @@ VERB(webhook_events) = {
     .name = "webhook events",
     .group = GROUP_CUSTOMERS,
     .help = "list a webhook's events and what has come of each, the newest first",
-    .params = params,
-    .rows = rows,
+    .params = webhook_events_params,
+    .rows = webhook_events_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,
     .errors = {{ERR_INVAL, "no page of this list has ended there"}},

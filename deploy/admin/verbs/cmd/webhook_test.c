@@ -1,11 +1,11 @@
 #include "deploy/admin/verbs/webhooks/webhook.h"
 
-static const struct verb_param params[] = {
+static const struct verb_param webhook_test_params[] = {
     VERB_WEBHOOK_PARAM,
     {NULL},
 };
 
-static const struct verb_cell fields[] = {
+static const struct verb_cell webhook_test_fields[] = {
     {"id", CELL_TEXT, "of the event; the webhook's list of events shows what has come of it"},
     {NULL},
 };
@@ -21,7 +21,7 @@ static enum err webhook_test_run(struct verb *v)
     op.test = true;
     TRY(verb_webhook_send(v, &op, "test", &queued));
     if (queued->event.len != WEBHOOK_EVENT_ID_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     VERB_FIELDS(v, {"id", .text = webhook_id_text(queued->event.data, id)});
     verb_say(v, "%s", id);
@@ -32,8 +32,8 @@ VERB(webhook_test) = {
     .name = "webhook test",
     .group = GROUP_CUSTOMERS,
     .help = "queue a test event for a webhook, which is tried once, and give its id",
-    .params = params,
-    .fields = fields,
+    .params = webhook_test_params,
+    .fields = webhook_test_fields,
     .missing = VERB_NO_WEBHOOK,
     .run = webhook_test_run,
     .route = "POST /v1/webhooks/{name}/test",

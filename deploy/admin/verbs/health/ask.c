@@ -30,7 +30,7 @@ static enum err page_read(struct verb *v, const Pb__ReadHealth *req, uint32_t ti
     TRY(backend_call(v->backend, &call, arena, &reply));
     Pb__ReadHealthResult *page = (Pb__ReadHealthResult *)(void *)reply.message;
     if (page->self == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = page;
     return OK;

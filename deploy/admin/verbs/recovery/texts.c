@@ -55,7 +55,7 @@ enum err verb_texts_put(struct buf *out, const char *language, const char *key, 
         e = language_put(out, "en", key, values);
     }
     if (e == ERR_NOTFOUND) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }

@@ -216,7 +216,7 @@ static enum err graph_open(struct graph *g)
     struct script_info *list;
     TRY(script_store_list(g->sieve->backend, &g->sieve->account, g->arena, &list, &g->n_own));
     if (g->n_own > NODES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     g->nodes = arena_calloc(g->arena, NODES_MAX, sizeof(*g->nodes));
     TRY_ALLOC(g->nodes);

@@ -217,7 +217,7 @@ static enum err token_walk_step(struct verb *v, struct token_walk *w, verb_token
         }
     }
     if (r->next.len > sizeof(w->after)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     w->req.after.len = r->next.len;
     if (r->next.len > 0) {

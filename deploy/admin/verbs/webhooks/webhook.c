@@ -30,7 +30,7 @@ enum err verb_webhooks_read(struct verb *v, const Pb__ReadWebhooksResult **out)
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOKS, &req.base, &reply));
     const Pb__ReadWebhooksResult *all = (const Pb__ReadWebhooksResult *)(const void *)reply;
     if (all->health == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out = all;
     return OK;
@@ -56,12 +56,12 @@ enum err verb_webhook_deliveries_read(struct verb *v, const Pb__ReadWebhookDeliv
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_DELIVERIES, &req->base, &reply));
     const Pb__ReadWebhookDeliveriesResult *page = (const Pb__ReadWebhookDeliveriesResult *)(const void *)reply;
     if ((req->limit != 0 && page->n_deliveries > req->limit) || (req->due && page->webhook == NULL)) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     for (size_t i = 0; i < page->n_deliveries; i++) {
         const Pb__WebhookDelivery *d = page->deliveries[i];
         if (d->event == NULL || d->event->id.len != WEBHOOK_EVENT_ID_BYTES || (unsigned)d->state > WEBHOOK_FAILED) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
     }
     *out = page;

@@ -68,7 +68,7 @@ static enum err host_describe(const struct config *c, struct relay_host_config *
                        QUEUE_RELAY_NAME_BYTES_MAX, QUEUE_POD_LABEL_BYTES_MAX);
     }
     if (c->relay_pod_name[0] == '\0') {
-        return gethostname(out->name, sizeof(out->name)) == 0 ? OK : ERR_IO;
+        return gethostname(out->name, sizeof(out->name)) == 0 ? OK : ERR_HERE(ERR_IO);
     }
     snprintf(out->name, sizeof(out->name), "%s", c->relay_pod_name);
     snprintf(out->pod_uid, sizeof(out->pod_uid), "%s", c->relay_pod_uid);

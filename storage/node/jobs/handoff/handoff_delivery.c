@@ -131,7 +131,7 @@ static enum err stage_begin(struct handoff_delivery *d, uint64_t account, uint64
     TRY(propose_and_wait(d->by, &spec, &d->result));
     Pb__OpStageBeginResult *r = pb__op_stage_begin_result__unpack(NULL, d->result.len, buf_slice(&d->result).p);
     if (r == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     *out_index = r->staged_index;
     pb__op_stage_begin_result__free_unpacked(r, NULL);
@@ -222,7 +222,7 @@ static enum err check_room(const struct handoff_delivery *d, const Pb__OpDeliver
 static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op, bool *out_refused)
 {
     if (op->n_recipients == 0 || op->body == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(check_room(d, op));
     op->packed &= ~PACKED_BODY;
@@ -233,7 +233,7 @@ static enum err stage_for_deliver(struct handoff_delivery *d, Pb__OpDeliver *op,
 static enum err stage_for_send(struct handoff_delivery *d, Pb__OpSend *op)
 {
     if (op->body == NULL) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     const Pb__OpDeliver local = sending_local_delivery(op);
     TRY(check_room(d, &local));

@@ -21,7 +21,7 @@ static enum err rows_follow(const struct worker *by, uint64_t account, struct sh
         TRY(worker_read(by, *io_shard, METHOD_WATCH, &question.base, &arena, &m));
         const Pb__ReadWatchResult *answer = (const Pb__ReadWatchResult *)m;
         if (answer->modseqs.len != 8) {
-            return ERR_PROTOCOL;
+            return ERR_HERE(ERR_PROTOCOL);
         }
         if (answer->shards.len != 4) {
             *out_lives = get_le64(answer->modseqs.data) != 0;

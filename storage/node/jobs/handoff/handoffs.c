@@ -165,7 +165,7 @@ static enum err batch_deliver(struct batch *b)
             handoff_delivery_unstage(d);
         }
         if (handoff_delivery_may_retry(d, d->step.status)) {
-            failed = d->step.status;
+            failed = ERR_RECEIVED(d->step.status);
         } else {
             delivery_settle(d);
         }
@@ -200,7 +200,7 @@ static enum err batch_remove(struct batch *b)
     propose_wait_all(&b->wait);
     for (uint32_t i = 0; i < b->n; i++) {
         if (b->at[i].settled && b->at[i].step.status != OK) {
-            failed = b->at[i].step.status;
+            failed = ERR_RECEIVED(b->at[i].step.status);
         }
     }
     return failed;

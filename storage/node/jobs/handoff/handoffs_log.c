@@ -84,7 +84,7 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
     members_mark(&op, res);
     for (size_t i = 0; i < op.n_recipients; i++) {
         if (i >= res->n_recipients) {
-            log_recipient(c, &op, op.recipients[i], c->status);
+            log_recipient(c, &op, op.recipients[i], ERR_RECEIVED(c->status));
         } else if (res->recipients[i]->queued) {
             log_info("handoff.queued", "mail is queued for a remote or held account", LOG_STR("id", op.id),
                      LOG_STR("recipient", op.recipients[i]->address), LOG_U64("account_id", op.recipients[i]->account),

@@ -51,7 +51,7 @@ static enum err record_look(const struct store *s, struct slice key, struct slic
     struct copy_record record;
     struct account_row account;
     if (key.n != KEY_BYTES) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     TRY(copy_record_decode(value, &record));
     if (record.undoing != 0 || !copy_record_due(&record, wall_ms + EARLY_MS, LEVEL_COPY_STEPS)) {

@@ -228,7 +228,7 @@ static void inbox_notify(struct scheduler_thread *t)
     while (outcomes != NULL) {
         struct outcome *o = (struct outcome *)(void *)outcomes;
         outcomes = outcomes->next;
-        scheduler_done(t->scheduler, o->ticket, o->status, slice_make(o->result, o->result_bytes), now);
+        scheduler_done(t->scheduler, o->ticket, ERR_RECEIVED(o->status), slice_make(o->result, o->result_bytes), now);
         mem_free(o);
     }
     while (calls != NULL) {
@@ -257,7 +257,7 @@ static uint64_t thread_work(struct scheduler_thread *t)
     return u64_min(wait_ms, CHECK_MS);
 }
 
-static void thread_run(void *arg)
+static void scheduler_thread_run(void *arg)
 {
     struct scheduler_thread *t = arg;
     uint64_t wait_ms = 0;
@@ -305,7 +305,7 @@ enum err scheduler_thread_new(const struct worker *w, struct node_pods pods, str
 enum err scheduler_thread_start(struct scheduler_thread *t)
 {
     TRY(relay_hosts_thread_start(&t->hosts));
-    return job_start(&t->job, "pb-scheduler", thread_run, t);
+    return job_start(&t->job, "pb-scheduler", scheduler_thread_run, t);
 }
 
 void scheduler_thread_stop(struct scheduler_thread *t)

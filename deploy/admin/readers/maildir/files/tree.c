@@ -59,7 +59,8 @@ enum err tree_fail(const struct tree_dir *d, const char *name, struct buf *why)
 {
     const int number = errno;
     char text[128];
-    return refuse_entry(d, name, number == ENOENT ? ERR_NOTFOUND : ERR_IO, strerror_r(number, text, sizeof(text)), why);
+    return refuse_entry(d, name, number == ENOENT ? ERR_NOTFOUND : ERR_HERE(ERR_IO),
+                        strerror_r(number, text, sizeof(text)), why);
 }
 
 static enum err refuse_link(const struct tree_dir *d, const char *name, struct buf *why)
@@ -87,7 +88,7 @@ static enum err follow_link(struct descent *d, const char *name)
         return tree_fail(&d->at, name, d->why);
     }
     if (!S_ISLNK(st.st_mode)) {
-        return refuse_entry(&d->at, name, ERR_IO, "it is not a directory", d->why);
+        return refuse_entry(&d->at, name, ERR_HERE(ERR_IO), "it is not a directory", d->why);
     }
     if (d->links_left == 0) {
         return refuse_link(&d->at, name, d->why);
@@ -293,7 +294,7 @@ static enum err read_bytes(const struct tree_dir *d, const char *name, int fd, s
     while (out->len < size) {
         const ssize_t n = read(fd, to + out->len, size - out->len);
         if (n == 0) {
-            return refuse_entry(d, name, ERR_IO, "it became shorter while it was read", why);
+            return refuse_entry(d, name, ERR_HERE(ERR_IO), "it became shorter while it was read", why);
         }
         if (n > 0) {
             buf_commit(out, (size_t)n);

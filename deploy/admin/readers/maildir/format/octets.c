@@ -34,7 +34,7 @@ static enum err decode_gzip(struct slice *in, struct buf *out)
         z.avail_out = sizeof(chunk);
         status = inflate(&z, Z_NO_FLUSH);
         if (status != Z_OK && status != Z_STREAM_END) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append(out, chunk, sizeof(chunk) - z.avail_out));
     }
@@ -70,7 +70,7 @@ static enum err decode_bzip2(struct slice *in, struct buf *out)
         status = BZ2_bzDecompress(&z);
         const bool goes_on = status == BZ_OK && (z.avail_in > 0 || z.avail_out == 0);
         if (!goes_on && status != BZ_STREAM_END) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append(out, chunk, sizeof(chunk) - z.avail_out));
     }
@@ -93,7 +93,7 @@ static enum err decode_zstd(struct slice *in, struct buf *out)
         ZSTD_outBuffer to = {chunk, sizeof(chunk), 0};
         more = ZSTD_decompressStream(z, &to, &from);
         if (ZSTD_isError(more) || (more > 0 && from.pos == from.size && to.pos < to.size)) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append(out, chunk, to.pos));
     }
@@ -114,7 +114,7 @@ static enum err decode_lz4(struct slice *in, struct buf *out)
     const bool valid = slice_eq_str(reader_bytes(&r, strlen(LZ4_MAGIC)), LZ4_MAGIC);
     const uint32_t block_bytes = take_be32(&r);
     if (!valid || block_bytes == 0 || block_bytes > LZ4_BLOCK_BYTES_MAX) {
-        return ERR_CORRUPT;
+        return ERR_HERE(ERR_CORRUPT);
     }
     SCOPED_BUF(room, LZ4_BLOCK_BYTES_MAX);
     uint8_t *to;
@@ -122,11 +122,11 @@ static enum err decode_lz4(struct slice *in, struct buf *out)
     while (reader_left(&r) > 0) {
         const struct slice block = reader_bytes(&r, take_be32(&r));
         if (block.n == 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         const int n = LZ4_decompress_safe((const char *)block.p, (char *)to, (int)block.n, (int)block_bytes);
         if (n < 0) {
-            return ERR_CORRUPT;
+            return ERR_HERE(ERR_CORRUPT);
         }
         TRY(buf_append(out, to, (size_t)n));
     }
