@@ -4,6 +4,7 @@ project(pillarbox VERSION 0.1.0 LANGUAGES C CXX)
 # One library a folder, thin mains, tests that link libraries (deploy/docs/ARCHITECTURE.md, section 3).
 option(PB_WERROR "Warnings are errors" ON)
 option(PB_TESTS "Build the tests" ON)
+option(PB_BATCHES "Compile the files of each folder together (deploy/cmake/batches.cmake)" ON)
 set(PB_SANITIZE "" CACHE STRING "address, thread or empty")
 option(PB_MICRO "Build the micro-benchmarks (bench/MICRO.md); never with tsan or fuzz" ON)
 option(PB_BENCH "Build the load program of bench/" OFF)

@@ -1,5 +1,6 @@
 # Helpers for the tree: flags, libraries by folder, generated tables, third-party targets.
 include_guard()
+include(batches)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)
@@ -30,6 +31,9 @@ target_compile_options(pb_flags INTERFACE -fno-omit-frame-pointer -fstack-protec
 # Replicas must compute the same on every processor. On arm64 char is unsigned, and a * b + c is rounded once.
 target_compile_options(pb_flags INTERFACE -fsigned-char -ffp-contract=off)
 set(PB_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wswitch-enum -Wvla -Wformat=2 -Wno-missing-field-initializers)
+if(PB_BATCHES) # In a batch, a local variable may have the name of another file's static variable. The test tidy_sources checks each file alone.
+  list(TRANSFORM PB_WARNINGS REPLACE "^-Wshadow$" "$<$<C_COMPILER_ID:GNU>:-Wshadow=local>")
+endif()
 if(PB_WERROR)
   list(APPEND PB_WARNINGS -Werror)
 endif()
@@ -65,7 +69,13 @@ if(NOT PB_SANITIZE) # the sanitizers see more than these do
     target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:--param=stack-clash-protection-guard-size=12>)
   endif()
 endif()
-target_link_options(pb_flags INTERFACE -Wl,-z,relro,-z,now)
+target_link_options(pb_flags INTERFACE -Wl,-z,relro,-z,now -Wl,--build-id)
+# Logs name source files by their paths in the repository. With CCACHE_BASEDIR the compiler gets paths relative to the build.
+file(RELATIVE_PATH root_from_build ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+string(REGEX REPLACE "/$" "" root_from_build "${root_from_build}")
+foreach(root ${CMAKE_SOURCE_DIR} ${root_from_build})
+  target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:-fmacro-prefix-map=${root}/=>)
+endforeach()
 
 # The version follows each commit, and is in this one object (proto/base/version.h).
 set(version_c ${CMAKE_BINARY_DIR}/gen/version.c)
@@ -129,6 +139,7 @@ function(pb_library name)
   add_library(${name} STATIC ${srcs})
   target_link_libraries(${name} PUBLIC pb_flags ${A_LINK})
   target_compile_options(${name} PRIVATE ${PB_WARNINGS} $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>)
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL pb_batch ${name})") # after pb_table has added its files
 endfunction()
 
 # pb_table(TARGET DIR TYPE PREFIX [TABLE]): every DIR/x.c must define `const struct TYPE PREFIX_x`; the generated file in the

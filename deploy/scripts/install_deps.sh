@@ -14,10 +14,10 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
   libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
 site_pkgs=(mkdocs python3-cmarkgfm)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
-basic_pkgs=(libgtest-dev mold python3 python3-dkim python3-authres python3-nacl) # no server and no browser
+basic_pkgs=(libgtest-dev mold iproute2 python3 python3-dkim python3-authres python3-nacl) # no server and no browser
 test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
   neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables iptables faketime
-  devscripts shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
+  devscripts shellcheck flake8 mypy gcovr msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
   chromium fonts-liberation "${site_pkgs[@]}"

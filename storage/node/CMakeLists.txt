@@ -3,3 +3,5 @@ pb_library(pb_node
     storage/node/jobs storage/node/jobs/handoff storage/node/jobs/housekeeper storage/node/jobs/maintenance
     storage/node/jobs/growth storage/node/jobs/balancer storage/node/jobs/scheduler
   LINK pb_storage pb_replication pb_kv pb_rpc)
+# Unit tests replace functions across the boundary of this file, so it must be an object of its own.
+set_source_files_properties(requests/linear.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,24 +1,23 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy (the positive list of .clang-tidy) over the C of the product: `clang_tidy.py BUILD [FILE...]`.
+"""Runs clang-tidy (the positive list of .clang-tidy) over the C of the product: `clang_tidy.py [--analyzer] BUILD [FILE...]`.
 
-A file that was clean before with the same content, headers, flags and list is not looked at again, in no clone: the results are kept
-beside ccache's, by a hash of those files and by one of the preprocessed source.
+It reads the build's batches, and reports each finding with its own file and line. With --analyzer it runs the path analyzer instead, which
+must read each file alone. What was clean before with the same content, headers, flags and list is not read again (clean.py).
 Exit 0 clean, 1 findings, 77 without clang-tidy.
 """
 
-import concurrent.futures
-import hashlib
-import json
+import argparse
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
 
+import batches
 from clean import Clean, unless_clean
+from tools import parallel
+from tree import PROGRAM
 
-JOBS = 2
 # The path analyzer costs a second a file, the list of .clang-tidy a fraction: it reads what everything stands on.
 ANALYZED = ("proto/",)
 ANALYZER = "-*," + ",".join("clang-analyzer-" + c for c in [
@@ -36,70 +35,44 @@ def tool():
     return None
 
 
-def commands(build):
-    """{source: its compiler arguments}, of the product's C only."""
-    out = {}
-    with open(os.path.join(build, "compile_commands.json")) as f:
-        for entry in json.load(f):
-            rel = os.path.relpath(entry["file"], ROOT)
-            if rel.endswith(".c") and rel.split("/")[0] in ("proto", "storage", "replication", "frontend", "deploy"):
-                argv = [w for w in shlex.split(entry["command"]) if not FLAGS_OF_GCC.fullmatch(w)]
-                start = next(i for i, w in enumerate(argv) if w.startswith("-"))
-                flags = argv[start:]
-                cut = flags.index("-o")
-                out[entry["file"]] = flags[:cut]
-    return out
+def commands(build: str, root: str, analyzer: bool, wanted: set[str]) -> dict[str, list[str]]:
+    """Returns the compiler flags of each batch or source to check."""
+    folders = tuple(os.path.join(root, folder) for folder in (ANALYZED if analyzer else PROGRAM))
+    found = {}
+    for unit, command in batches.compile_commands(build):
+        sources = [s for s in batches.sources_of(unit, root) if s.endswith(".c") and s.startswith(folders) and (not wanted or s in wanted)]
+        for path in sources if analyzer or not sources else [unit]:
+            found[path] = [word for word in command[1:] if not FLAGS_OF_GCC.fullmatch(word)]
+    return found
 
 
-def fingerprint(source, flags, salt):
-    r = subprocess.run(["clang", "-E"] + flags + [source], capture_output=True, timeout=120, cwd=ROOT)
-    seen = salt + " ".join(flags).encode() + r.stdout
-    return hashlib.sha256(seen.replace(ROOT.encode(), b"")).hexdigest() if r.returncode == 0 else None
-
-
-def check(name, source, flags, cache, salt):
-    mark = fingerprint(source, flags, salt)
-    stamp = os.path.join(cache, mark or "none")
-    if mark is not None and os.path.exists(stamp):
-        return ""
-    lists = [[]]
-    if os.path.relpath(source, ROOT).startswith(ANALYZED):
-        lists.append(["--checks=" + ANALYZER])
-    for checks in lists:
-        r = subprocess.run([name, "--quiet"] + checks + [source, "--"] + flags, stdout=subprocess.PIPE,
-                           stderr=subprocess.DEVNULL, text=True, timeout=300, cwd=ROOT)
-        if r.returncode != 0 or r.stdout.strip():
-            return r.stdout or f"{source}: clang-tidy failed with {r.returncode}\n"
-    if mark is not None:
-        open(stamp, "w").close()
-    return ""
-
-
-def main():
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Runs clang-tidy over the C of the product.")
+    parser.add_argument("--root", default=ROOT)
+    parser.add_argument("--analyzer", action="store_true")
+    parser.add_argument("build")
+    parser.add_argument("files", nargs="*", type=os.path.abspath)
+    a = parser.parse_args()
     name = tool()
     if name is None:
         print("clang-tidy is not installed")
         return 77
-    build = os.path.abspath(sys.argv[1])
-    todo = commands(build)
-    wanted = [os.path.abspath(f) for f in sys.argv[2:]]
-    if wanted:
-        todo = {f: todo[f] for f in wanted}
-    with open(os.path.join(ROOT, ".clang-tidy"), "rb") as f:
-        salt = f.read() + ANALYZER.encode()
-    clean = Clean(name, ROOT, salt)
+    todo = commands(a.build, a.root, a.analyzer, set(a.files))
+    config = os.path.join(ROOT, ".clang-tidy")
+    checks = ["--checks=" + ANALYZER] * a.analyzer
+    with open(config, "rb") as f:
+        clean = Clean(name, a.root, f.read(), checks)
 
-    def check_once(source):
-        return unless_clean(clean.stamp([source], todo[source]), lambda: check(name, source, todo[source], clean.folder, salt))
+    def check(path: str) -> list[str]:
+        r = subprocess.run([name, "--quiet", "--config-file=" + config, *checks, path, "--", *todo[path]], stdout=subprocess.PIPE,
+                           stderr=subprocess.DEVNULL, text=True, timeout=600, cwd=a.root)
+        return [r.stdout or f"{path}: clang-tidy failed with {r.returncode}\n"] if r.returncode != 0 or r.stdout.strip() else []
 
-    bad = 0
-    with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        for found in pool.map(check_once, sorted(todo)):
-            if found:
-                bad += 1
-                sys.stdout.write(found.replace(ROOT + "/", ""))
-    print(f"clang-tidy: {len(todo)} files, {bad} with findings")
-    return 1 if bad or not todo else 0
+    findings = list(parallel(lambda path: unless_clean(clean.stamp([path], todo[path]), lambda: check(path)), sorted(todo)))
+    sys.stdout.write("".join(findings).replace(a.root + "/", ""))
+    files = sum(len(batches.sources_of(path, a.root)) for path in todo)
+    print(f"clang-tidy: {files} files in {len(todo)} translation units, {len(findings)} of them with findings")
+    return 1 if findings or not todo else 0
 
 
 if __name__ == "__main__":

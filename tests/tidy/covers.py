@@ -15,7 +15,7 @@ BELOW = "/**"
 PRODUCT = ("proto/", "storage/", "replication/", "frontend/", "deploy/")
 SUITE = re.compile(r"tests/(?:e2e|console)/\w+_e2e\.py")
 E2E_LIST = "tests/e2e/CMakeLists.txt"
-E2E_ROW = re.compile(r"^pb_(e2e|hostile)\(\w+ (\w+)(.*)\)$", re.M)
+E2E_ROW = re.compile(r"^pb_e2e\(\w+ (\w+)(.*)\)$", re.M)
 CLUSTER_LIST = "tests/cluster/CMakeLists.txt"  # the folder also has rigs, so only this list says which files are suites
 
 
@@ -68,9 +68,8 @@ def unlisted_tests(script: str, named: set[str]) -> Iterator[str]:
 def listed(tree: Tree) -> Iterator[str]:
     """A suite that ctest runs by its classes would never run a class that was forgotten."""
     rows: dict[str, list[list[str]]] = {}
-    for kind, suite, rest in E2E_ROW.findall(tree.text(E2E_LIST) if E2E_LIST in tree.paths else ""):
-        words = rest.split() if kind == "hostile" else rest.partition("ARGS")[2].split()
-        rows.setdefault(f"tests/e2e/{'hostile_' * (kind == 'hostile')}{suite}_e2e.py", []).append(words)
+    for suite, rest in E2E_ROW.findall(tree.text(E2E_LIST) if E2E_LIST in tree.paths else ""):
+        rows.setdefault(f"tests/e2e/{suite}_e2e.py", []).append(rest.partition("ARGS")[2].split())
     for path, selections in rows.items():
         if path in tree.paths and all(words and words[0][0].isupper() for words in selections):
             for test in unlisted_tests(tree.text(path), {word for words in selections for word in words}):

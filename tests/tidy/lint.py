@@ -32,7 +32,7 @@ def main() -> int:
             print(f"skipped: {command[0]} is not installed")
             return 77
         if files:
-            status |= subprocess.run(command + files, cwd=tree.root, timeout=200).returncode != 0
+            status |= subprocess.run(command + files, cwd=tree.root, timeout=600).returncode != 0
     return status
 
 

@@ -216,8 +216,7 @@ BANNED = [
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
      [r"deploy/config/local_time\.c"]),
-    (r"sigfillset", "a confined process ends if a thread that blocks SIGSYS is trapped: deploy/program/confine/trap.h",
-     [r"frontend/net/server\.c", r"proto/base/log_out\.c", r"proto/rpc/transport/nng_conn\.c"]),
+    (r"sigfillset", "a thread must not block SIGSYS or the signals of a crash: use thread_signals_block", [r"proto/base/thread\.c"]),
     (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
     (r"backend_level", "ask for a feature by its name: backend_has", [r"frontend/backend/", r"frontend/acme/acme\.c"]),
     (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/roles/role_frontend\.c"]),
@@ -386,4 +385,12 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, owners, banned, addresses, hand_made, queue_rows, verbs, guards, unfinished, machine, tables]
+def polling(tree):
+    """Tests share one polling helper, so that every deadline is generous."""
+    for path in tree.select((".py",), ("tests/",)):
+        for m in re.finditer(r"^ *def (until|eventually|wait_for|wait_until)\(", tree.text(path), re.M):
+            if path != "tests/support/polling.py":
+                yield f"{path}:{line_of(tree.text(path), m.start())}: use eventually from tests/support/polling.py instead of defining {m[1]}"
+
+
+ALL = [polling, edges, owners, banned, addresses, hand_made, queue_rows, verbs, guards, unfinished, machine, tables]

@@ -16,6 +16,8 @@ import sys
 import circles
 import covers
 import documented
+import local_names
+import origins
 import rules
 import schema
 import sizes
@@ -28,7 +30,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def problems_of(tree, what, argument):
     if what == "text":
-        for rule in rules.ALL + circles.ALL + covers.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
+        for rule in rules.ALL + circles.ALL + covers.ALL + documented.ALL + local_names.ALL + origins.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
             yield from rule(tree)
     elif what == "layout":
         yield from tools.layout(tree)

@@ -13,6 +13,7 @@ import circles
 import covers
 import documented
 import measures
+import origins
 import rules
 import schema
 import sizes
@@ -76,8 +77,17 @@ class Case(unittest.TestCase):
 
 class Rules(Case):
     def test_a_sound_tree_has_no_problems(self):
-        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + origins.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
             self.assertEqual(self.found(rule), [], rule.__name__)
+
+    def test_tests_share_one_polling_helper(self):
+        self.fails(rules.polling, "tests/e2e/a.py", "class A:\n    def until(self, condition): ...", "use eventually")
+
+    def test_an_error_is_created_only_with_its_origin(self):
+        for code in ("return ERR_CORRUPT;", "e = ERR_IO;", "return e == ERR_IO ? OK : ERR_PROTOCOL;", 'EXPLAIN(why,\n ERR_IO, "x");'):
+            self.fails(origins.marked, "storage/a.c", code, "write ERR_HERE(")
+        self.put("storage/a.c", "case ERR_IO: return e !=\n ERR_PROTOCOL ? ERR_HERE(ERR_CORRUPT) : ERR_INVAL; /* ERR_IO */")
+        self.assertEqual(self.found(origins.marked), [])
 
     def test_every_edge_of_the_architecture_is_enforced(self):
         for path, target in [("proto/base/a.c", "proto/rpc/client.h"), ("proto/base/a.c", "storage/kv/kv_lmdb.h"),

@@ -9,7 +9,7 @@ import subprocess
 from clean import Clean, unless_clean
 from tree import PROGRAM
 
-JOBS = 2
+JOBS = len(os.sched_getaffinity(0))
 CLANG_FORMAT = 14
 NOT_LOADED = re.compile(r"\blib(ssl|crypto)\.so\.[1-9]|\bliblmdb\.so")  # Debian's BoringSSL is .so.0
 
@@ -106,3 +106,5 @@ def libraries(tree, binary):
     for line in r.stdout.splitlines():
         if NOT_LOADED.search(line):
             yield f"{binary}: loads {line.strip()}"
+    if "__wrap_argon2" in run(["nm", binary]).stdout:
+        yield f"{binary}: contains the cheap password hash of the tests"

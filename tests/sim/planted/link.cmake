@@ -1,14 +1,19 @@
-# Whatever has a bug planted in it (proto/base/plant.h) is compiled once more with PB_PLANT, and linked before the libraries that have it without.
+# Each folder with a planted bug (proto/base/plant.h) is compiled once more with PB_PLANT, and linked before the libraries. The whole
+# folder is needed, because the libraries have its files in batches.
 file(GLOB_RECURSE plantable CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/replication/*.c ${CMAKE_SOURCE_DIR}/storage/*.c)
 set(planted_sources "")
 foreach(source ${plantable})
   file(STRINGS ${source} plants REGEX "[^a-z_]planted\\(" LIMIT_COUNT 1)
   if(plants)
-    list(APPEND planted_sources ${source})
+    get_filename_component(folder ${source} DIRECTORY)
+    file(GLOB neighbours ${folder}/*.c)
+    list(APPEND planted_sources ${neighbours})
   endif()
 endforeach()
+list(REMOVE_DUPLICATES planted_sources)
 add_library(pb_planted OBJECT ${planted_sources})
+pb_batch(pb_planted)
 target_compile_definitions(pb_planted PUBLIC PB_PLANT)
-target_link_libraries(pb_planted PUBLIC pb_storage)
+target_link_libraries(pb_planted PUBLIC pb_node pb_backup)
 set(LINK pb_planted pb_sim_archive pb_sim_long_time pb_sim_queue pb_sim_outcome pb_sim_directory pb_sim_restore pb_sim_shares)
 set(LABEL "sim;full")

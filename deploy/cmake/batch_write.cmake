@@ -1,0 +1,11 @@
+# Writes one batch (batches.cmake): cmake -DOUT=FILE -DROOT=FOLDER -DSOURCES=LIST -P batch_write.cmake
+cmake_policy(VERSION 3.25)
+set(text "/* generated: see deploy/cmake/batches.cmake */\n")
+foreach(source ${SOURCES})
+  file(RELATIVE_PATH path ${ROOT} ${source})
+  file(READ ${source} code)
+  string(REGEX MATCHALL "\n#define [A-Za-z0-9_]+" macros "\n${code}")
+  list(TRANSFORM macros REPLACE "#define" "#undef")
+  string(APPEND text "/* NOLINTNEXTLINE(bugprone-suspicious-include) */\n#include \"${path}\"" ${macros} "\n")
+endforeach()
+file(CONFIGURE OUTPUT ${OUT} CONTENT "@text@" @ONLY)

@@ -1,0 +1,66 @@
+# Unity builds. Most sources are short and include the same headers, so compiling a folder's files together halves the build.
+#
+# CMake's own UNITY_BUILD is not used for two reasons. It writes absolute paths, which keeps clones from sharing a ccache, and it cannot
+# undefine the macros of one file before the next. All other file-local names must differ within a folder (tests/tidy/local_names.py).
+include_guard()
+
+set(PB_BATCH_FILES_MAX 24)
+
+# pb_batch_add(TARGET SOURCE...): compiles these sources of the target, given by their absolute paths, as one translation unit.
+function(pb_batch_add target first)
+  if(NOT ARGN)
+    return()
+  endif()
+  set(sources ${first} ${ARGN})
+  file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR} ${first})
+  string(REPLACE "/" "-" name ${name})
+  set(batch ${CMAKE_BINARY_DIR}/batches/${target}-${name})
+  set(script ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/batch_write.cmake)
+  add_custom_command(OUTPUT ${batch} DEPENDS ${sources} ${script} VERBATIM
+    COMMAND ${CMAKE_COMMAND} -DOUT=${batch} -DROOT=${CMAKE_SOURCE_DIR} "-DSOURCES=${sources}" -P ${script})
+  get_target_property(remaining ${target} SOURCES)
+  list(REMOVE_ITEM remaining ${sources})
+  set_property(TARGET ${target} PROPERTY SOURCES ${remaining} ${batch})
+endfunction()
+
+# pb_sources_batchable(TARGET OUT): makes the target's source paths absolute, and returns those that may be compiled in batches.
+function(pb_sources_batchable target out)
+  get_target_property(sources ${target} SOURCES)
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/$]")
+  set_property(TARGET ${target} PROPERTY SOURCES ${sources})
+  set(found "")
+  foreach(source ${sources})
+    cmake_path(IS_PREFIX CMAKE_BINARY_DIR ${source} generated)
+    get_source_file_property(alone ${source} SKIP_UNITY_BUILD_INCLUSION)
+    if(source MATCHES "\\.cc?$" AND NOT generated AND NOT alone)
+      list(APPEND found ${source})
+    endif()
+  endforeach()
+  list(SORT found)
+  set(${out} ${found} PARENT_SCOPE)
+endfunction()
+
+# pb_batch(TARGET): divides the sources of each of the target's folders into batches of equal size. It does nothing if PB_BATCHES is off.
+function(pb_batch target)
+  if(NOT PB_BATCHES)
+    return()
+  endif()
+  pb_sources_batchable(${target} sources)
+  set(groups "")
+  foreach(source ${sources})
+    string(REGEX REPLACE "[^/.]+(\\.cc?)$" "\\1" folder_and_language ${source})
+    string(MD5 group ${folder_and_language})
+    list(APPEND groups ${group})
+    list(APPEND sources_${group} ${source})
+  endforeach()
+  list(REMOVE_DUPLICATES groups)
+  foreach(group ${groups})
+    list(LENGTH sources_${group} count)
+    math(EXPR last "${count} - 1")
+    math(EXPR size "${last} / (${last} / ${PB_BATCH_FILES_MAX} + 1) + 1")
+    foreach(start RANGE 0 ${last} ${size})
+      list(SUBLIST sources_${group} ${start} ${size} batch)
+      pb_batch_add(${target} ${batch})
+    endforeach()
+  endforeach()
+endfunction()

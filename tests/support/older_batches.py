@@ -1,0 +1,27 @@
+"""Assigns each C file of an older tree to a batch without clashing names, and prints the result as CMake code: older_batches.py TREE."""
+
+import os
+import sys
+
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tidy"))
+from local_names import Scanner, Unit  # noqa: E402
+from tree import PROGRAM, Tree  # noqa: E402
+
+
+def main() -> None:
+    scanner = Scanner(Tree(sys.argv[1]))
+    folders: dict[str, list[Unit]] = {}
+    for source in scanner.tree.select((".c",), PROGRAM):
+        units = folders.setdefault(os.path.dirname(source), [])
+        unit = next((unit for unit in units if not any(unit.clashes(source))), None)
+        if unit is None:
+            unit = Unit(scanner)
+            units.append(unit)
+        unit.add(source)
+    for number, unit in enumerate(unit for units in folders.values() for unit in units):
+        for source in unit.sources:
+            print(f"set(batch_of_{source} {number})")
+
+
+if __name__ == "__main__":
+    main()
