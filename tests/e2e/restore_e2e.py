@@ -90,6 +90,9 @@ class Older(unittest.TestCase):
     def test_level_9(self):
         self.both_ways(9)
 
+    def test_level_10(self):
+        self.both_ways(10)
+
 
 class Room(case.ServerCase):
     """Alice has little mail, in a shard that has much."""

@@ -98,7 +98,7 @@ void log_rows(slice bytes)
     const repl_key keys[] = {key_head(1, 'M'), key_index(1, 'L', 1), key_log_chunk(1, 1, 1), key_index(1, 'T', 1),
                              key_index(1, 'C', 1)};
     for (const repl_key &k : keys) {
-        must(kv_put(t, key_slice(&k), bytes) == OK);
+        must(kv_put(t, repl_key_slice(&k), bytes) == OK);
     }
     buf scratch;
     buf_init(&scratch, REPL_ENTRY_BYTES_MAX);

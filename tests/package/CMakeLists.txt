@@ -10,3 +10,4 @@ foreach(suite service install version release)
     ENVIRONMENT "PB_BUILD=${CMAKE_BINARY_DIR};PB_BIN=$<TARGET_FILE:pillarbox>;PB_HELM=${PB_HELM};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
 endforeach()
 set_tests_properties(package_service package_release PROPERTIES LABELS long)
+set_property(TEST package_service APPEND PROPERTY LABELS host_network) # It installs Debian packages in its containers.

@@ -1,4 +1,4 @@
-"""Puts the logs of a test's servers where they outlast the test: into PB_LOGS/PB_TEST. summary.py removes those of tests that pass.
+"""Puts the logs of a test's servers where they outlast the test: into PB_LOGS/PB_TEST. The runner removes those of tests that pass.
 
 In a test that is run by hand these variables are not set, and nothing is kept."""
 

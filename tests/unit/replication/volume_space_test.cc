@@ -112,7 +112,7 @@ class Room : public Peers
         struct repl_key k = key_beside_meta(get_be32(nodes[id]->machine.prefix), 'b');
         struct kv_txn *t;
         ASSERT_EQ(kv_begin(nodes[id]->kv, true, &t), OK);
-        ASSERT_EQ(kv_del(t, key_slice(&k)), OK);
+        ASSERT_EQ(kv_del(t, repl_key_slice(&k)), OK);
         ASSERT_EQ(kv_commit(t), OK);
     }
 };

@@ -28,7 +28,7 @@ inline const std::string OTHER_MAIL = pattern(5000, 2);
 /* Keys are without the replica's number. */
 inline std::string rest_of(const struct repl_key &k)
 {
-    return string_of(key_without_replica(key_slice(&k)));
+    return string_of(key_without_replica(repl_key_slice(&k)));
 }
 
 inline std::string row_key(uint64_t index, char letter = 'S')

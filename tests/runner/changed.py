@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from ctest_merge import labels_of, tests_of
+from catalog import Test, tests_of
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "tests", "tidy"))
@@ -19,7 +19,7 @@ import covers  # noqa: E402
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 IMPORT = re.compile(r"^(?:import|from) (\w+)", re.M)
 SCRIPTS = (".py", ".js", ".mjs")
-ALWAYS = ("tidy_text", "tidy_measures", "tidy_layout", "support_selftest")
+ALWAYS = ("tidy_text", "tidy_measures", "tidy_layout", "runner_selftest")
 
 
 def output(*argv: str) -> str:
@@ -35,9 +35,9 @@ def base() -> str:
     return "HEAD~" if found == output("git", "rev-parse", "HEAD").strip() else found
 
 
-def changes() -> set[str]:
+def changes(since: str | None = None) -> set[str]:
     new = output("git", "ls-files", "--others", "--exclude-standard")
-    return set((output("git", "diff", "--name-only", base()) + new).splitlines())
+    return set((output("git", "diff", "--name-only", since or base()) + new).splitlines())
 
 
 def texts(suffixes: tuple[str, ...]) -> dict[str, str]:
@@ -86,15 +86,15 @@ def built_from(build: str, target: str) -> set[str]:
     return {os.path.relpath(line, ROOT) for line in out.splitlines() if line.startswith(ROOT + "/")}
 
 
-def script_of(test: dict) -> str | None:
+def script_of(test: Test) -> str | None:
     """The script that a test runs, if it is one."""
-    return next((os.path.relpath(word, ROOT) for word in test.get("command", []) if word.endswith(SCRIPTS)), None)
+    return next((os.path.relpath(word, ROOT) for word in test.command if word.endswith(SCRIPTS)), None)
 
 
-def covering(changed: set[str], tests: list[dict], scripts: dict[str, str]) -> set[str]:
+def covering(changed: set[str], tests: list[Test], scripts: dict[str, str]) -> set[str]:
     """The tests whose scripts name a changed folder. Those of the long run count only for a folder that no other names."""
-    named = {test["name"]: covers.names_in(scripts.get(script_of(test) or "", "")) for test in tests}
-    long = {test["name"] for test in tests if "long" in labels_of(test)}
+    named = {test.name: covers.names_in(scripts.get(script_of(test) or "", "")) for test in tests}
+    long = {test.name for test in tests if "long" in test.labels}
     found = set()
     for folder in {os.path.dirname(path) for path in changed if not path.endswith(".md")}:
         naming = {test for test, names in named.items() if any(covers.means(name, folder) for name in names)}
@@ -102,32 +102,31 @@ def covering(changed: set[str], tests: list[dict], scripts: dict[str, str]) -> s
     return found
 
 
-def select(build: str) -> tuple[list[str], list[str]]:
+def select(build: str, changed: set[str]) -> tuple[list[str], list[str]]:
     """(targets, tests)"""
-    changed = changes()
     code = touched(changed, code_uses())
     scripts = touched(changed, script_uses())
     tests = tests_of(build)
     suites = covering(changed, tests, texts(SCRIPTS))
     targets, names = set(), []
     for test in tests:
-        name = test["name"]
+        name = test.name
         if re.match("unit_|sim_|fuzz_", name):
             target = name.replace("fuzz_replay_", "fuzz_")
-            if "long" not in labels_of(test) and code & built_from(build, target):
+            if "long" not in test.labels and code & built_from(build, target):
                 targets.add(target)
                 names.append(name)
         elif name in ALWAYS or name in suites or script_of(test) in scripts:
             names.append(name)
     if any(re.match("e2e_|cluster_|console_tasks|console_site|kubernetes_|package_", name) for name in names):
-        targets |= {"pillarbox", "pillarbox-ldap"}
+        targets |= {"pillarbox", "pillarbox_test", "pillarbox-ldap"}
     if any(name.startswith("e2e_bench_") for name in names):
         targets.add("pb_bench_load")
     return sorted(targets), names
 
 
 def main() -> None:
-    for words in select(sys.argv[1]):
+    for words in select(sys.argv[1], changes()):
         print(" ".join(words))
 
 

@@ -3,9 +3,9 @@
 
 A basic test needs no root, no build but asan, and only the packages of `install_deps.sh basic`. `basic.py BUILD` prints the targets to build."""
 
-import json
-import subprocess
 import sys
+
+from catalog import tests_of
 
 SIMULATORS = ["sim_mail", "sim_queue"]
 # With real processes, for each promise of deploy/docs/ARCHITECTURE.md in its order.
@@ -26,11 +26,10 @@ def part_of(name: str) -> str:
 
 
 def main() -> None:
-    listing = subprocess.run(["ctest", "--test-dir", sys.argv[1], "--show-only=json-v1"], stdout=subprocess.PIPE, check=True, timeout=120)
-    names = {test["name"] for test in json.loads(listing.stdout)["tests"]}
+    names = {test.name for test in tests_of(sys.argv[1]) if "long" not in test.labels}
     if NAMED - names:
-        sys.exit(f"tests/support/basic.py names tests that do not exist: {' '.join(sorted(NAMED - names))}")
-    print("pillarbox", *SIMULATORS, *sorted(name for name in names if name.startswith("unit_")))
+        sys.exit(f"tests/runner/basic.py names tests that do not exist: {' '.join(sorted(NAMED - names))}")
+    print("pillarbox", "pillarbox_test", *SIMULATORS, *sorted(name for name in names if name.startswith("unit_")))
 
 
 if __name__ == "__main__":
