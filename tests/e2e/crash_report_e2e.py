@@ -85,6 +85,8 @@ class Crashes(unittest.TestCase):
 
     def test_the_content_of_a_smashed_stack_is_not_logged(self):
         [report] = self.crash("smash")
+        self.assertRegex(report["frames"], r"^probe\.so\+0x[0-9a-f]{1,5}( \?)?$")
+        [report] = self.crash("return to data")
         self.assertRegex(report["frames"], r"^probe\.so\+0x[0-9a-f]{1,5} \?$")
 
     def test_two_crashing_threads_write_one_report(self):
@@ -124,12 +126,15 @@ class Origins(unittest.TestCase):
     def test_storage_names_the_origin_of_an_error_that_the_frontend_receives(self):
         server = pillarbox.Server().start()
         self.addCleanup(server.stop)
+        server.ctl("domain", "add", pillarbox.DOMAIN)
         server.add_user("anna")
         with self.login(server) as client:
             client.create("a-damaged-folder")
+            client.create("a-sound-folder")  # the replica would not start if its last log entry were damaged
         for process in reversed(server.processes):
             self.assertEqual(process.terminate(), 0)
-        pillarbox.flip_bit(server.data, b"a-damaged-folder")
+        store = pathlib.Path(server.data, "volume.mdb")
+        store.write_bytes(store.read_bytes().replace(b"a-damaged-folder", b"beyond-a-repair!"))
         with self.login(server.restart()) as client:
             for _ in range(3):
                 status, text = client.list()

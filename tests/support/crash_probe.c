@@ -53,6 +53,13 @@ static void stack_smash(void)
     *nowhere = 1;
 }
 
+static void return_address_replace(void)
+{
+    void **frame = __builtin_frame_address(0);
+    frame[1] = getenv("PB_CRASH");
+    *nowhere = 1;
+}
+
 static void *crash_together(void *unused)
 {
     pthread_barrier_wait(&together);
@@ -94,6 +101,8 @@ void *SSL_new(void *context)
         recurse(0);
     } else if (asked("smash")) {
         stack_smash();
+    } else if (asked("return to data")) {
+        return_address_replace();
     } else if (asked("two threads")) {
         pthread_t other;
         pthread_barrier_init(&together, NULL, 2);
