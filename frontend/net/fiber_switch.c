@@ -99,7 +99,21 @@ __asm__(".text\n"
         "    ret\n"
         ".size fiber_switch_stacks, .-fiber_switch_stacks\n");
 
+/* Jumps to the function in x19 with a null return address, at which the backtrace of a crash ends. */
+void fiber_switch_enter(void);
+__asm__(".text\n"
+        ".p2align 2\n"
+        ".globl fiber_switch_enter\n"
+        ".hidden fiber_switch_enter\n"
+        ".type fiber_switch_enter, %function\n"
+        "fiber_switch_enter:\n"
+        "    mov x16, x19\n"
+        "    mov x30, xzr\n"
+        "    br x16\n"
+        ".size fiber_switch_enter, .-fiber_switch_enter\n");
+
 #define FRAME_BYTES 160
+#define FRAME_ENTRY 0 /* index of x19 */
 #define FRAME_LINK 11 /* index of x30 */
 
 void fiber_switch_init(struct fiber_switch *s, void *stack, size_t stack_bytes, void (*entry)(void))
@@ -107,7 +121,8 @@ void fiber_switch_init(struct fiber_switch *s, void *stack, size_t stack_bytes, 
     uintptr_t top = ((uintptr_t)stack + stack_bytes) & ~(uintptr_t)15;
     uint64_t *frame = (uint64_t *)(top - FRAME_BYTES);
     memset(frame, 0, FRAME_BYTES);
-    frame[FRAME_LINK] = (uint64_t)(uintptr_t)entry;
+    frame[FRAME_ENTRY] = (uint64_t)(uintptr_t)entry;
+    frame[FRAME_LINK] = (uint64_t)(uintptr_t)fiber_switch_enter;
     s->sp = frame;
 }
 
