@@ -20,6 +20,7 @@ import sys
 
 import mail
 import older
+import pillarbox
 from crash_load import address
 from nodes_rig import Rig, Watcher, metrics
 from polling import eventually
@@ -39,7 +40,7 @@ NEEDS_LEVEL = {8: ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim"
 
 
 def ended(pid):
-    eventually(lambda: not os.path.exists(f"/proc/{pid}"), f"process {pid} to stop")
+    eventually(lambda: not os.path.exists(f"/proc/{pid}"), f"process {pid} to stop", deadline_s=pillarbox.STOP_S)
 
 
 def runs(c, name, program):
