@@ -91,7 +91,8 @@ class Lines(hostile.HostileCase):
                     self.assertEqual(c.ask("NOOP")[0], "OK")
                 # A non-synchronising one comes whatever we say: its client is let go.
                 c.send(b"y1 APPEND INBOX {%s+}\r\n" % size.encode())
-                self.assertRegex(next(r for r in iter(c.response, None) if r.startswith((b"* BYE", b"y1 "))), rb"^(\* BYE|y1 BAD)")
+                while not c.response().startswith((b"* BYE", b"y1 BAD")):
+                    pass  # the read fails if neither comes
         self.wire_imap("bob")  # a first login takes 19 MiB for a moment, a known one does not
         self.attack(run, 16 * MIB)
 
