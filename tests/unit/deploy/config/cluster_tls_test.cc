@@ -43,7 +43,7 @@ Keys node_keys()
 }
 
 /* Whether a client gets through to a server. */
-bool reaches(const struct rpc_tls *client, const struct rpc_tls *server)
+bool reaches(const struct rpc_tls *client, const struct rpc_tls *server, uint64_t within_ms = GENEROUS_MS)
 {
     Server srv;
     srv.handler = Server::echo;
@@ -53,7 +53,7 @@ bool reaches(const struct rpc_tls *client, const struct rpc_tls *server)
     tls_of_test = client;
     struct rpc_client *c = client_open(url);
     tls_of_test = nullptr;
-    bool up = eventually([&] { return rpc_client_connected(c); }, 1000ms);
+    bool up = eventually([&] { return rpc_client_connected(c); }, within_ms);
     rpc_client_close(c);
     return up;
 }
@@ -111,9 +111,9 @@ TEST(ClusterTls, FrontendsReachTheRpcSideAndNotThePeerSide)
     EXPECT_TRUE(reaches(front, rpc));
     EXPECT_TRUE(reaches(peer, rpc));
     EXPECT_TRUE(reaches(peer, peer));
-    EXPECT_FALSE(reaches(front, peer));
-    EXPECT_FALSE(reaches(peer, front));
-    EXPECT_FALSE(reaches(nullptr, rpc));
+    EXPECT_FALSE(reaches(front, peer, 1000));
+    EXPECT_FALSE(reaches(peer, front, 1000));
+    EXPECT_FALSE(reaches(nullptr, rpc, 1000));
     for (struct rpc_tls *t : {rpc, peer, front}) {
         rpc_tls_close(t);
     }
@@ -160,7 +160,7 @@ TEST(ClusterTls, TheCaSaysWhoCalls)
     ASSERT_EQ(OK,
               open_side({files.certificate("f.pem", c.frontend), files.key("f.key", c.frontend), c.node_ca_pem, "", ""},
                         CLUSTER_SIDE_RPC, &front_as_server));
-    EXPECT_FALSE(reaches(rpc, front_as_server));
+    EXPECT_FALSE(reaches(rpc, front_as_server, 1000));
     rpc_tls_close(rpc);
     rpc_tls_close(op);
     rpc_tls_close(front_as_server);

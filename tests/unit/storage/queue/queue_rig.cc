@@ -11,7 +11,8 @@ Stored stored_parcel(const struct store *s, struct parcel_id id)
     Pb__QueueParcel *content;
     SCOPED_ARENA(arena, 1 << 20);
     if (parcel_get(s, id, &p) != OK || parcel_unpack(&p, &arena, &content) != OK) {
-        throw std::runtime_error("the index names a parcel that cannot be read");
+        ADD_FAILURE() << "the index names a parcel that cannot be read";
+        return {};
     }
     Stored found = {{id.account.v, id.email, id.number, p.row.attempt}, p.row, states[p.row.state], ""};
     if (content->reply != nullptr) {
