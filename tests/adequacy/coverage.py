@@ -70,7 +70,6 @@ def main() -> int:
     if shutil.which("gcovr") is None:
         sys.exit("gcovr is not installed.")
     tests = selection.built_tests(options, set(sources))
-    shutil.rmtree(LOGS, ignore_errors=True)
     with PrivateBuild(options.build) as private:
         private.compile(set(sources), ["--coverage", "-fprofile-update=atomic", "-O0"])
         private.link_arguments = ["--coverage"]

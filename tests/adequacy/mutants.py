@@ -4,7 +4,6 @@ The exit status is 0 unless a test fails without a mutant or the measurement is 
 
 import argparse
 import os
-import shutil
 import sys
 from pathlib import Path
 
@@ -102,7 +101,6 @@ def main() -> int:
         return 0
     paths = {mutant.path for mutant in mutants}
     tests = nearest_first(selection.built_tests(options, paths), paths)
-    shutil.rmtree(LOGS, ignore_errors=True)
     with PrivateBuild(options.build) as private:
         trial = Trial(private, mutants)
         trial.compile({path: sources[path] for path in paths})
