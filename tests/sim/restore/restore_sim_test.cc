@@ -1,5 +1,6 @@
 #include "../mail/swarm.h"
 #include "restoring.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -34,7 +35,8 @@ restoring::Happened seeds_run(void (*run)(uint64_t, restoring::Happened *), uint
 
 TEST(RestoreSim, BringsEveryAccountBackOnceUnderFaults)
 {
-    seeds_run([](uint64_t seed, restoring::Happened *h) { restoring::run(seed, h); }, SEEDS, "restores to a time");
+    seeds_run([](uint64_t seed, restoring::Happened *h) { restoring::run(seed, h); },
+              short_or_thorough<uint64_t>(1, SEEDS), "restores to a time");
 }
 
 TEST(RestoreSim, DoesSoFromABucketThatFailsStallsFlipsBitsAndForgets)
