@@ -48,8 +48,8 @@ TEST_F(NoRepairSource, TheBodyOfAnUncommittedEntryAcceptsNoChunk)
     ASSERT_EQ(read_body(1, index, OTHER_MAIL), ERR_CORRUPT);
     run(100);
 
-    const std::string different = pattern(OTHER_MAIL.size(), 3);
     uint8_t checksum[4];
+    const std::string different = pattern(intact.size() - sizeof(checksum), 3);
     put_le32(checksum, row_chunk_crc(slice_of(whole(1, key)).p, slice_of(different)));
     offer(1, {{key, string_of(slice_make(checksum, sizeof(checksum))) + different}});
     EXPECT_EQ(read_body(1, index, OTHER_MAIL), ERR_CORRUPT);
