@@ -103,7 +103,7 @@ TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
     uint64_t longest_ms = 0;
     for (uint64_t seed = 1; seed <= env("PB_SIM_SEEDS", STORY_SEEDS) && !HasFailure(); seed++) {
         Options o = sending::calm(seed);
-        o.ms = short_or_thorough(10000, 20000);
+        o.ms = 20000;
         o.lease_ms = 60000;
         o.accounts = 1;
         o.pause_ms = 200;

@@ -6,6 +6,7 @@ extern "C" {
 }
 
 #include "volume_fixture.h"
+#include "tests/support/thorough.hh"
 
 namespace
 {
@@ -715,7 +716,7 @@ TEST_F(Backup, AnEndOfTheVolumeAnswersWhatWaits)
 }
 
 /* More keys are written behind the cursor than can be remembered, so they are sent during the walk. */
-TEST_F(Backup, AWalkThatIsOvertakenComesToAnEnd)
+THOROUGH_TEST_F(Backup, AWalkThatIsOvertakenComesToAnEnd)
 {
     constexpr uint64_t ROWS = 90000;
     auto write = [&](const std::string &data, int n) {

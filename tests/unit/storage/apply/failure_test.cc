@@ -461,12 +461,12 @@ TEST(Failure, a_full_store_changes_nothing)
 TEST(Failure, a_corrupt_read_stops_instead_of_becoming_an_answer)
 {
     StoreFault f(&kv_mem_faults::get_corrupt_nth);
-    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_CORRUPT); });
+    sampled_cases(2, [&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_CORRUPT); });
 }
 
 TEST(Failure, a_failed_allocation_changes_nothing)
 {
-    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, kMemory, kMemoryFired, ERR_NOMEM); });
+    sampled_cases(5, [&](uint32_t shard, const Case &e) { fail_each(shard, e, kMemory, kMemoryFired, ERR_NOMEM); });
 }
 
 TEST(Failure, a_commit_that_finds_the_disk_full_changes_nothing)

@@ -6,6 +6,7 @@ extern "C" {
 }
 
 #include "tests/unit/storage/apply/move_rig.h"
+#include "tests/support/thorough.hh"
 
 using namespace shard_test;
 
@@ -142,7 +143,7 @@ TEST_F(Keywords, names_beyond_what_a_reply_holds_are_refused)
     EXPECT_EQ(ERR_LIMIT, s.store(kAlice, inbox, uids({1}), kAdd, 0, {longest + "9999", longest + "9998"}).status);
 }
 
-TEST_F(Keywords, pages_of_changes_fit_a_frame_whatever_keywords_they_carry)
+THOROUGH_TEST_F(Keywords, pages_of_changes_fit_a_frame_whatever_keywords_they_carry)
 {
     for (uint32_t have = 1; have < 3000; have += std::min<uint32_t>(have, 1000)) {
         ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, std::min<uint32_t>(have, 1000)), "INBOX").status);
