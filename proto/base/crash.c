@@ -3,25 +3,18 @@
 
 #include <setjmp.h>
 #include <stdbool.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "proto/base/backtrace.h"
+#include "proto/base/crash_thread.h"
 #include "proto/base/log_out.h"
 #include "proto/base/thread.h"
 #include "proto/base/version.h"
 
-#define CRASH_STACK_BYTES ((size_t)128 << 10) /* its pages take no memory until they are used */
-#define CRASH_GUARD_BYTES ((size_t)64 << 10)  /* a multiple of every page size */
 #define CRASH_DEADLINE_S 5
 #define CRASH_STATUS_BASE 128
-
-static const char *const fatal_signal_names[NSIG] = {
-    [SIGSEGV] = "SIGSEGV", [SIGBUS] = "SIGBUS",   [SIGILL] = "SIGILL", [SIGFPE] = "SIGFPE",
-    [SIGABRT] = "SIGABRT", [SIGTRAP] = "SIGTRAP", [SIGSYS] = "SIGSYS",
-};
 
 /* Only the first thread that crashes writes a report. */
 static struct {
@@ -98,7 +91,7 @@ static void crash_report(const siginfo_t *info)
     char thread[THREAD_NAME_BYTES] = "";
     (void)prctl(PR_GET_NAME, thread);
     const struct log_field fields[] = {
-        LOG_STR("signal", fatal_signal_names[first_crash.signal]),
+        LOG_STR("signal", crash_signal_name(first_crash.signal)),
         LOG_I64("code", info->si_code),
         LOG_STR("thread", thread),
         LOG_STR("version", PB_VERSION),
@@ -145,49 +138,8 @@ void crash_handlers_install(void)
     }
     for (int number = 1; number < NSIG; number++) {
         struct sigaction now;
-        if (fatal_signal_names[number] != NULL && sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_DFL) {
+        if (crash_signal_name(number) != NULL && sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_DFL) {
             signal_catch(number, on_fatal_signal);
         }
     }
-}
-
-void crash_signals_remove(sigset_t *set)
-{
-    for (int number = 1; number < NSIG; number++) {
-        if (fatal_signal_names[number] != NULL) {
-            (void)sigdelset(set, number);
-        }
-    }
-}
-
-void *crash_stack_new(void)
-{
-    char *map = mmap(NULL, CRASH_STACK_BYTES + CRASH_GUARD_BYTES, PROT_NONE,
-                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (map == MAP_FAILED) {
-        return NULL;
-    }
-    void *stack = map + CRASH_GUARD_BYTES;
-    if (mprotect(stack, CRASH_STACK_BYTES, PROT_READ | PROT_WRITE) != 0) {
-        crash_stack_free(stack);
-        return NULL;
-    }
-    return stack;
-}
-
-void crash_stack_use(void *stack)
-{
-    stack_t now;
-    if (sigaltstack(NULL, &now) == 0 && (now.ss_flags & SS_DISABLE) != 0) {
-        (void)sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = CRASH_STACK_BYTES}, NULL);
-    }
-}
-
-void crash_stack_free(void *stack)
-{
-    stack_t now;
-    if (sigaltstack(NULL, &now) == 0 && now.ss_sp == stack) {
-        (void)sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, NULL);
-    }
-    (void)munmap((char *)stack - CRASH_GUARD_BYTES, CRASH_STACK_BYTES + CRASH_GUARD_BYTES);
 }

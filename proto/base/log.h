@@ -53,8 +53,8 @@ const char *log_priority(enum log_level level);
 
 /* Before log_start the thread that logs writes to stderr, and waits for its reader. After it a thread of its own
  * writes, from 1 MiB of memory, and no other thread waits. Lines that find the memory full are dropped and counted
- * (pillarbox_log_dropped_total), and a line log.dropped says so as soon as there is room. It also installs the
- * handlers of crash.h, so what was logged before a fatal signal is still written, if it is read within a second. A
+ * (pillarbox_log_dropped_total), and a line log.dropped says so as soon as there is room. With the
+ * handlers of crash.h, what was logged before a fatal signal is still written, if it is read within a second. A
  * forked child writes by itself. */
 void log_start(void);
 /* Writes what is left, within two seconds, and ends the thread. */

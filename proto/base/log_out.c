@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/base/crash.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/thread.h"
@@ -238,7 +237,6 @@ void log_start(void)
         return;
     }
     prepared = true;
-    crash_handlers_install();
     metric_register(&metric_dropped);
     out.closing = false;
     thread_signals_block(&before);

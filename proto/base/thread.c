@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/assert.h"
-#include "proto/base/crash.h"
+#include "proto/base/crash_thread.h"
 
 /* The new thread finds this at the bottom of its alternate stack, so it need not call the allocator. */
 struct thread_entry {

@@ -153,7 +153,7 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     const struct proposer *p = w->proposer;
     writer_answered(p->writer);
     if (status != OK || w->write.proposal.staged_index != 0) {
-        w->done(w, ERR_RECEIVED(status), result);
+        w->done(w, status, result);
         return;
     }
     if (result.n < APPLY_RESULT_HEAD_BYTES) {

@@ -1,4 +1,5 @@
 extern "C" {
+#include "proto/base/crash.h"
 #include "proto/base/log.h"
 }
 
@@ -508,6 +509,7 @@ TEST_F(SlowReader, AForkedChildWritesByItself)
 TEST(LogDeathTest, WhatIsLoggedBeforeTheProcessDiesComesOut)
 {
     auto log_and_die = [] {
+        crash_handlers_install();
         log_start();
         for (uint64_t i = 0; i < 1000; i++) {
             log_info("t", "m", LOG_U64("i", i));
