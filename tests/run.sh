@@ -21,6 +21,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 jobs=${PB_JOBS:-$(nproc)}
+[[ $jobs =~ ^[1-9][0-9]*$ ]] || { echo "run.sh: PB_JOBS must be a positive number" >&2 && exit 2; }
 export PYTHONDONTWRITEBYTECODE=1
 # Clones share what they have compiled.
 export CCACHE_BASEDIR="$PWD" CCACHE_NOHASHDIR=true CCACHE_MAXSIZE=${CCACHE_MAXSIZE:-10G}
@@ -177,7 +178,7 @@ prepare_named() { # Prepares the smallest of the three runs that has all the nam
   options+=(--only "$pattern")
 }
 
-usage() { sed -n 's/^#   tests/tests/p' tests/run.sh; }
+usage() { sed -n 's/^#   //p' tests/run.sh; }
 refuse() { usage >&2 && exit 2; }
 
 pattern="" labels=() options=() builds=(asan) words=()

@@ -29,7 +29,7 @@ set_target_properties(pillarbox_test PROPERTIES OUTPUT_NAME pillarbox RUNTIME_OU
 add_custom_target(pillarbox)
 add_custom_target(pillarbox-ldap)
 add_test(NAME unit_numbers COMMAND unit_numbers)
-add_executable(broken tests/unit.c)
+add_executable(broken "tests/unit.c")
 add_test(NAME broken COMMAND broken fail)
 add_test(NAME e2e_negative COMMAND sh -c "$PB_BIN")
 set_tests_properties(e2e_negative PROPERTIES ENVIRONMENT PB_BIN=$<TARGET_FILE:pillarbox_test>)

@@ -24,7 +24,7 @@ def output(*argv):
 
 def package():
     output(os.path.join(ROOT, SCRIPT), SCRATCH + "/package")
-    [deb] = glob.glob(SCRATCH + "/package/*")
+    [deb] = glob.glob(SCRATCH + "/package/*.deb")
     return deb
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from catalog import Test
 
 SKIP_STATUS = 77
+CLEANUP_S = 30
 OUTPUT_BYTES_MAX = 16 << 20
 # Tests with this label install packages, so they keep the machine's network.
 HOST_NETWORK = "host_network"
@@ -65,10 +66,10 @@ def result_of(test: Test, status: int, output: str) -> str:
     return "passed" if status == (1 if test.must_fail else 0) else "failed"
 
 
-def exits_before(pid: int, deadline: float) -> bool:
+def exits_before(pid: int, deadline: float, give_up: threading.Event) -> bool:
     """Waits for a child without reaping it, so that its id cannot be reused before its process group is killed."""
     while os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None:
-        if cancelled.wait(0.05) or time.monotonic() > deadline:
+        if give_up.wait(0.05) or time.monotonic() > deadline:
             return False
     return True
 
@@ -88,8 +89,11 @@ def run(test: Test, output: Path) -> Outcome:
             print(f"ERROR: cannot start {test.name}: {error}", file=log)
             return Outcome("failed", 0, 0)
     try:
-        in_time = exits_before(process.pid, started + test.timeout_s)
+        in_time = exits_before(process.pid, started + test.timeout_s, cancelled)
     finally:
+        if not namespace_prefix():  # Only the test itself can stop the servers that have left its process group.
+            os.killpg(process.pid, signal.SIGINT)
+            exits_before(process.pid, time.monotonic() + CLEANUP_S, threading.Event())
         os.killpg(process.pid, signal.SIGKILL)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)

@@ -33,7 +33,7 @@ def long_variant(test: Test, prefix: str) -> Test:
 
 
 def program(test: Test, build: Path) -> str:
-    """The program in tests/program differs from the installed one only by its cheap password hash."""
+    """The target pillarbox_test differs from the installed program only by its cheap password hash."""
     installed = "PB_REAL_HASH" in test.environment or INSTALLED.fullmatch(test.name)
     return str(build / ("program/pillarbox" if installed else "tests/program/pillarbox"))
 

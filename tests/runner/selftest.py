@@ -103,6 +103,14 @@ class Verdict(TreeCase):
         self.assertEqual(self.verdict_of(runner), (1, "2 passed, 1 failed, 2 not run"))
         self.assertEqual([os.path.exists(f"/proc/{pid}") for pid in children], [False] * 3)
 
+    def test_without_namespaces_an_interrupted_test_can_clean_up(self):
+        self.declare(waits="trap 'touch cleaned; exit 1' INT; touch started; for i in $(seq 600); do sleep 1; done")
+        runner = self.start(PB_NAMESPACES="0")
+        eventually((self.build / "started").exists, "the test")
+        runner.send_signal(signal.SIGINT)
+        self.assertEqual(self.verdict_of(runner), (1, "0 passed, 0 failed, 1 not run"))
+        self.assertTrue((self.build / "cleaned").exists())
+
     @unittest.skipUnless(execute.namespace_prefix(), "the system does not allow namespaces")
     def test_a_test_has_its_own_ports_and_leaves_no_process(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]

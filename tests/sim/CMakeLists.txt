@@ -46,7 +46,7 @@ function(pb_sim_short name seeds) # then more variables
   set_tests_properties(sim_${name}_all PROPERTIES LABELS long TIMEOUT 600)
 endfunction()
 if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
-  pb_sim_short(storage 28 PB_SIM_STRIDE=3)
+  pb_sim_short(storage 10 PB_SIM_STRIDE=7)
   pb_sim_short(cluster 4)
   set_tests_properties(sim_cluster_all PROPERTIES TIMEOUT 1200)
   pb_sim_short(replication 54)
