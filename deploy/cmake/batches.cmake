@@ -18,6 +18,12 @@ function(pb_batch_add target first)
   set(script ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/batch_write.cmake)
   add_custom_command(OUTPUT ${batch} DEPENDS ${sources} ${script} VERBATIM
     COMMAND ${CMAKE_COMMAND} -DOUT=${batch} -DROOT=${CMAKE_SOURCE_DIR} "-DSOURCES=${sources}" -P ${script})
+  # A separate target writes the batches. Otherwise they would wait until all libraries that the target links have been built.
+  if(NOT TARGET batches_${target})
+    add_custom_target(batches_${target})
+    add_dependencies(${target} batches_${target})
+  endif()
+  target_sources(batches_${target} PRIVATE ${batch})
   get_target_property(remaining ${target} SOURCES)
   list(REMOVE_ITEM remaining ${sources})
   set_property(TARGET ${target} PROPERTY SOURCES ${remaining} ${batch})

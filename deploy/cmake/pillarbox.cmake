@@ -13,6 +13,10 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 # Assertions stay on in release (STYLE: errors, memory, assertions); ours do not depend on NDEBUG.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
+if(CMAKE_C_COMPILER_ID STREQUAL GNU)
+  # Tracking every assignment for a debugger is slow. Without it the code is the same, and the symbols still have lines and types.
+  string(APPEND CMAKE_C_FLAGS_RELWITHDEBINFO " -fno-var-tracking-assignments -gno-statement-frontiers")
+endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g")
 set(CMAKE_C_FLAGS_DEBUG "-O1 -g")
 # C++ is tests only: unoptimised, they compile in a quarter of the time.

@@ -79,7 +79,7 @@ static void renumber(struct uidset *s, size_t from)
 }
 
 /* Puts n pieces in the place of runs [lo, hi). */
-static enum err splice(struct uidset *s, size_t lo, size_t hi, const struct uidset_run *pieces, size_t n)
+static enum err runs_splice(struct uidset *s, size_t lo, size_t hi, const struct uidset_run *pieces, size_t n)
 {
     size_t total = s->n - (hi - lo) + n;
     TRY(uidset_reserve(s, total));
@@ -108,7 +108,7 @@ enum err uidset_add_range(struct uidset *s, uint32_t first, uint32_t last)
     if (hi > lo && s->runs[hi - 1].last > last) {
         piece.last = s->runs[hi - 1].last;
     }
-    return splice(s, lo, hi, &piece, 1);
+    return runs_splice(s, lo, hi, &piece, 1);
 }
 
 enum err uidset_add(struct uidset *s, uint32_t v)
@@ -139,7 +139,7 @@ enum err uidset_remove_range(struct uidset *s, uint32_t first, uint32_t last)
         pieces[n] = (struct uidset_run){.first = last + 1, .last = s->runs[hi - 1].last};
         n++;
     }
-    return splice(s, lo, hi, pieces, n);
+    return runs_splice(s, lo, hi, pieces, n);
 }
 
 enum err uidset_copy(struct uidset *dst, const struct uidset *src)

@@ -8,7 +8,7 @@
 
 #define STREAM "the stream"
 
-/* The stream's bytes are written to files while a backup_reader checks them (tee). */
+/* The stream's bytes are written to files while a backup_reader checks them (receive_tee). */
 struct receiving {
     backup_read_fn read;
     void *ctx;
@@ -24,7 +24,7 @@ static enum err backup_receive_explain(struct receiving *x, enum err e, const ch
     return EXPLAIN(x->why, e, "%s: %s", STREAM, what);
 }
 
-static enum err tee(void *ctx, void *p, size_t n, size_t *out_n)
+static enum err receive_tee(void *ctx, void *p, size_t n, size_t *out_n)
 {
     struct receiving *x = ctx;
     enum err e = x->read(x->ctx, p, n, out_n);
@@ -76,7 +76,7 @@ static enum err take_file(struct receiving *x, struct backup_reader *r)
     TRY(file_begin(x, h, &f));
     enum err e = OK;
     while (e == OK) {
-        e = backup_reader_next(r, &block, x->why); /* tee writes it */
+        e = backup_reader_next(r, &block, x->why); /* receive_tee writes it */
     }
     if (e != ERR_NOTFOUND) {
         return e;
@@ -127,7 +127,7 @@ static enum err take_next(struct receiving *x, bool *out_last)
 {
     struct backup_reader *r;
     buf_reset(&x->head);
-    enum err e = backup_reader_open(STREAM, tee, x, &r, x->why);
+    enum err e = backup_reader_open(STREAM, receive_tee, x, &r, x->why);
     if (e == ERR_NOTFOUND) {
         return backup_receive_explain(x, ERR_HERE(ERR_CORRUPT), "it ended without its manifest: it is not complete");
     }

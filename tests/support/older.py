@@ -15,7 +15,7 @@ import pillarbox
 
 ROOT = Path(pillarbox.ROOT)
 # No test measures the speed of these programs, so they are compiled with little optimisation, and in batches.
-QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF",
+QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og -w", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF",
                f"-DCMAKE_PROJECT_INCLUDE={ROOT}/tests/support/older_batches.cmake"]
 CURRENT_LEVEL = int(re.findall(r"#define LEVEL_NOW (\d+)", (ROOT / "proto/cluster/level.h").read_text())[0])
 LEVEL = 10

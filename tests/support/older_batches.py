@@ -7,11 +7,14 @@ sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__f
 from local_names import Scanner, Unit  # noqa: E402
 from tree import PROGRAM, Tree  # noqa: E402
 
+# These files define a name that a system header of their neighbours declares. The scanner does not read system headers.
+ALONE = {"proto/base/uidset.c", "storage/backup/backup_receive.c"}
+
 
 def main() -> None:
     scanner = Scanner(Tree(sys.argv[1]))
     folders: dict[str, list[Unit]] = {}
-    for source in scanner.tree.select((".c",), PROGRAM):
+    for source in sorted(set(scanner.tree.select((".c",), PROGRAM)) - ALONE):
         units = folders.setdefault(os.path.dirname(source), [])
         unit = next((unit for unit in units if not any(unit.clashes(source))), None)
         if unit is None:
