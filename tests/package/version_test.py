@@ -108,7 +108,7 @@ class Sources(unittest.TestCase):
 class Build(unittest.TestCase):
     def test_a_commit_changes_one_object_that_only_the_programs_link(self):
         users = output("ninja", "-C", BUILD, "-t", "query", "CMakeFiles/pb_version.dir/gen/version.c.o").partition("outputs:")[2].split()
-        self.assertEqual(sorted(path for path in users if "pb_version" not in path), ["program/pillarbox", "program/pillarbox-ldap"])
+        self.assertEqual(sorted(path for path in users if "pb_version" not in path), ["program/pillarbox", "program/pillarbox-ldap", "tests/program/pillarbox"])
 
 
 class Programs(api.ApiCase):

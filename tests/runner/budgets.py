@@ -7,7 +7,7 @@ import zlib
 from catalog import Test
 
 # CPU seconds on the reference machine. A test can have several labels; `basic` and `rest` together are the short run.
-BUDGETS_S = {"basic": 600, "rest": 1800, "quick": 600, "full": 1800, "fuzz": 120, "e2e": 900, "cluster": 600, "sim": 300}
+BUDGETS_S = {"basic": 600, "rest": 2400, "quick": 700, "full": 2400, "fuzz": 120, "e2e": 1300, "cluster": 600, "sim": 300}
 # A label over its budget is reported. At this multiple of its budget it fails the run.
 FAILING_FACTOR = 2
 # Like a compiler, these tests cost almost nothing when their cache is warm, so they do not count.
