@@ -227,6 +227,7 @@ class Abuse(unittest.TestCase):
             guesser.send(f"RCPT TO:<{NOBODY}>\r\n")
             eventually(lambda: door.metric("pillarbox_guard_tarpit_total") > 100, "all harvesters are in the tarpit")
             timing.assert_below(send_good(door.smtp, 0.3, ["127.5.0.1"])[0], 0.9, "the fastest message of a known client")
+            eventually(lambda: storm.seen()["hasty 554"] and storm.seen()["spammer 451"], "a hasty client and a spammer are refused")
             seen = storm.seen()
         self.assertEqual(select.select([guesser.sock], [], [], 0)[0], [])
         self.assertLessEqual(seen["harvester 550"], 100 * BAD // 2)
