@@ -117,7 +117,7 @@ class Short(ArchiveCase):
         self.assert_status(single=0)
 
         self.first.objects |= {"a/owner": b"%s 1 1\n" % (b"cd" * 16), STRAY: b"x", "a/foreign": b"x"}
-        self.assertIn("another cluster", self.archive("claim", code=1).stderr)
+        self.assertIn("is damaged", self.archive("claim", code=1).stderr)
         self.assert_has(self.verify("--adopt", code=1), strays=1, adopted=0)
         self.assertIn("adopted\t1\n", follow("Backups, restores and copies of the cluster")[1])
 
