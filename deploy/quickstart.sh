@@ -83,7 +83,8 @@ build_program() {
     rm -f "/tmp/pillarbox-cmake.$$"
   fi
   [ -t 1 ] || progress=(--quiet)
-  ninja -C "$build" "${progress[@]}" pillarbox
+  # With these settings, ccache does not run the preprocessor before each compilation, and hashes each header only once.
+  CCACHE_DEPEND=true CCACHE_INODECACHE=true ninja -C "$build" "${progress[@]}" pillarbox
 }
 [ -n "${PB_BIN:-}" ] || build_program
 bin=${PB_BIN:-$root/build/release/program/pillarbox}
