@@ -31,7 +31,8 @@ class Survivor : public Peers
         }
     }
 
-    enum err recover()
+    /* Without `finishes`, the recovery stops after it has applied and dropped the log. */
+    enum err recover(bool finishes = true)
     {
         Node *n = nodes[LEFT].get();
         const struct restore_config cfg = {n->kv, SHARD, {1}};
@@ -44,7 +45,7 @@ class Survivor : public Peers
         }
         restore_prefix(r, n->machine.prefix);
         e = restore_own_log(r, &entries);
-        e = e == OK ? restore_end(r, restore_index(r) + 1000) : e;
+        e = e == OK && finishes ? restore_end(r, restore_index(r) + 1000) : e;
         restore_free(r);
         return e;
     }
@@ -95,6 +96,14 @@ TEST_F(Survivor, ARecoveryThatWasBrokenOffGoesOn)
     kv_mem_faults(nodes[LEFT]->kv)->put_full_nth = 0;
     ASSERT_EQ(e, OK);
     EXPECT_GT(broken, 3);
+    must_go_on();
+}
+
+TEST_F(Survivor, ARecoveryThatStoppedAfterDroppingTheLogCanBeRepeated)
+{
+    lose_the_others();
+    ASSERT_EQ(recover(false), OK);
+    ASSERT_EQ(recover(), OK);
     must_go_on();
 }
 

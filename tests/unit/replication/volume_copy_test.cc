@@ -26,6 +26,22 @@ class CopyTurns : public Peers
             ASSERT_EQ(w.status, OK);
         }
     }
+    /* Returns true while that batch is still on the wire. */
+    bool run_until_a_batch_contains(const std::string &text)
+    {
+        for (int i = 0; i < 4000; i++) {
+            clock.ms += 5;
+            deliver();
+            turn(1);
+            turn(RECEIVER);
+            for (const Packet &packet : wire) {
+                if (packet.bulk && packet.bytes.find(text) != std::string::npos) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
     /* Bytes of copies that are on the wire now. */
     uint64_t bulk_bytes()
     {
@@ -94,6 +110,29 @@ TEST_F(CopyTurns, ASourceThatMayNotSendYetWakesUpByItself)
     clock.ms += wait;
     turn(1);
     EXPECT_GT(bulk_bytes(), 100000u);
+}
+
+TEST_F(CopyTurns, ARowThatChangedAfterItWasSentIsSentAgainIfItsBatchIsLost)
+{
+    log_entries_max = 8;
+    copy_bytes_per_s = COPY_BYTES_PER_S;
+    open(1);
+    run(100);
+    ASSERT_EQ(one(1, "early row"), OK);
+    nodes[1]->machine.over = nodes[3]->machine.over = status(1).applied;
+    for (int i = 0; i < 400; i++) {
+        ASSERT_EQ(one(1, std::string(9000, 'r')), OK);
+    }
+    open(3);
+    const struct raft_server_info servers[] = {{{1}, RAFT_ROLE_VOTER}, {{3}, RAFT_ROLE_STANDBY}};
+    ASSERT_EQ(volume_change(nodes[1]->volume, SHARD, servers, 2), OK);
+    ASSERT_TRUE(run_until_a_batch_contains("early row"));
+    Write change(SHARD.v, "overwritten row", "");
+    propose(1, &change);
+    ASSERT_TRUE(run_until_a_batch_contains("overwritten row"));
+    wire.clear();
+    run(20000);
+    EXPECT_TRUE(state(3) == state(1));
 }
 
 TEST_F(CopyTurns, TheRowsOfACopyThatIsNoUseAreDeleted)

@@ -212,6 +212,23 @@ TEST_P(KvDamaged, ATransactionThatHasMetDamageCannotBeCommitted)
     EXPECT_EQ(found, std::vector<std::string>{key});
 }
 
+TEST_P(KvDamaged, DamageThatTheWrappedStoreReportsIsNotedOnce)
+{
+    const std::string key = under(1, 'S') + "row";
+    const auto count = [](void *ctx) { ++*static_cast<int *>(ctx); };
+    int notes = 0;
+    put(key, "value");
+    kv_checked_on_damage(kv, count, &notes);
+    for (int i = 0; i < 2; i++) {
+        struct slice value;
+        SCOPED_TXN(t);
+        ASSERT_EQ(kv_begin(kv, false, &t), OK);
+        kv_mem_faults(disk)->get_corrupt_nth = 1;
+        EXPECT_EQ(kv_get(t, slice_of(key), &value), ERR_CORRUPT);
+        EXPECT_EQ(notes, 1);
+    }
+}
+
 TEST_P(KvDamaged, ADamagedRowBehindAPrefixOnlyEndsItsWalk)
 {
     const std::string prefix = under(1, 'S') + "a";

@@ -404,6 +404,19 @@ TEST_F(Repair, WithoutAMajorityNothingIsOverwrittenUntilTheOperatorChooses)
     EXPECT_EQ(read_row(3, a) + read_row(3, b), "ab");
 }
 
+TEST_F(Repair, TwoReplicasThatDifferAreDisputedWhileTheThirdIsDown)
+{
+    begin();
+    const uint64_t row = store("a row");
+    stop(3);
+    to_disk(2, row_key(row), "");
+    ASSERT_TRUE(scrub(2).differs);
+    EXPECT_TRUE(until([&] { return replica_health(1) == VOLUME_REPLICA_DISPUTED; }, 60000));
+    reopen(3);
+    ASSERT_TRUE(is_rebuilt(2));
+    EXPECT_TRUE(heals(1));
+}
+
 /* --- a replica as a whole --- */
 
 TEST_F(Repair, AReplicaThatCannotBeLoadedIsRebuiltAndTheOthersStart)

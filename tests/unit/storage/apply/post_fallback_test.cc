@@ -26,7 +26,8 @@ class PostFallback : public testing::Test
         packed_fallback = outcome_requests::outcome(fallback);
         Pb__OpDeliver *op = parts.make(pb__op_deliver__init);
         outcome_requests::fill_delivery(parts, op, delivery, mail.raw.size(), mail.record);
-        Pb__Post *post = op->recipients[0]->post = parts.make(pb__post__init);
+        Pb__Recipient *recipient = op->n_handoffs > 0 ? op->handoffs[0]->recipients[0] : op->recipients[0];
+        Pb__Post *post = recipient->post = parts.make(pb__post__init);
         post->shard = 1;
         post->actor = shard_test::bin(packed_actor);
         post->fallback = shard_test::bin(packed_fallback);
@@ -35,7 +36,7 @@ class PostFallback : public testing::Test
 
     const shard_test::Mail mail = shard_test::simple_mail(1);
     const outcome_requests::Verdict keep = {{outcome_requests::Copy{}}};
-    const outcome_requests::Delivery delivery = {{outcome_requests::To{kFolderOwner, outcome_requests::outcome(keep)}}};
+    outcome_requests::Delivery delivery = {{outcome_requests::To{kFolderOwner, outcome_requests::outcome(keep)}}};
     queue_requests::Parts parts;
     std::string packed_actor, packed_fallback;
 };
@@ -58,8 +59,13 @@ TEST_F(PostFallback, an_invalid_one_fails_the_whole_request)
     ASSERT_EQ(OK, s.create_account(kScriptOwner));
     outcome_requests::Verdict invalid = keep;
     invalid.unless = {"short key"};
-    EXPECT_EQ(ERR_INVAL, s.apply(METHOD_DELIVER, &post_with(invalid)->base, kFolderOwner, mail.raw).status);
-    EXPECT_EQ(OK, s.apply(METHOD_DELIVER, &post_with(keep)->base, kFolderOwner, mail.raw).status);
+    delivery.to.push_back({kScriptOwner});
+    /* In a handoff the fallback is used only later, when the sender can no longer be refused. */
+    for (const uint32_t handoff_shard : {0u, 2u}) {
+        delivery.to[0].shard = handoff_shard;
+        EXPECT_EQ(ERR_INVAL, s.apply(METHOD_DELIVER, &post_with(invalid)->base, kScriptOwner, mail.raw).status);
+        EXPECT_EQ(OK, s.apply(METHOD_DELIVER, &post_with(keep)->base, kScriptOwner, mail.raw).status);
+    }
     EXPECT_EQ("", s.check());
 }
 

@@ -281,6 +281,18 @@ TEST_F(Rights, the_domain_is_the_one_that_the_owner_has_now)
     EXPECT_EQ(Texts{"INBOX lr 0"}, listed(s, acting(kBob, "other.test")));
 }
 
+TEST_F(Rights, a_rename_into_another_domain_revokes_only_the_rights_of_anyone)
+{
+    Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+    op.account = kAlice;
+    op.name = const_cast<char *>("alice@other.test");
+    give("INBOX", "lr");
+    give("INBOX", "lrs", GRANTEE_ANYONE);
+    give("Sent", "lr", GRANTEE_ANYONE);
+    ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_RENAME, &op.base, kAlice).status);
+    EXPECT_EQ(Texts{"INBOX " + std::to_string(kBob) + " lr"}, all_rights(s));
+}
+
 TEST_F(Rights, a_guest_changes_only_the_flags_of_its_rights)
 {
     const uint64_t all = FLAG_SEEN | FLAG_DELETED | FLAG_FLAGGED | FLAG_OVERFLOW;

@@ -102,6 +102,15 @@ TEST_P(SpecialFolder, two_names_for_a_missing_folder_make_one)
     EXPECT_EQ("Spam:2", filled());
 }
 
+TEST_P(SpecialFolder, a_new_folder_with_another_known_name_does_not_take_the_use)
+{
+    raise_level();
+    ASSERT_EQ(OK, at->create(kAlice, "Spam").status);
+    EXPECT_EQ("Junk;", marked());
+    ASSERT_EQ(OK, deliver_junk());
+    EXPECT_EQ("Junk:1", filled());
+}
+
 INSTANTIATE_TEST_SUITE_P(Scripted, SpecialFolder, ::testing::Bool());
 
 } // namespace
