@@ -54,6 +54,13 @@ def sources(options: argparse.Namespace) -> dict[str, str]:
     return {path: texts[path] for path in sorted(chosen)}
 
 
+def target_of(test: Test, build: Path) -> str:
+    """Returns the program of a test that is not built yet. Its name is only in the files that CMake wrote for ctest."""
+    declaration = re.compile(rf'^add_test\(\W*{re.escape(test.name)}\W* "([^"]+)"', re.M)
+    programs = (program for path in build.rglob("CTestTestfile.cmake") for program in declaration.findall(path.read_text()))
+    return os.path.relpath(next(programs), build)
+
+
 def built_tests(options: argparse.Namespace, paths: set[str]) -> list[Test]:
     """Chooses the tests for these files, and brings their ordinary programs up to date."""
     build = options.build
@@ -65,8 +72,8 @@ def built_tests(options: argparse.Namespace, paths: set[str]) -> list[Test]:
         if "PB_BIN" in test.environment:
             targets |= {"pillarbox", "pillarbox_test", "pillarbox-ldap"}
             targets |= {"pb_bench_load"} if test.name.startswith("e2e_bench_") else set()
-        elif not test.command:  # ctest does not name a program before it is built.
-            targets.add(test.name.replace("fuzz_replay_", "fuzz_").removesuffix("_all"))
+        elif not test.command:
+            targets.add(target_of(test, build))
         elif Path(test.command[0]).is_relative_to(build):
             targets.add(os.path.relpath(test.command[0], build))
         else:

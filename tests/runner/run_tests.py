@@ -130,6 +130,13 @@ def parse_options() -> argparse.Namespace:
         options.only = re.compile(options.only)
     except re.error as error:
         parser.error(f"{options.only} is not a regular expression: {error}")
+    if options.stress < 0:
+        parser.error("--stress needs a positive number")
+    if not re.fullmatch(r"[\w-]+", options.name):
+        parser.error("--name may contain only letters, digits, _ and -")
+    for preset in options.builds:
+        if not (options.root / "build" / preset).is_dir():
+            parser.error(f"{options.root / 'build' / preset} does not exist; tests/run.sh creates it")
     if options.resume and options.stress:
         parser.error("--resume cannot be combined with --stress")
     if options.resume and os.environ.get("CI") == "true":

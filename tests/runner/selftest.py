@@ -65,6 +65,13 @@ class TreeCase(unittest.TestCase):
 
 
 class Verdict(TreeCase):
+    def test_a_wrong_option_is_refused_with_its_reason(self):
+        self.declare(fine="true")
+        for option, value, reason in (("--stress", "-1", "positive"), ("--name", "a/b", "only letters"), ("--builds", "tsan", "does not exist")):
+            status, last_line = self.verdict(option, value)
+            self.assertEqual(status, 2)
+            self.assertIn(reason, last_line)
+
     def test_a_run_that_passes_keeps_no_logs(self):
         self.declare(fine=SERVER, skipped="exit 77")
         self.assertEqual(self.verdict(), (0, "1 passed, 0 failed, 1 skipped"))
