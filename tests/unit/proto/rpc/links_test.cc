@@ -900,7 +900,8 @@ TEST(LinksPlain, WhoSaysNoHelloIsCutOff)
 
 TEST(LinksPlain, AFloodOfStrangersLeavesTheNodesTheirPlaces)
 {
-    Node a(1), b(2);
+    constexpr uint32_t kSilenceMs = 3600000; /* No stranger expires during the test. */
+    Node a(1), b(2, nullptr, kCluster, fresh_url("tcp"), "", kSilenceMs);
     a.dial(b);
     ASSERT_TRUE(a.up(b));
     std::list<RawClient> flood;
@@ -911,9 +912,8 @@ TEST(LinksPlain, AFloodOfStrangersLeavesTheNodesTheirPlaces)
     ASSERT_TRUE(eventually([&] { return b.count() == 1; }));
     Node c(3);
     c.dial(b);
-    /* No stranger expires so soon. */
-    ASSERT_TRUE(eventually([&] { return c.send(2, RPC_LANE_CONTROL, "y") == OK; }));
-    ASSERT_TRUE(eventually([&] { return b.count(3, RPC_LANE_CONTROL) == 1; }));
+    /* The connection that evicts a stranger is itself closed, and a frame that was sent on it is lost. */
+    ASSERT_TRUE(eventually([&] { return c.send(2, RPC_LANE_CONTROL, "y") == OK && b.count(3, RPC_LANE_CONTROL) > 0; }));
 }
 
 TEST(LinksPlain, OnlyCertificatesOfNodesCount)
