@@ -9,6 +9,8 @@ from tree import PROGRAM, Tree  # noqa: E402
 
 # These files define a name that a system header of their neighbours declares. The scanner does not read system headers.
 ALONE = {"proto/base/uidset.c", "storage/backup/backup_receive.c"}
+# At levels 8 and 9 this file is in both the program and a library, so the linker must be able to leave out the library's copy.
+ALONE.add("deploy/program/open_ports.c")
 
 
 def main() -> None:
