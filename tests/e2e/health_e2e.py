@@ -114,7 +114,7 @@ class Waiting(case.ServerCase):
             list(pool.map(submit, [self.submission("alice") for _ in range(7)]))
         health.finds(self.server, "PillarboxQueueLong", "1001 messages")
         self.server.ctl("queue", "drop", "--all")
-        health.lacks(self.server, "queue_long")
+        health.lacks(self.server, "queue_long", "queue_without_relay")  # A report may still count the last batch of the drop.
 
     def test_a_full_store_says_that_mail_is_refused(self):
         self.restart(**{"storage.map_size": "0", "storage.reserve": "64 TiB"})

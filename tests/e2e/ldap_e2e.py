@@ -62,7 +62,8 @@ PEOPLE = {"reader": ("reader@nowhere.test", "pw-reader"), "ann": ("ann@example.t
 class Answers(Ways):
     def answer(self, user, password):
         """The response code of IMAP, or "ok"."""
-        status, text, _ = self.wire_imap().ask("AUTHENTICATE PLAIN " + plain(user, password))
+        with self.wire_imap() as imap:
+            status, text, _ = imap.ask("AUTHENTICATE PLAIN " + plain(user, password))
         return "ok" if status == "OK" else text[1:text.index("]")]
 
 
