@@ -1,8 +1,10 @@
 """Hashes everything that a test's result depends on, so that --resume can tell whether an earlier pass still holds.
 
 A test depends on its command and settings, the programs that these name, the scripts that it imports or names, the installed packages,
-and the data. Data is every file of the tree that is not compiled code, a Python test or a page. Pages count if a script mentions one."""
+and the data. Data is every file of the tree that is not compiled code, a Python test or a page. Pages count if a script mentions one.
+A name in a comment or a docstring is not a dependency."""
 
+import ast
 import hashlib
 import os
 import re
@@ -14,7 +16,7 @@ from catalog import Test
 
 IMPORT = re.compile(r"^\s*(?:import|from) (\w+)", re.M)
 FILE_NAME = re.compile(r"\b\w+\.(?:py|cc?|hh?)\b")
-SCRIPT_PATH = re.compile(r"tests/[\w/]+\.py")
+SCRIPT_PATH = re.compile(r'tests/[\w/]+\.py(?=.*")')  # The closing quote tells a string from most comments.
 PAGE = re.compile(r"\.md[\"']|/docs\b|[\"']docs[\"']|site\.sh")
 NOT_DATA = re.compile(r"(?!tests/data/)(.*(\.(cc?|hh?|md)|CMakeLists\.txt|link\.cmake)|tests/.*\.py|tests/runner/.*|tests/run\.sh)")
 READS_WHOLE_TREE = re.compile(r"(.*/)?(tidy|package|runner|adequacy)_.*")
@@ -42,6 +44,16 @@ def modified_ns(path: Path) -> int:
         return path.stat().st_mtime_ns
     except OSError:
         return 0
+
+
+def strings_of(script: str) -> str:
+    """Returns the quoted string literals of a script, without its docstrings. A script that does not parse is returned whole."""
+    try:
+        nodes = list(ast.walk(ast.parse(script)))
+    except SyntaxError:
+        return script
+    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    return "\n".join(f'"{node.value}"' for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in docstrings)
 
 
 def tree_files(root: Path) -> list[Path]:
@@ -79,8 +91,9 @@ class Fingerprints:
         """Returns the files that a script imports or names, and whether it mentions a page."""
         if path not in self.mentions:
             text = path.read_text(errors="replace") if path.suffix == ".py" else ""
-            names = {name + ".py" for name in IMPORT.findall(text)} | set(FILE_NAME.findall(text))
-            reads_pages = bool(PAGE.search(text)) or path.suffix in (".js", ".mjs", ".sh")
+            strings = strings_of(text)
+            names = {name + ".py" for name in IMPORT.findall(text)} | set(FILE_NAME.findall(strings))
+            reads_pages = bool(PAGE.search(strings)) or path.suffix in (".js", ".mjs", ".sh")
             self.mentions[path] = {used for name in names for used in self.by_name.get(name, [])}, reads_pages
         return self.mentions[path]
 
