@@ -31,6 +31,7 @@ def package():
 def older_package(deb, program):
     """The same package with a lower version and another program, which may load LMDB, nng and raft as shared libraries."""
     tree, made = SCRATCH + "/older", SCRATCH + "/pillarbox_older.deb"
+    shutil.rmtree(tree, ignore_errors=True)  # An earlier test may have packaged another release.
     output("dpkg-deb", "--raw-extract", deb, tree)
     output("strip", "-o", tree + "/usr/bin/pillarbox", program)
     for library in (word for word in output("ldd", program).split() if "/libraft.so" in word):
