@@ -12,7 +12,7 @@ BUDGETS_S = {"basic": 600, "rest": 2400, "quick": 700, "full": 2400, "fuzz": 120
 FAILING_FACTOR = 2
 # Like a compiler, these tests cost almost nothing when their cache is warm, so they do not count.
 CACHED = {"tidy_clang", "tidy_headers", "tidy_layout"}
-# The CPU time of workload() on the reference machine, a 2 GHz Xeon.
+# The CPU time of workload() that defines the reference machine. A busy 2 GHz Xeon needs 0.12 to 0.15 s.
 REFERENCE_S = 0.1
 SAMPLE_INTERVAL_S = 20
 
