@@ -164,8 +164,8 @@ class Resume(TreeCase):
 
     def test_a_fingerprint_follows_the_inputs_of_its_test_only(self):
         inputs = {"tests/e2e/a.py": "import rig", "tests/support/rig.py": "run('tool.py')", "tests/data/mail": "",
-                  "tests/support/tool.py": '"""See b.py."""  # See b.py.', "tests/support/peer.py": "", "deploy/scripts/start.sh": "", "build/pillarbox": ""}
-        files = inputs | {"tests/e2e/b.py": "", "tests/unit/a_test.cc": '/* See tests/e2e/b.py. */\nrun("tests/support/peer.py 1");', "README.md": ""}
+                  "tests/support/tool.py": '"""smtp_e2e.py"""  # smtp_e2e.py', "tests/support/peer.py": "", "deploy/scripts/start.sh": "", "build/pillarbox": ""}
+        files = inputs | {"tests/e2e/smtp_e2e.py": "", "tests/unit/a_test.cc": '/* See tests/e2e/smtp_e2e.py. */\nrun("tests/support/peer.py 1");', "README.md": ""}
         paths = {name: self.write(name, text) for name, text in files.items()}
         test = Test("e2e_a", ["python3", paths["tests/e2e/a.py"]], {"PB_BIN": paths["build/pillarbox"]})
         for name, text in files.items():
