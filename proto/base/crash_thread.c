@@ -3,8 +3,8 @@
 #include <stddef.h>
 #include <sys/mman.h>
 
-#define CRASH_STACK_BYTES ((size_t)128 << 10) /* its pages take no memory until they are used */
-#define CRASH_GUARD_BYTES ((size_t)64 << 10)  /* a multiple of every page size */
+#define CRASH_STACK_BYTES ((size_t)128 << 10) /* Unused pages of the stack take no memory. */
+#define CRASH_GUARD_BYTES ((size_t)64 << 10)  /* The guard's size is a multiple of every page size. */
 
 static const char *const fatal_signal_names[NSIG] = {
     [SIGSEGV] = "SIGSEGV", [SIGBUS] = "SIGBUS",   [SIGILL] = "SIGILL", [SIGFPE] = "SIGFPE",

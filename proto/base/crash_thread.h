@@ -1,4 +1,4 @@
-/* Prepares a thread so that its crash can be reported (crash.h): its signal mask and its alternate stack. */
+/* Sets up a thread's signal mask and alternate signal stack, so that a crash can be reported (crash.h). */
 #pragma once
 
 #include <signal.h>
@@ -12,7 +12,7 @@ void crash_signals_remove(sigset_t *set);
 /* The handlers run on an alternate stack, so that they can report a stack overflow. Returns the lowest address of a new
  * one, or NULL if there is no memory. */
 void *crash_stack_new(void);
-/* Makes it the calling thread's alternate stack, unless a sanitizer has given the thread one. */
+/* Installs the stack as the calling thread's alternate signal stack, unless a sanitizer has installed one. */
 void crash_stack_use(void *stack);
-/* Frees a stack that the calling thread uses, or that no thread uses. */
+/* Frees an alternate signal stack. No thread other than the caller may be using the stack. */
 void crash_stack_free(void *stack);
