@@ -15,7 +15,7 @@ import tempfile
 import unittest
 
 import pillarbox
-from polling import DEADLINE_S
+from polling import DEADLINE_S, eventually
 
 RELEASE = os.environ.get("PB_RELEASE_BIN", pillarbox.ROOT + "/build/release/program/pillarbox")
 CALLER = "tls_io_ssl_new"  # the function that calls SSL_new
@@ -131,15 +131,16 @@ class Origins(unittest.TestCase):
         with self.login(server) as client:
             client.create("a-damaged-folder")
             client.create("a-sound-folder")  # the replica would not start if its last log entry were damaged
+        # A new store adds checksums to its rows shortly after its first start.
+        eventually(lambda: "checksums=yes" in server.ctl("scrub", "status").stdout, "checksums")
         for process in reversed(server.processes):
             self.assertEqual(process.terminate(), 0)
         store = pathlib.Path(server.data, "volume.mdb")
-        store.write_bytes(store.read_bytes().replace(b"a-damaged-folder", b"beyond-a-repair!"))
+        store.write_bytes(store.read_bytes().replace(b"a-damaged-folder", b"a-damaged-FOLDER"))  # The keys stay in order.
         with self.login(server.restart()) as client:
             for _ in range(3):
                 status, text = client.list()
-                self.assertEqual(status, "NO")
-                self.assertNotIn(".c:", str(text))
+                self.assertEqual((status, text), ("NO", [b"[CORRUPTION] Stored data is damaged"]))
         server.await_log(r"(?s)(imap\.command.*){3}")
         [answered] = events(server.logs(), "rpc.failed")
         self.assertIn("ERR_HERE(ERR_CORRUPT)", self.source_line(answered["err_at"]))
