@@ -228,6 +228,15 @@ class Working(ConfinedCase):
         self.stop_after_refusals(p)
         self.assertEqual(len(events(self.server, "all.stopped")), 3)
 
+    def test_no_thread_of_the_old_role_outlives_its_descriptors(self):
+        self.prepare(split=True)
+        for role in "storage", "frontend":
+            p = self.serve(role)
+            self.restart(p)
+            p.systemd.expect("READY=1")
+            eventually(lambda: os.listdir(f"/proc/{p.pid}/task") == [str(p.pid)], f"the end of the old threads of the {role}")
+        self.server.stop()
+
     def test_a_restarted_role_and_its_main_process_end_together(self):
         for victim, status in (0, -signal.SIGKILL), (2, 128 + signal.SIGKILL):
             self.prepare()

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/rpc/client.h"
+
 nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice attach)
 {
     nng_msg *m = NULL;
@@ -17,4 +19,9 @@ nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice a
         memcpy(p + RPC_HEAD_BYTES + meta.n, attach.p, attach.n);
     }
     return m;
+}
+
+void rpc_threads_stop(void)
+{
+    nng_fini();
 }
