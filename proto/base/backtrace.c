@@ -80,7 +80,8 @@ static _Unwind_Reason_Code unwind_stop(struct _Unwind_Context *frame, void *unus
 void backtrace_prepare(void)
 {
     (void)dl_iterate_phdr(loaded_file_add, NULL);
-    (void)_Unwind_Backtrace(unwind_stop, NULL); /* the unwinder's first call initializes it, which a handler must not */
+    /* The unwinder initializes itself on its first call, which is not safe in a signal handler. */
+    (void)_Unwind_Backtrace(unwind_stop, NULL);
 }
 
 const char *backtrace_build_id(void)

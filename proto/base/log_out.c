@@ -84,7 +84,7 @@ static void log_dropped(uint64_t room)
     }
 }
 
-/* Copies the first lines between two positions of the ring, as many as one write may have. */
+/* Copies as many lines as fit into one write, from the part of the ring between two positions. */
 static size_t ring_copy_lines(uint64_t from, uint64_t to, char part[LOG_LINE_BYTES_MAX])
 {
     size_t n = size_min(to - from, LOG_LINE_BYTES_MAX);

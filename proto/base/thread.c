@@ -5,7 +5,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/crash_thread.h"
 
-/* The new thread finds this at the bottom of its alternate stack, so it need not call the allocator. */
+/* These arguments are stored on the new thread's alternate stack, so that the thread need not call the allocator. */
 struct thread_entry {
     void *(*run)(void *arg);
     void *arg;

@@ -20,7 +20,7 @@ from catalog import ROOT, Test
 from private_build import PrivateBuild, call
 
 LOGS = ROOT / "build/log/coverage"
-SLOWDOWN = 4  # of unoptimised code with counters
+SLOWDOWN = 4  # Unoptimised code with counters runs this many times slower.
 
 
 def lines_to_examine(options: argparse.Namespace, path: str, lines: set[int]) -> set[int]:

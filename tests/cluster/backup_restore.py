@@ -247,7 +247,7 @@ class Test:
         print(f"at {self.middle}: " + ", ".join(f"{u} {len(found[u][2])} of {len(self.at_end[u]['INBOX'][2])}" for u in GROWING), flush=True)
 
     def missing(self, ports):
-        """The deliveries of self.acked that the server lacks."""
+        """Returns the acknowledged deliveries that the server lacks."""
         lost = []
         for user in GROWING:
             with Imap(ports["imap"]) as c:

@@ -147,7 +147,7 @@ class Cluster:
         eventually(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), f"processes {pids} to end")
 
     def leads(self, node):
-        """How many shards the node leads; 0 if it does not answer."""
+        """Returns how many shards the node leads, or 0 if it does not answer."""
         try:
             return sum(map(int, re.findall(r"(?m)^pillarbox_shards_led (\d+)", metrics(self.host(node), self.base + 81))))
         except OSError:

@@ -29,7 +29,7 @@ class SlowClients(hostile.HostileCase):
         return {name: hostile.dial_many(self.server.ports[name], n) for name in ports}
 
     def outlast(self, crowd, seconds, tick=None):
-        """The server closes all of the crowd, in a timed run within the seconds. Returns what each heard."""
+        """Waits until the server has closed all the connections, and returns what each received. A timed run also checks the time limit."""
         socks = [s for group in crowd.values() for s in group]
         got = hostile.answers(socks, seconds + 60, tick)
         self.let_go(socks)

@@ -166,7 +166,7 @@ class Writer:
         self.server.restart()
 
     def add_what_expires(self) -> None:
-        """Leaves webhook events and a message waiting, and a user and a message that can be brought back."""
+        """Creates pending webhook events and a queued message, and deletes a user and a message that can still be undeleted."""
         self.server.ctl("webhook", "set", "billing", "--url", "https://billing.test/")
         self.server.ctl("user", "remove", GONE)
         with self.imap(ALICE) as c:

@@ -104,7 +104,7 @@ def _fresh_login(times, ports, address, password):
 
 
 def _live(pipe, ports, address, password):
-    """Rounds until told to stop; answers each "measure" with the times since the last one, and each "round" after a whole round."""
+    """Runs rounds until it is told to stop. Answers "measure" with the latencies since the last such request, and "round" after a whole round."""
     times, failure, number = [], None, 0
     lmtp = Smtp.greeted(ports["lmtp"], "LHLO")
     imap = Imap(ports["imap"])
@@ -258,7 +258,7 @@ class HostileCase(case.ServerCase):
         return self.server.processes[-1].pid
 
     def attack(self, run, growth_bytes_max=None):
-        """Runs it; the user must be served, and the server's memory must hold. Returns what run returns."""
+        """Calls `run` and returns its result. Meanwhile the user must be served, and the server must stay within its memory limit."""
         self.user.measure()
         before = memory(self.pid())
         peak = Peak(self.pid())
