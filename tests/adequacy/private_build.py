@@ -44,8 +44,10 @@ class PrivateBuild:
         self.overlay = self.folder / "source"  # A file in this folder hides the tree's file with the same path.
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, *_: object) -> None:
         shutil.rmtree(self.folder)
+        if kind is KeyboardInterrupt:
+            sys.exit("The measurement was interrupted.")
 
     def repeat(self, output: str, replacements: dict[str, list[str]]) -> None:
         """Runs the commands that write `output`, with some of their words replaced."""
