@@ -324,6 +324,36 @@ TEST_F(Archiver, an_upload_that_has_changed_takes_no_mail_and_is_deleted_in_the_
     EXPECT_TRUE(mail.raw == range(1, 0, 150000));
 }
 
+TEST_F(Archiver, mail_is_uploaded_once_while_an_earlier_pack_settles)
+{
+    x.cfg.settle_ms = 100 * kDayMs;
+    for (size_t packs = 1; packs <= 2; packs++) {
+        ASSERT_EQ(OK, s.append(kAnna, "INBOX", mail).status);
+        pass_days(53);
+        EXPECT_EQ(packs, objects.size() - objects.count("owner"));
+    }
+    EXPECT_EQ(0u, archived());
+    pass_days(101);
+    EXPECT_EQ(2u, archived());
+}
+
+TEST_F(Archiver, the_packs_of_an_erased_account_are_deleted_after_the_time_to_keep_them)
+{
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = kAnna;
+    op.erase = true;
+    ASSERT_EQ(OK, s.append(kAnna, "INBOX", mail).status);
+    pass_days(53);
+    ASSERT_EQ(1u, archived());
+    const std::string key = objects.rbegin()->first;
+    ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_REMOVE, &op.base, kAnna).status);
+    s.purge_all();
+    pass_days(29);
+    EXPECT_EQ(1u, objects.count(key));
+    pass_days(9);
+    EXPECT_EQ(0u, objects.count(key));
+}
+
 TEST_F(Archiver, one_bucket_under_two_urls_is_no_second_copy)
 {
     const Pb__ReadArchiveOrder claim = PB__READ_ARCHIVE_ORDER__INIT;
