@@ -226,8 +226,9 @@ fi
 status=0
 before=$SECONDS
 echo "== tests"
+# tee ignores the signals that stop a run, because the runner still prints its verdict after them.
 "${plain[@]}" python3 tests/runner/run_tests.py --name "$run" --builds "${builds[@]}" --labels "${labels[@]}" "${options[@]}" 2>&1 |
-  tee --ignore-interrupts "build/log/tests-$run.log" || status=$?
+  (trap '' HUP INT TERM && exec tee "build/log/tests-$run.log") || status=$?
 took "$before" tests
 took "$started" "in all"
 printf '\n%s\n' "$timing"
