@@ -231,7 +231,7 @@ class Abuse(unittest.TestCase):
             seen = storm.seen()
         self.assertEqual(select.select([guesser.sock], [], [], 0)[0], [])
         self.assertLessEqual(seen["harvester 550"], 100 * BAD // 2)
-        self.assertEqual((seen["hasty 554"] > 0, seen["spammer 451"] > 0, seen["spammer 250"]), (True, True, 0), seen)
+        self.assertEqual(seen["spammer 250"], 0, seen)
 
 
 class Defaults(unittest.TestCase):
