@@ -14,7 +14,7 @@ endif()
 # Assertions stay on in release (STYLE: errors, memory, assertions); ours do not depend on NDEBUG.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
 if(CMAKE_C_COMPILER_ID STREQUAL GNU)
-  # Tracking every assignment for a debugger is slow. Without it the code is the same, and the symbols still have lines and types.
+  # Tracking every assignment slows compilation. Without it a debugger shows fewer variables, but the code, lines and types are the same.
   string(APPEND CMAKE_C_FLAGS_RELWITHDEBINFO " -fno-var-tracking-assignments -gno-statement-frontiers")
 endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g")

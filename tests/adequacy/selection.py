@@ -55,7 +55,7 @@ def sources(options: argparse.Namespace) -> dict[str, str]:
 
 
 def target_of(test: Test, build: Path) -> str:
-    """Returns the program of a test that is not built yet. Its name is only in the files that CMake wrote for ctest."""
+    """Returns the build target of a test that is not built yet. Only the files that CMake wrote for ctest name that target."""
     declaration = re.compile(rf'^add_test\(\W*{re.escape(test.name)}\W* "([^"]+)"', re.M)
     programs = (program for path in build.rglob("CTestTestfile.cmake") for program in declaration.findall(path.read_text()))
     return os.path.relpath(next(programs), build)

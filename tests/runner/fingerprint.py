@@ -16,7 +16,7 @@ from catalog import Test
 
 IMPORT = re.compile(r"^\s*(?:import|from) (\w+)", re.M)
 FILE_NAME = re.compile(r"\b\w+\.(?:py|cc?|hh?)\b")
-SCRIPT_PATH = re.compile(r'tests/[\w/]+\.py(?=.*")')  # The closing quote tells a string from most comments.
+SCRIPT_PATH = re.compile(r'tests/[\w/]+\.py(?=.*")')  # A quote must follow, which excludes most paths in comments.
 PAGE = re.compile(r"\.md[\"']|/docs\b|[\"']docs[\"']|site\.sh")
 NOT_DATA = re.compile(r"(?!tests/data/)(.*(\.(cc?|hh?|md)|CMakeLists\.txt|link\.cmake)|tests/.*\.py|tests/runner/.*|tests/run\.sh)")
 READS_WHOLE_TREE = re.compile(r"(.*/)?(tidy|package|runner|adequacy)_.*")

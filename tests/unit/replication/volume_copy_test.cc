@@ -26,7 +26,7 @@ class CopyTurns : public Peers
             ASSERT_EQ(w.status, OK);
         }
     }
-    /* Returns true while that batch is still on the wire. */
+    /* Runs both nodes until an undelivered batch contains the text. Returns false if no such batch is sent. */
     bool run_until_a_batch_contains(const std::string &text)
     {
         for (int i = 0; i < 4000; i++) {
