@@ -31,7 +31,9 @@ struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *o
         uint64_t heard_term;
         const struct node_id heard = gossip_leader(maps_lock(l->maps), shard, &heard_term);
         maps_unlock(l->maps);
-        if (heard.v != 0 && heard.v != n->self.v && heard_term >= term) {
+        /* The terms are not compared. A replica that was removed from its group during an election keeps raising its
+         * own term, and the group may never reach that term. */
+        if (heard.v != 0 && heard.v != n->self.v) {
             leader = heard;
             term = heard_term;
         }

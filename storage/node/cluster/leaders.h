@@ -10,8 +10,8 @@ struct maps;
 
 MUST_CHECK enum err leaders_new(const struct node_common *n, struct maps *maps, struct leaders **out);
 void leaders_free(struct leaders *l);
-/* The leader as this node's replica knows it, else as other nodes say; 0: not known. *out_term (may be NULL): of which
- * term that is, at least the latest that this node has seen. */
+/* Returns the leader that this node's replica knows, or else the one that other nodes report, or 0. If out_term is not
+ * NULL, it receives the leader's term, or the replica's own term when no leader is known. */
 struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *out_term);
 /* What another node's program knows, as it said within the last seconds; 0: not heard. */
 uint8_t leaders_level(struct leaders *l, struct node_id node);

@@ -1,0 +1,1 @@
+set(LINK pb_node pb_kv pb_replication)
