@@ -86,7 +86,3 @@ struct rpc_subscriber_config {
 MUST_CHECK enum err rpc_subscriber_open(const struct rpc_subscriber_config *cfg, struct rpc_subscriber **out,
                                         struct buf *why);
 void rpc_subscriber_close(struct rpc_subscriber *s);
-
-/* Waits until nng has released its closed connections, and ends nng's threads. All clients and subscribers must be
- * closed. A process that exits does not need this call. */
-void rpc_threads_stop(void);

@@ -20,7 +20,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/client.h"
+#include "proto/rpc/transport/nng_tasks.h"
 
 #define CHILD_POLL_MS 1000 /* for a kernel without pidfd_open */
 #define STATUS_SIGNALED 128
@@ -274,7 +274,7 @@ static int successor_wait(void)
         return 0;
     }
     /* nng aborts the process if one of its threads finds its descriptors closed. */
-    rpc_threads_stop();
+    rpc_nng_threads_stop();
     (void)close_range(STDERR_FILENO + 1, UINT_MAX, 0); /* as exec would */
     mem_trim();
     return child_wait(-1);

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "proto/rpc/client.h"
-
 nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice attach)
 {
     nng_msg *m = NULL;
@@ -19,9 +17,4 @@ nng_msg *rpc_nng_msg(const struct rpc_head *h, struct slice meta, struct slice a
         memcpy(p + RPC_HEAD_BYTES + meta.n, attach.p, attach.n);
     }
     return m;
-}
-
-void rpc_threads_stop(void)
-{
-    nng_fini();
 }

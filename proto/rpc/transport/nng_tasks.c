@@ -5,6 +5,7 @@
  * The linker routes nng's calls through this file (--wrap in proto/CMakeLists.txt). */
 #include "proto/rpc/transport/nng_tasks.h"
 
+#include <nng/nng.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
@@ -75,6 +76,11 @@ void rpc_nng_tasks_run(void)
         kept.n = 0;
     }
     kept.holds--;
+}
+
+void rpc_nng_threads_stop(void)
+{
+    nng_fini();
 }
 
 /* nng names its poller before it lets it run. */

@@ -6,3 +6,7 @@ void rpc_nng_tasks_hold(void);
 /* Ends a hold. The outermost one runs the kept tasks, and those that they cause; the caller has no lock that a callback
  * takes. */
 void rpc_nng_tasks_run(void);
+
+/* Waits until nng has released its closed connections, and ends nng's threads. All clients and subscribers must be
+ * closed. A process that exits does not need this call. */
+void rpc_nng_threads_stop(void);
