@@ -71,9 +71,11 @@ bool volume_abstains(const struct volume *v);
  * the node itself, and sees what came of it in the state above. */
 
 /* Rows of a backup (replication/copy/copy_row.h), at most VOLUME_OFFER_BYTES_MAX. They are taken only in the place of
- * what is damaged: chunks of a damaged body, and a row whose checksum shows that it is the one that was there. */
+ * what is damaged: chunks of a damaged body, and a row whose checksum shows that it is the one that was there.
+ * With `needs_proof`, a body is taken only if each of its chunks still has the offered checksum or data. */
 #define VOLUME_OFFER_BYTES_MAX ((size_t)192 * 1024)
-MUST_CHECK enum err volume_order_offer(struct node_id self, struct shard_id shard, struct slice rows, struct buf *out);
+MUST_CHECK enum err volume_order_offer(struct node_id self, struct shard_id shard, struct slice rows, bool needs_proof,
+                                       struct buf *out);
 /* This node's replica is to be replaced by a copy of that of node `from`. */
 MUST_CHECK enum err volume_order_rebuild(struct node_id self, struct shard_id shard, struct node_id from,
                                          struct buf *out);

@@ -89,12 +89,15 @@ static enum err order_put(const struct health_message *m, struct shard_id shard,
     return health_message_put(m, shard, m->from, out);
 }
 
-enum err volume_order_offer(struct node_id self, struct shard_id shard, struct slice rows, struct buf *out)
+enum err volume_order_offer(struct node_id self, struct shard_id shard, struct slice rows, bool needs_proof,
+                            struct buf *out)
 {
     if (rows.n > VOLUME_OFFER_BYTES_MAX) {
         return ERR_LIMIT;
     }
-    return order_put(&(struct health_message){.kind = HEALTH_OFFER, .from = self, .rows = rows}, shard, out);
+    const struct health_message offer = {
+        .kind = HEALTH_OFFER, .flags = needs_proof ? HEALTH_NEEDS_PROOF : 0, .from = self, .rows = rows};
+    return order_put(&offer, shard, out);
 }
 
 enum err volume_order_rebuild(struct node_id self, struct shard_id shard, struct node_id from, struct buf *out)

@@ -23,7 +23,8 @@ enum health_flag {
     HEALTH_COMPARED = 4, /* group_health.compared */
     HEALTH_SOUND = 8,    /* it can be the source of a copy */
     HEALTH_LEADS = 16,
-    HEALTH_LAST = 32, /* these rows end all that the sender has to give */
+    HEALTH_LAST = 32,        /* these rows end all that the sender has to give */
+    HEALTH_NEEDS_PROOF = 64, /* See volume_order_offer. */
 };
 
 struct health_message {

@@ -269,13 +269,23 @@ static bool chunk_contradicts(const struct repair *r, struct slice key, struct s
     return own.n != offered.n && !slice_eq(slice_sub(own, 0, common), slice_sub(offered, 0, common));
 }
 
+/* A chunk is a checksum followed by data. Either part identifies the chunk if damage has spared it. */
+static bool chunk_confirms(struct slice own, struct slice offered)
+{
+    const size_t checksum = sizeof(uint32_t);
+    return own.n >= checksum && (slice_eq(slice_sub(own, 0, checksum), slice_sub(offered, 0, checksum)) ||
+                                 slice_eq(slice_sub(own, checksum, own.n), slice_sub(offered, checksum, offered.n)));
+}
+
 /* A copy of the cluster has other bodies at the same indexes. Returns ERR_STALE if a stored chunk of the damaged body
- * shows that the offered rows are from such a copy's backup. */
-static enum err offered_body_check(struct repair *r, struct slice rows)
+ * contradicts the offered rows, or if the offer needs a proof and lacks it. Messages to different users often differ
+ * in a few bytes only, so each chunk needs its own proof. */
+static enum err offered_body_check(struct repair *r, const struct health_message *offer)
 {
     struct kv_txn *t;
+    const bool needs_proof = health_has(offer, HEALTH_NEEDS_PROOF);
     TRY(volume_reader(r->v, &t));
-    for (struct reader rest = reader_make(rows); reader_left(&rest) > 0;) {
+    for (struct reader rest = reader_make(offer->rows); reader_left(&rest) > 0;) {
         uint8_t scratch[KV_KEY_BYTES_MAX];
         struct slice key;
         struct slice row;
@@ -283,7 +293,14 @@ static enum err offered_body_check(struct repair *r, struct slice rows)
         bool gone;
         TRY(copy_row_get(&rest, &key, &row, &gone));
         key = key_with_replica(r->g->replica, key, scratch);
-        if (is_of_body(r, key, row) && kv_get(t, key, &own) == OK && chunk_contradicts(r, key, own, row)) {
+        if (!is_of_body(r, key, row)) {
+            continue;
+        }
+        const bool is_stored = kv_get(t, key, &own) == OK;
+        if (is_stored && chunk_contradicts(r, key, own, row)) {
+            return ERR_STALE;
+        }
+        if (needs_proof && !(is_stored && chunk_confirms(own, row))) {
             return ERR_STALE;
         }
     }
@@ -604,7 +621,7 @@ static enum err take_rows(struct repair *r, const struct health_message *m)
     struct damage *d = r->d;
     if (row_is_chunk(key_of(d))) {
         if (m->kind == HEALTH_OFFER) {
-            const enum err e = offered_body_check(r, m->rows);
+            const enum err e = offered_body_check(r, m);
             volume_end_reader(r->v);
             TRY(e);
         }

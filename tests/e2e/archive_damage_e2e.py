@@ -4,6 +4,7 @@
 
 import json
 import pathlib
+import re
 import shutil
 import threading
 from unittest import mock
@@ -45,6 +46,15 @@ class DamageCase(CopiesCase):
 
     def locations(self, site):
         return json.loads(site.ctl("backup", "locations", "--json").stdout)
+
+
+def without_first_checksum(store, text):
+    """Zeroes the checksum and some data of each chunk that has the text. The chunk's key ends with ordinal 0 and the number of a first short chunk."""
+    damaged, key_end = bytearray(store), bytes.fromhex("000080000000")
+    for found in re.finditer(re.escape(text), store):
+        at = store.rindex(key_end, found.start() - 800, found.start()) + len(key_end)
+        damaged[at:at + 20] = bytes(20)
+    return damaged
 
 
 class Short(DamageCase):
@@ -150,8 +160,9 @@ class Short(DamageCase):
             cluster.says("backup", "rotate", self.chains)
             cluster.says("backup", f"{cluster.folder}/by-hand")
         volume = pathlib.Path(site.data, "volume.mdb")
-        # The message has two chunks. A copy's backup is recognized by a sound chunk, by the length, or by the chain's branch.
-        for source, offsets in (f"{copy.folder}/by-hand", [1200]), (f"{longer.folder}/by-hand", [100, 1200]), (self.chains, [100, 1200]):
+        # The message has two chunks. A copy's backup is recognized by a sound chunk, by the length, by a checksum, or by the chain's branch.
+        for source, offsets in ((f"{copy.folder}/by-hand", [1200]), (f"{longer.folder}/by-hand", [100, 1200]),
+                                (f"{copy.folder}/by-hand", [100, 1200]), (self.chains, [100, 1200])):
             self.assertEqual(site.processes[-1].terminate(), 0)
             for at in offsets:
                 self.assertIn(ours[4][at:at + 20], volume.read_bytes())
@@ -161,6 +172,15 @@ class Short(DamageCase):
             site.says("restore", "--from", self.chains, "--damaged")
             self.assert_mail(site, "alice", ours)
         self.assertIn("another copy of this cluster", said)
+
+        # Without the first chunk's checksum, only the directory or the operator can vouch for a backup.
+        for words in [self.chains], [f"{site.folder}/by-hand", "--force"]:
+            self.assertEqual(site.processes[-1].terminate(), 0)
+            volume.write_bytes(without_first_checksum(volume.read_bytes(), ours[4][100:120]))
+            site.restart().says("scrub", "start", "--wait", status=1)
+            self.assertIn("add --force", site.says("restore", "--damaged", "--from", f"{copy.folder}/by-hand", status=1))
+            site.says("restore", "--damaged", "--from", *words)
+            self.assert_mail(site, "alice", ours)
 
     def test_lost_packs_are_named_skipped_by_an_export_and_repaired_without_a_claim(self):
         site = self.saved_and_archived()

@@ -73,7 +73,7 @@ const Pb__BranchRuns *branch_runs_find(const struct branch_runs *runs, uint64_t 
     return branch_record_find(runs->stored, id);
 }
 
-bool branch_runs_include(const struct branch_runs *runs, const struct backup_branch *run)
+bool branch_runs_have_token(const struct branch_runs *runs, const struct backup_branch *run)
 {
     const Pb__BranchRuns *record = branch_runs_find(runs, run->id);
     for (size_t i = 0; record != NULL && i < record->n_tokens; i++) {
@@ -81,7 +81,13 @@ bool branch_runs_include(const struct branch_runs *runs, const struct backup_bra
             return true;
         }
     }
-    return record != NULL && run->run <= record->confirmed;
+    return false;
+}
+
+bool branch_runs_include(const struct branch_runs *runs, const struct backup_branch *run)
+{
+    const Pb__BranchRuns *record = branch_runs_find(runs, run->id);
+    return record != NULL && (run->run <= record->confirmed || branch_runs_have_token(runs, run));
 }
 
 bool branch_runs_may_continue(const struct branch_runs *runs, const struct chain_summary *chain)

@@ -22,6 +22,8 @@ MUST_CHECK enum err cluster_origin_read(struct verb *v, Pb__ReadOriginResult *ou
 MUST_CHECK enum err branch_runs_read(struct verb *v, struct branch_runs *out);
 /* Returns the record of a branch, or NULL. */
 const Pb__BranchRuns *branch_runs_find(const struct branch_runs *runs, uint64_t id);
+/* Returns whether the run is one of the latest eight that this cluster has started on its branch. */
+bool branch_runs_have_token(const struct branch_runs *runs, const struct backup_branch *run);
 /* Returns whether the run is part of this cluster's history, which includes that of the cluster it came from. */
 bool branch_runs_include(const struct branch_runs *runs, const struct backup_branch *run);
 /* Returns whether this running cluster has written the chain's last run, and may continue it. */

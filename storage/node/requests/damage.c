@@ -37,7 +37,7 @@ static enum err order_encode(struct node_id self, const Pb__ReadScrub *req, stru
 {
     const struct shard_id shard = {req->shard};
     if (req->action == PB__READ_SCRUB__ACTION__OFFER) {
-        return volume_order_offer(self, shard, pb_slice(req->rows), out);
+        return volume_order_offer(self, shard, pb_slice(req->rows), req->needs_proof, out);
     }
     return volume_order_rebuild(self, shard, (struct node_id){req->from}, out);
 }

@@ -21,12 +21,12 @@ struct restore_asked {
     uint64_t map_bytes;                    /* storage.map_size, for the stores that are made */
     uint64_t keep_ms;                      /* archive.keep */
     bool has_archive;                      /* archive.url is set */
-    const struct archive_buckets *archive; /* For one account, and for damage. */
+    const struct archive_buckets *archive; /* Only --account and --damaged use the archive. */
     bool is_copy;                          /* cluster.copy */
     /* Into a running cluster: */
     bool has_damaged_rows; /* backup_lacks_state */
     bool afresh;           /* an unfinished restore of another backup or time is thrown away */
-    bool force;            /* although the backup seems too large */
+    bool force;            /* Restore a backup that seems too large, or bodies that cannot be confirmed. */
     uint32_t nodes;        /* members to wait for */
 };
 

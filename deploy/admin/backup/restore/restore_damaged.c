@@ -26,7 +26,9 @@ struct repair_run {
     const char *dir;
     struct shard_id shard;
     bool offered;
-    bool is_foreign; /* Another copy of the cluster may have written the file. */
+    bool is_foreign;  /* Another copy of the cluster may have written the file. */
+    bool needs_proof; /* Nothing shows that this running cluster took the backup. */
+    bool offered_unproven_body;
 };
 
 static bool is_in_hand(const struct repair_run *m, size_t i)
@@ -54,8 +56,10 @@ static enum err rows_offer(void *ctx, struct slice rows)
     if (m->is_foreign && rows_include_body(rows)) {
         return OK;
     }
+    m->offered_unproven_body = m->offered_unproven_body || (m->needs_proof && rows_include_body(rows));
     req.action = PB__READ_SCRUB__ACTION__OFFER;
     req.shard = m->shard.v;
+    req.needs_proof = m->needs_proof;
     req.rows = pb_bytes(rows);
     for (size_t i = 0; i < m->damage.n; i++) {
         if (is_in_hand(m, i) && m->damage.nodes[i] != node) {
@@ -136,10 +140,20 @@ static enum err shard_search(struct repair_run *m, const struct backup_set *set,
     return repairs_await(m);
 }
 
-static bool set_is_foreign(struct verb *v, const struct backup_set *set)
+enum set_origin { SET_OWN, SET_FOREIGN, SET_UNKNOWN };
+
+/* The directory keeps the tokens of the latest runs only. A snapshot that has continued its own copy of a chain uses
+ * the same run numbers, so an older run proves nothing. */
+static enum set_origin set_origin_of(struct verb *v, const struct backup_set *set)
 {
     struct branch_runs runs;
-    return set->branch.id != 0 && (branch_runs_read(v, &runs) != OK || !branch_runs_include(&runs, &set->branch));
+    if (set->branch.id == 0) {
+        return SET_UNKNOWN;
+    }
+    if (branch_runs_read(v, &runs) != OK || !branch_runs_include(&runs, &set->branch)) {
+        return SET_FOREIGN;
+    }
+    return branch_runs_have_token(&runs, &set->branch) ? SET_OWN : SET_UNKNOWN;
 }
 
 static enum err set_search(struct repair_run *m, const char *dir, const struct backup_set *set)
@@ -149,7 +163,9 @@ static enum err set_search(struct repair_run *m, const char *dir, const struct b
         return OK;
     }
     m->has_own = true;
-    m->is_foreign = m->damage.n > 0 && set_is_foreign(m->verb, set);
+    const enum set_origin origin = m->damage.n > 0 ? set_origin_of(m->verb, set) : SET_OWN;
+    m->is_foreign = origin == SET_FOREIGN;
+    m->needs_proof = origin == SET_UNKNOWN && !m->asked->force;
     if (m->is_foreign) {
         verb_warn(m->verb,
                   "%s: another copy of this cluster may have written this backup, so no damaged body is repaired from "
@@ -218,6 +234,10 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
     }
     for (size_t i = 0; i < after.n; i++) {
         verb_say(m->verb, "still damaged: %s", after.at[i]);
+    }
+    if (after.n > 0 && m->offered_unproven_body) {
+        verb_warn(m->verb, "the nodes may have too little left of a damaged message to confirm that the backup has the "
+                           "same one. If this cluster took the backup, and not a copy of it, add --force");
     }
     if (after.n > 0) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),

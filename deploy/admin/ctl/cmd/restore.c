@@ -40,14 +40,15 @@ static const struct verb_param restore_params[] = {
     {"nodes", PARAM_NUMBER, PARAM_OPTION, "wait until the running cluster has this many nodes", .label = "N", .min = 1,
      .max = DIR_NODES_LIVE_MAX},
     {"afresh", PARAM_FLAG, PARAM_OPTION, "throw away an unfinished restore of another backup or time"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "restore although the backup seems too large"},
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "restore although the backup seems too large; with --damaged, take bodies that cannot be confirmed"},
     {"follow", PARAM_FLAG, PARAM_OPTION, "make the running cluster a standby site, which loads each new backup run",
      .excludes = "until|damaged|account"},
     {"once", PARAM_FLAG, PARAM_OPTION, "end when the standby site has the last run", .needs = "follow"},
     {"lag_max", PARAM_DURATION, PARAM_OPTION, "how far the standby site may be behind without an alert",
      .label = "TIME", .otherwise = "5min", .needs = "follow"},
     {"damaged", PARAM_FLAG, PARAM_OPTION, "only what is damaged in the running cluster, each in its place",
-     .excludes = "until|nodes|afresh|force|account"},
+     .excludes = "until|nodes|afresh|account"},
     {"account", PARAM_USER, PARAM_OPTION, "only this user's mail", .label = "NAME", .excludes = "nodes|afresh|force"},
     {"mailbox", PARAM_TEXT, PARAM_OPTION, "only this folder", .label = "NAME", .needs = "account"},
     {"to", PARAM_USER, PARAM_OPTION, "the user who gets the mail", .label = "NAME", .needs = "account"},
@@ -113,7 +114,7 @@ static enum err other_branches_drop(const struct restore_asked *a, struct backup
     return OK;
 }
 
-/* Of chains, it loads the current branch's newest finished one that began by the time wanted. a->from becomes its path.
+/* Loads the current branch's newest finished chain that began by the requested time, and sets a->from to its path.
  */
 static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
                          struct buf *why)

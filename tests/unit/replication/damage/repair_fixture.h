@@ -250,14 +250,14 @@ class Repair : public Peers
         nodes[id]->inbox.emplace_back(id, string_of(buf_slice(message)));
         turn(id);
     }
-    void offer(uint64_t id, const Rows &rows)
+    void offer(uint64_t id, const Rows &rows, bool needs_proof = false)
     {
         SCOPED_BUF(bytes, VOLUME_OFFER_BYTES_MAX);
         SCOPED_BUF(message, 2 * VOLUME_OFFER_BYTES_MAX);
         for (const auto &[key, value] : rows) {
             ASSERT_EQ(copy_row_put(&bytes, slice_of(key), slice_of(value), 0), OK);
         }
-        ASSERT_EQ(volume_order_offer({id}, SHARD, buf_slice(&bytes), &message), OK);
+        ASSERT_EQ(volume_order_offer({id}, SHARD, buf_slice(&bytes), needs_proof, &message), OK);
         order(id, &message);
     }
     /* Whether node `id` gives its vote to a candidate whose log ends as it says. */

@@ -646,6 +646,28 @@ TEST_F(Alone, ALostBodyIsNamedTheRestIsServedAndABackupBringsItBack)
     EXPECT_EQ(health(1).unrepaired, 0u);
 }
 
+TEST_F(Alone, AnOfferThatNeedsProofIsTakenOnlyIfEachChunkHasKeptItsChecksumOrItsData)
+{
+    begin();
+    const uint64_t index = store("lost", MAIL);
+    const Rows saved = back_up(1)->rows;
+    const std::string key = chunk_key(index, 1), intact = on_disk(1, key);
+    for (const std::vector<size_t> &changed : {std::vector<size_t>{0, 3}, {4, 50}, {3, 4}}) {
+        std::string damaged = intact;
+        for (size_t at : changed) {
+            damaged[at] ^= 0x55;
+        }
+        to_disk(1, key, damaged);
+        ASSERT_EQ(read_body(1, index, MAIL), ERR_CORRUPT);
+        ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+        offer(1, saved, true);
+        run(1000);
+        EXPECT_EQ(read_body(1, index, MAIL), changed[0] == 3 ? ERR_CORRUPT : OK);
+    }
+    offer(1, saved);
+    ASSERT_TRUE(heals(1));
+}
+
 TEST_F(Alone, DamageThatCannotBeExaminedIsNamedAndHoldsNothingUp)
 {
     begin();
