@@ -6,7 +6,9 @@
 
 struct node_origin {
     bool is_copy;
-    bool was_copied;  /* The housekeeper's thread clears this member atomically. */
+    bool was_copied; /* The housekeeper's thread clears this member atomically. */
+    uint32_t
+        uids_to_skip; /* Applies if the whole cluster was copied. It is 0 below LEVEL_OWNERSHIP, and not reported. */
     uint64_t buckets; /* The archiver's thread updates this member atomically. */
 };
 

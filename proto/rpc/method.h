@@ -117,7 +117,8 @@
     X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE)                                                                  \
     X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE)                                                                     \
     X(RESTORE, restore, 124, OpRestore, RESULT(restore))                                                               \
-    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail))
+    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail))                                                        \
+    X(UIDS_SKIP, uids_skip, 126, OpUidsSkip, RESULT(uids_skip))
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \

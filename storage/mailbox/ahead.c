@@ -130,8 +130,12 @@ static enum err account_advance(const struct store *s, struct account_id a, stru
 {
     struct account_row row;
     enum err e = account_get(s, a, &row);
-    if (e != OK || account_readable(row.state) != OK) {
+    if (e != OK) {
         return store_optional(e);
+    }
+    /* Nodes below LEVEL_OWNERSHIP leave out removed accounts, and replicas must not differ. */
+    if (account_readable(row.state) != OK && (row.state != ACCOUNT_RESTORABLE || skip.uids == 0)) {
+        return OK;
     }
     /* After a promotion or an import, new UIDVALIDITYs do not come from the clock, and two restores would repeat them.
      */

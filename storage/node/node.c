@@ -8,6 +8,7 @@
 #include "proto/cluster/level.h"
 #include "proto/rpc/server.h"
 #include "storage/directory/pending.h"
+#include "storage/mailbox/ahead.h"
 #include "storage/method/activity.h"
 #include "storage/method/process_table.h"
 #include "storage/method/proxy_table.h"
@@ -120,6 +121,9 @@ static enum err store_open(struct node *n)
     n->shard_count = n->identity.shards + 1;
     n->common.replicas_always = n->identity.level >= LEVEL_GROWTH ? 1 : n->shard_count;
     n->origin = (struct node_origin){.is_copy = n->cfg->is_copy, .was_copied = node_dir_was_copied(n->data_dir)};
+    if (n->origin.was_copied && n->identity.level >= LEVEL_OWNERSHIP) {
+        n->origin.uids_to_skip = ahead_uids_for_age(node_dir_age_ms(n->data_dir, clock_wall_ms(n->common.clock)));
+    }
     n->common.start_stamp_ms = node_dir_start(n->data_dir, clock_wall_ms(n->common.clock));
     return node_store_open(&n->common, n->cfg, n->identity.level, &n->common.kv, n->why);
 }

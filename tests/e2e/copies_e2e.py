@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Restored and copied clusters beside their original, as deploy/docs/operating/copies.md describes them."""
-# Covers: storage/archive storage/backup/** deploy/admin/backup/** deploy/admin/ctl/cmd
+# Covers: storage/archive storage/backup/** deploy/admin/backup/** deploy/admin/ctl/cmd storage/node/jobs/housekeeper storage/node/local
 
 import concurrent.futures
+import os
 import pathlib
 import re
 import secrets
@@ -321,6 +322,65 @@ class Bucket(Folder):
         copy = self.copy_of(self.live, snapshot=True).start()
         self.live.restart().says("backup", url, "--incremental")
         self.assertIn("another copy", copy.says("backup", url, "--incremental", status=1))
+
+
+class Rollback(CopiesCase):
+    def setUp(self):
+        super().setUp()
+        self.settings = {"storage.shards": "1", "storage.undelete_retention": "1h"}
+        self.live = self.site().start()
+        self.live.add_domain()
+        self.live.ctl("user", "add-many", "example.test", "55", stdin="pw-many\n")  # One step advances 50 accounts.
+        self.live.add_user("alice")
+        eventually(lambda: "level" in pathlib.Path(self.live.data, "node.id").read_text(), "the node to store the cluster's level")
+
+    def numbers_after_a_delivery(self, site):
+        site.restart().deliver("new", "alice")
+        numbers = {item: site.status(item) for item in ("UIDNEXT", "HIGHESTMODSEQ", "UIDVALIDITY")}
+        site.kill9()
+        return numbers
+
+    def test_each_return_to_old_files_skips_the_uids_that_clients_have_seen(self):
+        old = self.copy_of(self.live)
+
+        def in_a_new_directory():
+            shutil.rmtree(self.live.data)
+            shutil.copytree(old.data, self.live.data, copy_function=shutil.copy)
+
+        def in_the_same_directory():
+            for file in pathlib.Path(self.live.data).glob("*.*"):
+                file.unlink()
+            shutil.copytree(old.data, self.live.data, dirs_exist_ok=True, copy_function=shutil.copy)
+
+        def as_a_declared_snapshot():
+            shutil.copytree(old.data, self.live.data, dirs_exist_ok=True)
+            pathlib.Path(self.live.data, "node.snapshot").touch()
+
+        seen = self.numbers_after_a_delivery(self.live)
+        self.assertEqual(seen["UIDNEXT"], 2)
+        for roll_back in as_a_declared_snapshot, in_the_same_directory, in_a_new_directory:
+            roll_back()
+            after = self.numbers_after_a_delivery(self.live)
+            self.assertGreater(after["UIDNEXT"], seen["UIDNEXT"], roll_back.__name__)
+            self.assertGreater(after["HIGHESTMODSEQ"], 1 << 32)
+            self.assertEqual(after["UIDVALIDITY"], seen["UIDVALIDITY"])
+            seen = self.numbers_after_a_delivery(self.live)
+            self.assertEqual(seen["UIDNEXT"], after["UIDNEXT"] + 1, "a plain restart skips nothing")
+
+    def test_a_removed_user_skips_uids_too_by_the_age_of_the_files_before_an_interrupted_start(self):
+        self.live.says("user", "remove", "alice@example.test")
+        old = self.copy_of(self.live)
+        day_ago = time.time() - 86400
+        started = pathlib.Path(old.data, "node.started")
+        started.write_text(re.sub(r"started \d+", f"started {int((day_ago - 30 * 86400) * 1000)}", started.read_text()))
+        os.utime(f"{old.data}/volume.mdb", (day_ago, day_ago))
+        os.rename(f"{old.data}/volume.mdb-wal0", self.scratch / "wal")
+        old.launch()
+        self.assertEqual(old.processes.pop().process.wait(pillarbox.STOP_S), 1)
+        os.rename(self.scratch / "wal", f"{old.data}/volume.mdb-wal0")
+        old.start().says("user", "restore", "alice@example.test")
+        old.deliver("new", "alice")
+        self.assertAlmostEqual(old.status("UIDNEXT"), 10_570_000, delta=100_000)
 
 
 class Sites(BackupsCase):

@@ -21,6 +21,7 @@
 #define STAMPS "node.stamps"
 #define RELAYS "node.relays"
 #define LOG_PIN "node.hold"
+#define SNAPSHOT_MARK "node.snapshot"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
@@ -276,15 +277,6 @@ enum err node_dir_adopt(const char *path, const struct node_identity *id, struct
     return first_identity(path, id, why);
 }
 
-enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why)
-{
-    struct node_identity id = *io_id;
-    id.made = true;
-    TRY(explain_failure(why, identity_put(path, &id, true), path));
-    *io_id = id;
-    return OK;
-}
-
 enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why)
 {
     struct node_identity id = *io_id;
@@ -314,47 +306,108 @@ static uint64_t created_ns_of(const char *path)
     return (uint64_t)st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
 }
 
-uint64_t node_dir_last_start(const char *path)
+/* Returns the number in a line of `node.started`, or 0 if there is none. */
+static uint64_t started_number(const char *path, const char *name)
 {
     char text[FILE_BYTES_MAX];
-    uint64_t last;
-    if (text_read(path, "node.started", text) != OK || slice_u64(line_value(text, "pillarbox-started"), &last) != OK) {
+    uint64_t number;
+    if (text_read(path, "node.started", text) != OK || slice_u64(line_value(text, name), &number) != OK) {
         return 0;
     }
-    return last;
+    return number;
+}
+
+uint64_t node_dir_last_start(const char *path)
+{
+    return started_number(path, "pillarbox-started");
+}
+
+/* Returns 0 if the file does not exist. */
+static uint64_t modified_ms_of(const char *path, const char *name)
+{
+    char file[PATH_BYTES_MAX];
+    struct statx st;
+    if (path_join(file, path, name) != OK || statx(AT_FDCWD, file, 0, STATX_MTIME, &st) != 0) {
+        return 0;
+    }
+    return (uint64_t)st.stx_mtime.tv_sec * 1000 + st.stx_mtime.tv_nsec / 1000000;
 }
 
 /* Releases up to level 10 record no creation time. But they cannot have run in a directory that was created after their
  * last start, or after the last write to the store. */
 static bool is_newer_than_its_files(const char *path)
 {
-    char store[PATH_BYTES_MAX];
-    struct statx st;
     uint64_t used_ms = node_dir_last_start(path);
-    if (used_ms == 0 && path_join(store, path, "volume.mdb") == OK &&
-        statx(AT_FDCWD, store, 0, STATX_MTIME, &st) == 0) {
-        used_ms = (uint64_t)st.stx_mtime.tv_sec * 1000 + st.stx_mtime.tv_nsec / 1000000;
+    if (used_ms == 0) {
+        used_ms = modified_ms_of(path, "volume.mdb");
     }
     return used_ms != 0 && created_ns_of(path) / 1000000 > used_ms;
+}
+
+static uint64_t store_created_ns(const char *path)
+{
+    char store[PATH_BYTES_MAX];
+    return path_join(store, path, "volume.mdb") == OK ? created_ns_of(store) : 0;
 }
 
 bool node_dir_was_copied(const char *path)
 {
     char text[FILE_BYTES_MAX];
     uint64_t created_ns;
+    if (dir_has(path, SNAPSHOT_MARK)) {
+        return true;
+    }
     if (text_read(path, "node.started", text) != OK || slice_u64(line_value(text, "created"), &created_ns) != OK) {
         return is_newer_than_its_files(path);
     }
-    return created_ns != created_ns_of(path) || slice_eq_str(line_value(text, "copied"), "yes");
+    const uint64_t store_ns = started_number(path, "store-created");
+    return created_ns != created_ns_of(path) || (store_ns != 0 && store_ns != store_created_ns(path)) ||
+           slice_eq_str(line_value(text, "copied"), "yes");
+}
+
+/* Returns when the original of a copied directory was last in use. The store's modification time tells that only if
+ * the copy has preserved it, and only until the node opens the store. */
+static uint64_t original_used_ms(const char *path)
+{
+    const uint64_t recorded_ms = started_number(path, "original-used");
+    const uint64_t started_ms = node_dir_last_start(path);
+    const uint64_t modified_ms = modified_ms_of(path, "volume.mdb");
+    if (recorded_ms != 0) {
+        return recorded_ms;
+    }
+    if (started_ms == 0 || modified_ms < store_created_ns(path) / 1000000) {
+        return u64_max(started_ms, modified_ms);
+    }
+    return started_ms;
+}
+
+uint64_t node_dir_age_ms(const char *path, uint64_t wall_ms)
+{
+    return u64_minus(wall_ms, original_used_ms(path));
 }
 
 static void started_put(const char *path, uint64_t wall_ms, bool was_copied)
 {
     char text[FILE_BYTES_MAX];
-    snprintf(text, sizeof(text), "pillarbox-started %llu\ncreated %llu\ncopied %s\n", (unsigned long long)wall_ms,
-             (unsigned long long)created_ns_of(path), was_copied ? "yes" : "no");
+    snprintf(text, sizeof(text),
+             "pillarbox-started %llu\ncreated %llu\nstore-created %llu\ncopied %s\noriginal-used %llu\n",
+             (unsigned long long)wall_ms, (unsigned long long)created_ns_of(path),
+             (unsigned long long)store_created_ns(path), was_copied ? "yes" : "no",
+             (unsigned long long)(was_copied ? original_used_ms(path) : 0));
     enum err e = file_put(path, "node.started", text, true);
     (void)e; /* a full disk keeps no node from starting */
+}
+
+enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why)
+{
+    struct node_identity id = *io_id;
+    id.made = true;
+    TRY(explain_failure(why, identity_put(path, &id, true), path));
+    *io_id = id;
+    if (dir_has(path, "node.started")) { /* The store did not exist yet when that file was written. */
+        started_put(path, node_dir_last_start(path), node_dir_was_copied(path));
+    }
+    return OK;
 }
 
 uint64_t node_dir_start(const char *path, uint64_t wall_ms)
@@ -366,6 +419,10 @@ uint64_t node_dir_start(const char *path, uint64_t wall_ms)
 
 void node_dir_copy_settle(const char *path)
 {
+    char marker[PATH_BYTES_MAX];
+    if (path_join(marker, path, SNAPSHOT_MARK) == OK) {
+        (void)unlink(marker);
+    }
     started_put(path, node_dir_last_start(path), false);
 }
 

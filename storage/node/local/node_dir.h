@@ -90,8 +90,12 @@ uint64_t node_dir_start(const char *path, uint64_t wall_ms);
 uint64_t node_dir_last_start(const char *path);
 /* Returns whether the node's files were copied into this directory since the last node_dir_copy_settle. `node.started`
  * records the directory's creation time for this. A block-level snapshot cannot be seen, and neither can a copy between
- * file systems without creation times. Call it before the store is opened. */
+ * file systems without creation times, unless the operator creates `node.snapshot`. Call it before the store is
+ * opened. */
 bool node_dir_was_copied(const char *path);
+/* Returns the time since the last write to a copied store, or since the last start if the copy has lost its
+ * modification times. Call it before node_dir_start. */
+uint64_t node_dir_age_ms(const char *path, uint64_t wall_ms);
 void node_dir_copy_settle(const char *path);
 /* Free bytes of the directory's file system for unprivileged users. */
 uint64_t node_dir_free_bytes(const char *path);

@@ -10,6 +10,7 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
+#include "storage/apply/restoring.h"
 #include "storage/archive/archive_orders.h"
 #include "storage/directory/revocations.h"
 #include "storage/mailbox/pb.h"
@@ -72,6 +73,16 @@ static void propose_refuse(struct rpc_request *r, enum err e)
 static bool level_allows(const struct proposer *p, unsigned method, struct slice op)
 {
     return storage_op_level(method, op) <= node_table_level(p->cluster->table);
+}
+
+/* A node accepts no write while it doubts its clock. On copied files it also accepts none that could assign a UID or a
+ * MODSEQ, until the cluster has skipped those that clients may have seen (copy_detection.h). */
+static bool write_must_wait(const struct proposer *p, struct shard_id shard, unsigned method)
+{
+    const struct node_origin *origin = p->node->origin;
+    return conditions_doubts_clock(p->cluster->conditions) ||
+           (origin->uids_to_skip != 0 && node_origin_was_copied(origin) && shard.v != 0 && method != METHOD_UIDS_SKIP &&
+            !restoring_allows(method));
 }
 
 /* What can be refused by the bytes of a request and the cluster's level alone. */
@@ -280,7 +291,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         return;
     }
     uint64_t term;
-    enum err e = conditions_doubts_clock(p->cluster->conditions) ? ERR_UNAVAILABLE : check_bytes(p, r);
+    enum err e = write_must_wait(p, r->head.shard, r->head.method) ? ERR_UNAVAILABLE : check_bytes(p, r);
     if ((e == ERR_UNSUPPORTED || e == ERR_UNAVAILABLE) && !volume_leads(p->node->volume, r->head.shard, &term)) {
         forward_or_refuse(p->cluster, r); /* a node that has just joined does not know the cluster's level yet */
         return;
@@ -436,7 +447,7 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
     if (spec->staged_raw_bytes != 0 && node_table_level(p->cluster->table) < LEVEL_PACKED) {
         return ERR_UNSUPPORTED; /* a chunk has no op that would say so */
     }
-    if (conditions_doubts_clock(p->cluster->conditions)) {
+    if (write_must_wait(p, spec->shard, spec->method)) {
         return ERR_UNAVAILABLE;
     }
     struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->account, spec->method);

@@ -57,8 +57,9 @@ static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
     uint64_t webhooks_logged_ms = clock_wall_ms(h->worker.node->clock);
+    struct copy_detection copies = {0};
     do {
-        copy_detection_tick(&h->worker);
+        copy_detection_tick(&h->worker, &copies, &h->job);
         handoff_gauges_tick(&h->worker, &h->handoff_gauges_ms, &h->job.stopping);
         outbox_collect_tick(&h->worker, h->outbox, &h->job.stopping);
         webhook_gauges_tick(&h->worker, &webhooks_logged_ms);

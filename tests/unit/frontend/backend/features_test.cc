@@ -44,14 +44,13 @@ class Features : public ClusterTest
 
 TEST(FeatureTable, EachWriteNeedsWhatStorageDemandsOfIt)
 {
-    const std::set<unsigned> of_nodes = {METHOD_PURGE,           METHOD_SUMMARIZE,        METHOD_KEPT_DROP,
-                                         METHOD_MOVE_STEP,       METHOD_ARRIVE_BEGIN,     METHOD_ARRIVE_EMAIL,
-                                         METHOD_ARRIVE_KEEP,     METHOD_ARRIVE_ROWS,      METHOD_ARRIVE_END,
-                                         METHOD_SHARD_FOUND,     METHOD_DIR_ACCOUNT_MOVE, METHOD_TRACE_DROP,
-                                         METHOD_QUEUE_BEGIN,     METHOD_CROSS_COPY_ADD,   METHOD_CROSS_COPY_FINISH,
-                                         METHOD_AUDIT_DROP,      METHOD_HANDOFF_RELEASE,  METHOD_ACCOUNT_FORWARD,
-                                         METHOD_REFERRERS_INDEX, METHOD_WEBHOOK_ADD,      METHOD_MAIL_COUNTS_CLOSE,
-                                         METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE};
+    const std::set<unsigned> of_nodes = {
+        METHOD_PURGE,       METHOD_SUMMARIZE,         METHOD_UIDS_SKIP,       METHOD_KEPT_DROP,
+        METHOD_MOVE_STEP,   METHOD_ARRIVE_BEGIN,      METHOD_ARRIVE_EMAIL,    METHOD_ARRIVE_KEEP,
+        METHOD_ARRIVE_ROWS, METHOD_ARRIVE_END,        METHOD_SHARD_FOUND,     METHOD_DIR_ACCOUNT_MOVE,
+        METHOD_TRACE_DROP,  METHOD_QUEUE_BEGIN,       METHOD_CROSS_COPY_ADD,  METHOD_CROSS_COPY_FINISH,
+        METHOD_AUDIT_DROP,  METHOD_HANDOFF_RELEASE,   METHOD_ACCOUNT_FORWARD, METHOD_REFERRERS_INDEX,
+        METHOD_WEBHOOK_ADD, METHOD_MAIL_COUNTS_CLOSE, METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE};
     for (unsigned m = 1; m <= METHOD_WRITE_MAX; m++) {
         if (method_info(m) != nullptr && of_nodes.count(m) == 0) {
             const int listed = std::max<int>(feature_of_method((enum method)m), LEVEL_FIRST);

@@ -791,6 +791,9 @@ inline void each_entry(const Loop &loop)
         }
     }
     loop(1, {METHOD_SUMMARIZE, "", 0, ""});
+    Pb__OpUidsSkip skip = PB__OP_UIDS_SKIP__INIT;
+    skip.from_account = 1;
+    loop(1, {METHOD_UIDS_SKIP, pack(skip), 0, "", 0, 0, false, 0, {}, 0, 0, LEVEL_OWNERSHIP});
     size_t queued = 0;
     for (const auto &step : queue_steps()) {
         loop(1, {step.method, step.op, 12, step.body, 0, 0, false, 0, {}, queued++});

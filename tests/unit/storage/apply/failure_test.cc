@@ -411,7 +411,7 @@ bool is_a_step(const Case &e)
 {
     return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP || e.method == METHOD_QUEUE_BEGIN ||
            e.method == METHOD_QUEUE_REPORT || e.method == METHOD_SUMMARIZE || e.method == METHOD_RESTORE ||
-           e.method == METHOD_REFERRERS_INDEX;
+           e.method == METHOD_REFERRERS_INDEX || e.method == METHOD_UIDS_SKIP;
 }
 
 /* A fault of the store in memory, armed and asked about. */
@@ -580,7 +580,7 @@ TEST(Failure, every_write_method_has_an_operation)
         EXPECT_NE(ERR_UNSUPPORTED, m == METHOD_STAGE_CHUNK ? OK : s.apply_head(h, "").status) << m;
         EXPECT_NE(ERR_UNSUPPORTED, s.apply_head(h, "\xff\xff").status) << m;
     }
-    struct entry_head h = s.head_of(static_cast<enum method>(126), 0, {});
+    struct entry_head h = s.head_of(static_cast<enum method>(127), 0, {});
     EXPECT_EQ(ERR_UNSUPPORTED, s.apply_head(h, "").status);
 }
 

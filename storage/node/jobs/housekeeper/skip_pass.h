@@ -1,0 +1,22 @@
+/* Advances the UIDs and MODSEQs of all accounts after a cluster has started on copied data directories. The copies may
+ * be older than a state that clients have seen. The directory's leader runs the pass on the housekeeper's thread.
+ * Progress is kept in memory, so a new leader starts again, which only skips more numbers. */
+#pragma once
+
+#include "storage/node/jobs/worker.h"
+
+#define SKIP_PASS_SHARDS 64 /* So many shards take a step at the same time. */
+
+/* All zero at the start. */
+struct skip_pass {
+    uint32_t last_shard; /* The highest shard that has begun. */
+    struct skip_cursor {
+        struct shard_id shard;
+        uint64_t next_account; /* 0 if the cursor is unused. */
+    } cursors[SKIP_PASS_SHARDS];
+};
+
+/* Takes one step in each of several shards, and blocks until they have answered. Returns ERR_NOTFOUND when the pass is
+ * complete, and ERR_UNAVAILABLE if no shard made progress. A shard with damaged rows is abandoned with an error in the
+ * log. With `is_overdue`, so is a shard that fails for any other reason. */
+MUST_CHECK enum err skip_pass_step(const struct worker *by, struct skip_pass *pass, bool is_overdue);
