@@ -52,7 +52,7 @@ static enum err heartbeat_put(struct archiver *x, const struct ownership *o)
         }
         TRY(archive_record_put(x->buckets.at[i], &o->state.heartbeat, &x->why));
         if (o->records[i].n >= RECORDS_KEPT_MAX && !o->state.is_disputed) {
-            /* A locked bucket refuses this, and the old records do no harm. */
+            /* A locked bucket refuses the deletion. That is ignored, because old records do no harm. */
             (void)!archive_records_prune(x->buckets.at[i], &o->records[i].newest, &ignored);
         }
     }
@@ -120,7 +120,7 @@ static enum err heartbeat_maintain(struct archiver *x, struct ownership *o)
 {
     const size_t said = x->why.len;
     const enum err e = heartbeat_put(x, o);
-    if (e == ERR_FULL) { /* Only the deletion of dead packs can make room, so it must go on. */
+    if (e == ERR_FULL) { /* Only deleting dead packs can free space in the bucket, so that must continue. */
         buf_truncate(&x->why, said);
         return OK;
     }
@@ -223,7 +223,7 @@ static enum err pack_seen(void *ctx, const struct bucket_item *item)
     return ERR_EXISTS;
 }
 
-/* Under a mistyped URL, new packs would lie apart from the old ones. A shard without a leader is not waited for. */
+/* Under a mistyped URL, new packs would be stored apart from the old ones. Leaderless shards are skipped. */
 static enum err urls_check(struct archiver *x)
 {
     const struct bucket_listing listing = {.prefix = ARCHIVE_PACKS_PREFIX, .visit = pack_seen};

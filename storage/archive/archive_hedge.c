@@ -29,7 +29,7 @@ struct hedge_request {
     enum err result;
 };
 
-/* It is shared by the caller and the threads, and the last of them frees it. */
+/* The caller and the threads share a race, and the last of them frees it. */
 struct hedge_race {
     unsigned refs; /* atomic */
     struct archive_hedge *hedge;

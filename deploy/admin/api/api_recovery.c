@@ -237,7 +237,7 @@ static enum err password_run(struct verb *v)
         TRY(verb_totp_take(v, s.of.user.name, verb_text(v, "code")));
     }
     TRY(password_write(v, &s, &password));
-    (void)!verb_recovery_prune(v, s.of.user.name); /* otherwise the next change drops them */
+    (void)!verb_recovery_prune(v, s.of.user.name); /* After a failure, the next change deletes them. */
     const Pb__Credentials *old = s.of.user.row->credentials;
     if (old->argon2id.len + old->crypt.len > 0) {
         verb_recovery_mail_notice(v, &s.of, "changed", "");

@@ -120,7 +120,7 @@ static uint64_t new_branch_id(const struct place_owner *o)
     return hash_stable(parts, sizeof(parts)) | 1;
 }
 
-/* Chains of level 10 name no run, so a copy goes by the time of the last run that its directory has recorded. */
+/* Chains of level 10 have no run numbers, so a copy compares them with the time of its last recorded run. */
 static enum err older_parent_find(struct place_owner *o)
 {
     Pb__Setting *setting;

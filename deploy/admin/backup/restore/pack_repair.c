@@ -92,7 +92,7 @@ static enum err emails_repair(struct pack_repair *r, const struct mail_side *fro
         if (e == OK || e == ERR_EXPUNGED) {
             r->account->repaired += e == OK;
             r->lost[i - 1] = r->lost[--r->n_lost];
-        } else if (from->archive_why->len > 0) { /* Other emails may be whole in the backup. */
+        } else if (from->archive_why->len > 0) { /* The backup may still have complete copies of other emails. */
             repair_warn(r, e, from->archive_why);
             r->buckets.n = 0;
         } else if (e != ERR_COLD) {

@@ -6,7 +6,7 @@
 #include "storage/backup/backup_parallel.h"
 
 #define SAMPLE_OBJECTS 1000
-#define SAMPLE_CHAINS 2 /* From each end of the list. */
+#define SAMPLE_CHAINS 2 /* This many of the oldest and of the newest chains are examined. */
 
 struct cold_sample {
     const char *prefix;

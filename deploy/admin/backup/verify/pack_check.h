@@ -19,7 +19,7 @@ struct pack_counts {
 
 struct pack_check {
     struct verb *verb;
-    const struct archive_buckets *buckets; /* There may be none. */
+    const struct archive_buckets *buckets; /* The list may be empty. */
     bool reads;                            /* Download each pack and compare its hash. */
     /* pack_check_init sets the rest. */
     struct buf batch;

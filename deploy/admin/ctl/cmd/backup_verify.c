@@ -82,7 +82,7 @@ static enum err manifests_verify(struct verification *x, struct buf *why)
     return OK;
 }
 
-/* ERR_CORRUPT or ERR_COLD without a reason: the damage has been told. */
+/* ERR_CORRUPT or ERR_COLD without a reason means that the damage has already been printed. */
 static enum err backup_verify_one(struct place *place, uint64_t chain, struct pack_check *packs, struct buf *why)
 {
     char path[BACKUP_PATH_BYTES_MAX];

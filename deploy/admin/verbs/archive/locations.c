@@ -12,7 +12,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 
-#define LOCATIONS_MAX 1024 /* More than the two kinds of settings can hold. */
+#define LOCATIONS_MAX 1024 /* This exceeds the number of locations that the directory can store. */
 #define LOCATION_NAMES_BYTES_MAX ((size_t)8 << 20)
 
 const char *verb_location_id(uint64_t hash, char out[LOCATION_ID_BYTES])

@@ -41,7 +41,7 @@ MUST_CHECK enum err verb_archive_report(struct verb *v, const Pb__ReadArchiveOrd
 MUST_CHECK enum err verb_archive_require(struct verb *v);
 /* Returns true only if every node confirms that it has no archive.url, and every shard that it has no pack. */
 bool verb_archive_is_off(struct verb *v);
-/* As verb_archive_require, by a single try, which prints nothing. False also if that leader does not answer. */
+/* Makes the check of verb_archive_require once and silently. Also returns false if the leader does not answer. */
 bool verb_archive_is_on(struct verb *v);
 /* The sums of all shards, with about so many samples in all. `configured`: any leader is. The pass is the oldest. */
 MUST_CHECK enum err verb_archive_totals(struct verb *v, uint32_t samples, Pb__ReadArchiveStatusResult *out);

@@ -47,7 +47,7 @@ static enum err service_retire_run(struct verb *v)
 VERB(service_retire) = {
     .name = "service retire",
     .group = GROUP_RUNNING,
-    .help = "declare that a protocol is turned off on purpose, so that health and the alerts no longer expect it",
+    .help = "declare that a protocol is turned off on purpose, so that health and the alerts stop expecting it",
     .params = service_retire_params,
     .run = service_retire_run,
     .route = "POST /v1/services/retire",

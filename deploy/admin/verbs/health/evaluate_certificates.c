@@ -15,7 +15,7 @@ struct ending {
     const char *log_command;
     bool acme;
     bool pod;
-    bool critical; /* In at least one process. */
+    bool critical; /* The expiry is critical in at least one process. */
     size_t processes;
 };
 

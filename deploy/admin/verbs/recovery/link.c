@@ -172,7 +172,7 @@ static enum err maker_fill(struct verb *v, Pb__RecoveryLink *io)
     return OK;
 }
 
-/* Anybody can ask for a reset, so a mailed one ends no other. */
+/* Anybody can ask for a reset, so a mailed link does not invalidate other links. */
 static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
 {
     struct new_link *made = user;
