@@ -48,16 +48,18 @@ export function live(render, { every } = {}) {
   let turn = 0;
   let timer = 0;
   function later() {
-    if (every) timer = setTimeout(() => element.isConnected && (shouldWait(element) ? later() : reload()), every * 1000);
+    if (every) timer = setTimeout(() => element.isConnected && (shouldWait(element) ? later() : load(true)), every * 1000);
   }
-  async function reload() {
+  const reload = () => load(false);
+  /** @param {boolean} periodic The result is then discarded if the reader has begun to use the element meanwhile. */
+  async function load(periodic) {
     const mine = ++turn;
     clearTimeout(timer);
     element.setAttribute('aria-busy', 'true');
     const content = await render().catch((error) => failure(error, reload));
     if (mine !== turn) return;
     element.removeAttribute('aria-busy');
-    refill(element, content);
+    if (!periodic || !shouldWait(element)) refill(element, content);
     later();
   }
   // The caller has the element before `render` runs, so that it may refer to it.

@@ -190,6 +190,18 @@ export const long = {
     await verdict(tab, VERDICTS.ok);
   },
 
+  async aRefreshThatIsUnderWayLeavesTheSliderAlone(tab, world) {
+    await tab.go(await world.link('operator'));
+    await pretend(tab, 3);
+    const slider = tab.page.getByRole('slider', { name: 'Mail by minute' });
+    await slider.waitFor({ state: 'attached' });
+    const held = await new Promise((resolve) => tab.page.route((url) => url.pathname === '/v1/health', resolve, { times: 1 }));
+    await slider.press('Home');
+    await held.fulfill({ json: answersOf(3)['/health'] });
+    await tab.page.locator('.live[aria-busy]').first().waitFor({ state: 'detached' });
+    assert.equal(await slider.inputValue(), '0');
+  },
+
   async aLinkOutlastsAnOutage(tab, world) {
     const login = (url) => url.pathname === '/v1/login';
     await tab.page.route(login, (request) => request.fulfill({ status: 502, body: 'Bad Gateway' }));
