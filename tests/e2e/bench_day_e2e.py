@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A tiny day of bench/compare.sh, against one process, a cluster, and against Postfix with Dovecot. No time is checked."""
+"""A tiny day of bench/compare.sh, against one process, a cluster, and against Postfix with Dovecot. An operation fails after 10 s, so the test runs alone."""
 # Covers: bench bench/load/** bench/support
 
 import json
