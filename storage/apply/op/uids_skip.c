@@ -41,7 +41,7 @@ static enum err uids_skip_account(struct op_context *ox, uint32_t uids, uint64_t
     struct account_id previous = {id.v - 1};
     ox->changed = true;
     TRY(ahead_accounts(&ox->store, 1, (struct ahead_skip){uids, ox->head.entry_ms}, &previous));
-    return op_account_any(ox, id.v, &loaded); /* The full-text index is told of each account that an entry loads. */
+    return op_account_any(ox, id.v, &loaded); /* Loading the account notifies the full-text index. */
 }
 
 static enum err uids_skip_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

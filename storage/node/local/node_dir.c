@@ -322,7 +322,7 @@ uint64_t node_dir_last_start(const char *path)
     return started_number(path, "pillarbox-started");
 }
 
-/* Returns 0 if the file does not exist. */
+/* Returns the file's modification time, or 0 if the file does not exist. */
 static uint64_t modified_ms_of(const char *path, const char *name)
 {
     char file[PATH_BYTES_MAX];
@@ -404,7 +404,7 @@ enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf
     id.made = true;
     TRY(explain_failure(why, identity_put(path, &id, true), path));
     *io_id = id;
-    if (dir_has(path, "node.started")) { /* The store did not exist yet when that file was written. */
+    if (dir_has(path, "node.started")) { /* Add the new store's creation time to that file. */
         started_put(path, node_dir_last_start(path), node_dir_was_copied(path));
     }
     return OK;

@@ -7,11 +7,12 @@
 #include "proto/base/job.h"
 #include "storage/node/jobs/housekeeper/skip_pass.h"
 
-/* All zero at the start. */
+/* The state between ticks. The caller initializes it to zero. */
 struct copy_detection {
     struct skip_pass pass;
     uint64_t waiting_since_ms; /* When this node, as the directory's leader, first found a shard unavailable, or 0. */
 };
 
-/* Clears node_origin.was_copied once the decision is made. It blocks while it asks other nodes and skips UIDs. */
+/* Decides whether the whole cluster is a copy, and then clears node_origin.was_copied. The call blocks while it asks
+ * other nodes and skips UIDs. */
 void copy_detection_tick(const struct worker *by, struct copy_detection *state, struct job *job);

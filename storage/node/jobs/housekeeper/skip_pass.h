@@ -5,11 +5,11 @@
 
 #include "storage/node/jobs/worker.h"
 
-#define SKIP_PASS_SHARDS 64 /* So many shards take a step at the same time. */
+#define SKIP_PASS_SHARDS 64 /* The number of shards that are processed in parallel. */
 
-/* All zero at the start. */
+/* The progress of a pass. The caller initializes it to zero. */
 struct skip_pass {
-    uint32_t last_shard; /* The highest shard that has begun. */
+    uint32_t last_shard; /* The highest shard number that has been assigned to a cursor. */
     struct skip_cursor {
         struct shard_id shard;
         uint64_t next_account; /* 0 if the cursor is unused. */
