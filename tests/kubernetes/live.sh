@@ -28,7 +28,7 @@
 #   --keep                      leaves the namespace behind. A later run goes on with the release in it
 #
 # The cluster needs three nodes and a default storage class. `placement` and `zones` need five nodes without zones, and label
-# them for a while. Needs git and openssl here.
+# them for a while. Needs git, curl and openssl here.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -298,10 +298,22 @@ lose_machine() { # as KUBERNETES.md says
 }
 
 processes() { k get pods -o 'jsonpath={.items[*].status.containerStatuses[*].containerID}'; }
+
+metrics() { # metrics POD PORT. The NetworkPolicies admit only pods to that port, so the API server's proxy cannot reach it.
+  local forwarder output address status=0
+  # shellcheck disable=SC2086
+  exec {output}< <(exec timeout 60 $kubectl -n "$namespace" port-forward --address 127.0.0.1 "pod/$1" ":$2")
+  forwarder=$!
+  read -r _ _ address _ <&"$output" && curl -fsS --noproxy '*' --max-time 30 "http://$address/metrics" || status=1
+  kill "$forwarder" 2>/dev/null || true
+  exec {output}<&-
+  return $status
+}
+
 expiry() { # expiry POD: when its own certificate between processes ends
   local port=2080
   [[ $1 != *-storage-* ]] || port=2081
-  k get --raw "/api/v1/namespaces/$namespace/pods/$1:$port/proxy/metrics" | grep '^pillarbox_cluster_certificate_expiry'
+  metrics "$1" $port | grep '^pillarbox_cluster_certificate_expiry'
 }
 
 renew() {
