@@ -22,6 +22,7 @@ from archive_backup_e2e import ArchiveCase, moment
 from archive_rig import letter, packs
 from polling import eventually
 from remote import Remote
+from wire import Imap
 
 MAIL = [letter(1, 40_000)]
 
@@ -366,6 +367,18 @@ class Rollback(CopiesCase):
             self.assertEqual(after["UIDVALIDITY"], seen["UIDVALIDITY"])
             seen = self.numbers_after_a_delivery(self.live)
             self.assertEqual(seen["UIDNEXT"], after["UIDNEXT"] + 1, "a plain restart skips nothing")
+
+    def test_more_shards_than_work_at_once_all_skip_uids(self):
+        live = self.site({"storage.shards": "70"}).start()
+        live.add_domain()
+        live.ctl("user", "add-many", "example.test", "140", stdin="pw-many\n")
+        eventually(lambda: "level" in pathlib.Path(live.data, "node.id").read_text(), "the node to store the cluster's level")
+        copy = self.copy_of(live).start()
+        copy.deliver("new", "u0001")  # Writes wait until the last shard has skipped.
+        for user in (f"u{n:04}@example.test" for n in range(1, 141)):
+            with Imap(copy.ports["imap"]) as c:
+                c.login(user, "pw-many")
+                self.assertGreater(int(re.search(rb"UIDNEXT (\d+)", c.must("STATUS INBOX (UIDNEXT)")[0])[1]), 1 << 20, user)
 
     def test_a_removed_user_skips_uids_too_by_the_age_of_the_files_before_an_interrupted_start(self):
         self.live.says("user", "remove", "alice@example.test")

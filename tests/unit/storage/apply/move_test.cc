@@ -1,6 +1,11 @@
 /* Moves of accounts between shards (deploy/docs/adr/0010). */
 #include "tests/unit/storage/apply/move_rig.h"
 
+extern "C" {
+#include "proto/schema/ownership.pb-c.h"
+#include "storage/mailbox/ahead.h"
+}
+
 using namespace move_test;
 
 namespace
@@ -175,6 +180,36 @@ TEST(Move, goes_on_after_any_lost_request_or_answer)
             }
         }
     }
+}
+
+TEST(Move, survives_a_skip_of_uids_at_any_step_and_keeps_a_skip_from_before_the_fence)
+{
+    std::map<bool, int> runs;
+    for (int requests = 0; requests < 100; requests++) {
+        Rig r;
+        r.one.level = r.two.level = LEVEL_OWNERSHIP;
+        ASSERT_EQ(OK, r.one.append(kAlice, "INBOX", simple_mail(1)).status);
+        ASSERT_EQ(OK, r.start());
+        while (r.sent < requests && r.step() != MOVER_OVER) {
+        }
+        if (r.sent < requests) {
+            break;
+        }
+        const bool is_live = r.account_state(1) == ACCOUNT_LIVE || r.account_state(2) == ACCOUNT_LIVE;
+        Pb__OpUidsSkip skip = PB__OP_UIDS_SKIP__INIT;
+        skip.from_account = 1;
+        skip.uids = AHEAD_UIDS;
+        ASSERT_EQ(OK, r.one.apply(METHOD_UIDS_SKIP, &skip.base, 0).status);
+        ASSERT_EQ(OK, r.two.apply(METHOD_UIDS_SKIP, &skip.base, 0).status);
+        ASSERT_TRUE(r.run()) << requests;
+        Result selected = r.two.select(kAlice, "INBOX");
+        auto inbox = UNPACK(Pb__ReadSelectResult, pb__read_select_result, selected);
+        EXPECT_EQ(is_live ? 2 + AHEAD_UIDS : 2, inbox->info->uidnext) << requests;
+        EXPECT_EQ(1u, inbox->info->messages);
+        expect_sound(r);
+        runs[is_live]++;
+    }
+    EXPECT_EQ(2u, runs.size());
 }
 
 TEST(Move, what_was_done_before_the_fence_is_answered_from_its_record_everywhere)
