@@ -119,7 +119,7 @@ prepare_labels() {
   phase "install packages" ./deploy/scripts/install_deps.sh test
   if want rest full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
   if want rest full e2e long; then phase "install console tests" npm_packages tests/console build/npm-console; fi
-  if want rest full; then phase "install API types" api_types; fi
+  if want rest full long; then phase "install API types" api_types; fi
   if want rest full long; then helm_install; fi
   phase "build asan" build_asan
   if want rest full cluster e2e long; then other_programs; fi
