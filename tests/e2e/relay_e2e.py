@@ -534,9 +534,9 @@ class SlowDown(RelayCase):
         self.assertGreater(recovers.wait_messages(1)[0].begun - recovers.offered[0].ended, 1.4)
         self.assertGreater(backup.wait_messages(1)[0].begun - never.connections[0].opened, 0.2)
 
-    def test_neither_greylisting_nor_full_mailboxes_nor_too_many_errors_pause_a_server_but_a_rate_does_for_all(self) -> None:
+    def test_neither_greylisting_nor_full_mailboxes_nor_too_many_errors_pause_a_server_but_the_rate_of_our_address_does(self) -> None:
         remote = self.remote(Rule("RCPT", "450 4.7.0 greylisted", match="@grey"), Rule("RCPT", "452 4.2.2 full", match="@full"),
-                             Rule("RCPT", "421 4.7.0 too many errors", match="@provoking"), Rule("RCPT", "421 4.7.28 unusual rate", match="@rate"))
+                             Rule("RCPT", "421 4.7.0 too many errors", match="@provoking"), Rule("RCPT", "421 4.7.28 unusual rate from 127.0.0.1", match="@rate"))
         relay = self.relay(remote)
         self.send_each(to := many(8, "grey.test") + many(8, "full.test"))
         relay.outcomes(to)
@@ -545,6 +545,41 @@ class SlowDown(RelayCase):
                                        ("bob", "e@remote.test", "deferred 4.7.28")):
             self.send([address], user=user)
             self.assertEqual(relay.outcomes([address]), [outcome])
+
+    def writer(self, domain: str, tenant: str = "") -> str:
+        self.server.ctl("domain", "add", domain, "--no-dkim")
+        if tenant:
+            self.server.ctl("domain", "set", domain, "--tenant", tenant)
+        return self.new_user(f"news@{domain}")
+
+    def attempt(self, relay: Relay, user: str, address: str) -> str:
+        self.send([address], user=user)
+        return relay.outcomes([address])[0]
+
+    def test_a_421_about_one_domain_or_message_pauses_only_its_sender(self) -> None:
+        replies = ("421 4.7.28 unusual rate from {}", "421 4.7.28 your DKIM domain is limited", "421 4.7.26 SPF failed with ip: [127.0.0.1]")
+        remote = self.remote()
+        relay = self.relay(remote)
+        for i, reply in enumerate(replies):
+            user = self.writer(f"shop{i}.test")
+            remote.rules = [Rule("dot", reply.format(f"shop{i}.test"))]
+            for address in f"tried{i}@remote.test", f"paused{i}@remote.test":
+                self.assertEqual(self.attempt(relay, user, address), "deferred " + reply.split()[1])
+        remote.rules = []
+        self.assertEqual(self.attempt(relay, "bob", "friend@remote.test"), DELIVERED)
+        self.assertEqual([m.recipients[0].split("@")[0] for m in remote.offered], ["tried0", "tried1", "tried2", "friend"])
+        self.assertEqual([event["scope"] for event in relay.events("relay.slow_down")], ["sender"] * 3)
+
+    def test_a_421_without_a_cause_pauses_everybody_after_three_customers_but_not_after_one_tenants_domains(self) -> None:
+        self.server.ctl("tenant", "set", "agency")
+        related = [self.writer(f"brand{i}.test", "agency") for i in range(4)]
+        unrelated = [related.pop(), self.writer("second.test"), self.writer("third.test")]
+        relay = self.relay(self.remote(Rule("RCPT", "421 4.7.0 later", match="<limited")))
+        for i, (users, outcome) in enumerate(((related, DELIVERED), (unrelated, "deferred 4.7.0"))):
+            for n, user in enumerate(users):
+                self.assertEqual(self.attempt(relay, user, f"limited{i}.{n}@remote.test"), "deferred 4.7.0")
+            self.assertEqual(self.attempt(relay, "bob", f"friend{i}@remote.test"), outcome)
+        self.assertEqual([event["scope"] for event in relay.events("relay.slow_down")], ["sender"] * 5 + ["all"])
 
 
 class Stalls(RelayCase):

@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 extern "C" {
+#include "frontend/relay/limits/relay_cause.h"
 #include "proto/message/utf8.h"
 }
 
@@ -27,6 +28,8 @@ void check_reply(const relay_reply &r)
     for (size_t i = 0; i < text.n; i++) {
         must(text.p[i] >= ' ' && text.p[i] != 0x7f);
     }
+    const std::string behind = std::string(r.text) + "> shop.test";
+    must(relay_cause_of(behind.c_str(), "a@shop.test", "out.test") == RELAY_CAUSE_SENDER);
 }
 
 } // namespace

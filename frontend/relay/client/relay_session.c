@@ -133,6 +133,7 @@ static void note_signal(struct relay_session *s)
     if (signal > s->signal) {
         s->signal = signal;
         memcpy(s->signal_status, s->reply.status, sizeof(s->signal_status));
+        memcpy(s->signal_text, s->reply.text, sizeof(s->signal_text));
     }
 }
 

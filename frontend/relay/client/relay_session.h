@@ -45,6 +45,7 @@ struct relay_session {
     /* The strongest request to slow down since the session was opened, or since the caller reset this. */
     enum relay_signal signal;
     char signal_status[sizeof("4.123.123")];
+    char signal_text[QUEUE_REPLY_BYTES_MAX + 1];
     /* The last failure. */
     char status[sizeof("4.123.123")];
     char text[QUEUE_REPLY_BYTES_MAX + 1];

@@ -5,8 +5,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
-enum scope { SCOPE_SENDER, SCOPE_ALL, SCOPES };
-
 /* What one server has said to one scope since it last took its mail. */
 struct entry {
     struct hmap_node node;
@@ -15,17 +13,20 @@ struct entry {
     struct relay_pause pause;
     uint64_t pause_ms; /* the length of the last one */
     uint32_t run;
+    uint32_t n_refused;
+    uint64_t
+        refused[RELAY_THROTTLE_SEVERAL]; /* The distinct senders of a domain, or the customers, that got a reply. */
 };
 
 /* --- entries --- */
 
-static uint64_t entry_id(struct relay_throttle_key key, enum scope scope)
+static uint64_t entry_id(struct relay_throttle_key key, enum relay_scope scope)
 {
-    const uint64_t whose[SCOPES] = {[SCOPE_SENDER] = key.sender};
-    return (key.server * 0x9e3779b97f4a7c15u + whose[scope]) * SCOPES + scope;
+    const uint64_t whose[RELAY_SCOPES] = {[RELAY_SCOPE_SENDER] = key.sender, [RELAY_SCOPE_DOMAIN] = key.domain};
+    return (key.server * 0x9e3779b97f4a7c15u + whose[scope]) * RELAY_SCOPES + scope;
 }
 
-static struct entry *entry_find(const struct relay_throttle *t, struct relay_throttle_key key, enum scope scope)
+static struct entry *entry_find(const struct relay_throttle *t, struct relay_throttle_key key, enum relay_scope scope)
 {
     struct hmap_node *found = hmap_first(&t->entries, entry_id(key, scope));
     if (found == NULL) {
@@ -56,7 +57,7 @@ static struct entry *entry_new(struct relay_throttle *t, uint64_t id)
 }
 
 /* NULL without memory. */
-static struct entry *entry_use(struct relay_throttle *t, struct relay_throttle_key key, enum scope scope,
+static struct entry *entry_use(struct relay_throttle *t, struct relay_throttle_key key, enum relay_scope scope,
                                uint64_t now_ms)
 {
     struct entry *e = entry_find(t, key, scope);
@@ -93,50 +94,82 @@ void relay_throttle_fini(struct relay_throttle *t)
 
 /* --- pauses --- */
 
-/* False: it pauses already. Replies to what was under way when the pause began say nothing new. */
-static bool pause_begin(const struct relay_throttle *t, struct entry *e, const char *status, uint64_t now_ms)
+static void pause_begin(const struct relay_throttle *t, struct entry *e, const char *status, uint64_t now_ms)
 {
-    if (now_ms < e->pause.until_ms) {
-        return false;
-    }
     e->pause_ms = u64_min(u64_max(2 * e->pause_ms, t->first_ms), t->max_ms);
     e->pause = (struct relay_pause){.began_ms = now_ms, .until_ms = now_ms + e->pause_ms};
     e->pause.requeues.next_us = e->pause.until_ms * 1000;
     (void)snprintf(e->pause.status, sizeof(e->pause.status), "%s", status);
-    return true;
+    e->n_refused = 0; /* Otherwise one customer could renew the pause for the others. */
 }
 
-static bool entry_note(const struct relay_throttle *t, struct entry *e, enum relay_signal signal, const char *status,
-                       uint64_t now_ms)
+/* Returns whether several have been refused by now. */
+static bool entry_add_refused(struct entry *e, uint64_t id)
 {
-    if (e == NULL) {
+    uint32_t i = 0;
+    while (i < e->n_refused && e->refused[i] != id) {
+        i++;
+    }
+    if (i == e->n_refused && i < RELAY_THROTTLE_SEVERAL) {
+        e->refused[e->n_refused++] = id;
+    }
+    return e->n_refused == RELAY_THROTTLE_SEVERAL;
+}
+
+static bool reply_counts_in(const struct relay_throttle_reply *reply, enum relay_scope scope)
+{
+    if (scope == RELAY_SCOPE_SENDER) {
+        return true;
+    }
+    return reply->signal > RELAY_SIGNAL_VAGUE &&
+           (reply->cause == RELAY_CAUSE_UNKNOWN || (reply->cause == RELAY_CAUSE_ADDRESS && scope == RELAY_SCOPE_ALL));
+}
+
+/* Returns whether a pause has begun. Replies during a pause answer transactions that began before it, and are ignored.
+ */
+static bool scope_note(struct relay_throttle *t, struct relay_throttle_key key, enum relay_scope scope,
+                       const struct relay_throttle_reply *reply, uint64_t now_ms)
+{
+    struct entry *e = entry_use(t, key, scope, now_ms);
+    if (e == NULL || now_ms < e->pause.until_ms) {
         return false;
     }
     e->run = u32_min(e->run + 1, RELAY_THROTTLE_RUN);
-    return (signal == RELAY_SIGNAL_STOP || e->run == RELAY_THROTTLE_RUN) && pause_begin(t, e, status, now_ms);
-}
-
-bool relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key, enum relay_signal signal,
-                         const char *status, uint64_t now_ms)
-{
-    if (signal == RELAY_SIGNAL_NONE) {
+    if (scope != RELAY_SCOPE_SENDER && reply->cause == RELAY_CAUSE_UNKNOWN &&
+        !entry_add_refused(e, scope == RELAY_SCOPE_ALL ? reply->customer : key.sender)) {
         return false;
     }
-    bool own = entry_note(t, entry_use(t, key, SCOPE_SENDER, now_ms), signal, status, now_ms);
-    if (signal == RELAY_SIGNAL_VAGUE) {
-        return own;
+    if (reply->signal != RELAY_SIGNAL_STOP && e->run < RELAY_THROTTLE_RUN) {
+        return false;
     }
-    return entry_note(t, entry_use(t, key, SCOPE_ALL, now_ms), signal, status, now_ms);
+    pause_begin(t, e, reply->status, now_ms);
+    return true;
+}
+
+enum relay_scope relay_throttle_note(struct relay_throttle *t, struct relay_throttle_key key,
+                                     const struct relay_throttle_reply *reply, uint64_t now_ms)
+{
+    enum relay_scope widest = RELAY_SCOPE_NONE;
+    if (reply->signal == RELAY_SIGNAL_NONE) {
+        return widest;
+    }
+    for (enum relay_scope scope = RELAY_SCOPE_SENDER; scope < RELAY_SCOPES; scope++) {
+        if (reply_counts_in(reply, scope) && scope_note(t, key, scope, reply, now_ms)) {
+            widest = scope;
+        }
+    }
+    return widest;
 }
 
 void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms)
 {
-    for (enum scope scope = 0; scope < SCOPES; scope++) {
+    for (enum relay_scope scope = RELAY_SCOPE_SENDER; scope < RELAY_SCOPES; scope++) {
         struct entry *e = entry_find(t, key, scope);
         if (e == NULL) {
             continue;
         }
         e->run = 0;
+        e->n_refused = 0;
         if (now_ms >= e->pause.until_ms) {
             e->pause_ms = 0;
         }
@@ -146,7 +179,7 @@ void relay_throttle_delivered(struct relay_throttle *t, struct relay_throttle_ke
 struct relay_pause *relay_throttle_find(struct relay_throttle *t, struct relay_throttle_key key, uint64_t now_ms)
 {
     struct relay_pause *last = NULL;
-    for (enum scope scope = 0; scope < SCOPES; scope++) {
+    for (enum relay_scope scope = RELAY_SCOPE_SENDER; scope < RELAY_SCOPES; scope++) {
         struct entry *e = entry_find(t, key, scope);
         if (e != NULL && e->pause.until_ms > (last != NULL ? last->until_ms : now_ms)) {
             last = &e->pause;

@@ -3,12 +3,16 @@
 #include <stdio.h>
 
 #include "frontend/relay/state/relay_metrics.h"
+#include "proto/base/hash.h"
 #include "proto/base/log.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define PAUSE_FIRST_MS 60000
 #define PAUSE_MS_MAX 600000
 #define OTHER_HOSTS_DIVISOR 6 /* a domain's other hosts are left alone for a sixth of the first pause */
 #define REQUEUES_MINUTE 6000  /* after a pause, parcels come back from the queue at this rate */
+#define RESOLVE_ARENA_BYTES (1024 * 1024)
 
 void relay_slowdown_init(struct relay *r)
 {
@@ -18,24 +22,61 @@ void relay_slowdown_init(struct relay *r)
 
 static struct relay_throttle_key key_of(const struct relay_parcel *p, const struct route_hop *hop)
 {
-    return (struct relay_throttle_key){hop->server, p->sender->id};
+    const char *domain = mail_address_domain(p->query.originator);
+    return (struct relay_throttle_key){hop->server, p->sender->id, hash_table_key(domain, strlen(domain))};
 }
 
 /* --- replies --- */
 
+/* A customer is a tenant, or a domain that has no tenant. Senders whose lookup fails all count as one customer. */
+static uint64_t customer_of(const struct relay_parcel *p)
+{
+    SCOPED_ARENA(arena, RESOLVE_ARENA_BYTES);
+    const Pb__ReadResolveResult *r;
+    const char *address = arena_printf(&arena, "postmaster@%s", mail_address_domain(p->query.originator));
+    if (address == NULL || backend_resolve(p->relay->config.backend, slice_str(address), &arena, &r) != OK) {
+        return 0;
+    }
+    if (r->tenant != 0) {
+        return r->tenant;
+    }
+    return hash_table_key(r->domain, strlen(r->domain));
+}
+
+static void note_request(struct relay_site *site, const struct relay_parcel *p, const struct relay_session *session,
+                         const struct route_hop *hop)
+{
+    static const char *const scope_names[RELAY_SCOPES] = {
+        [RELAY_SCOPE_SENDER] = "sender", [RELAY_SCOPE_DOMAIN] = "domain", [RELAY_SCOPE_ALL] = "all"};
+    struct relay *r = p->relay;
+    struct relay_throttle_reply reply = {
+        .signal = session->signal, .cause = RELAY_CAUSE_ADDRESS, .status = session->signal_status};
+    if (session->stage != RELAY_OPENING) { /* Before MAIL, the server knows nothing but our address. */
+        reply.cause = relay_cause_of(session->signal_text, p->query.originator, hop->helo);
+    }
+    if (reply.cause == RELAY_CAUSE_UNKNOWN && reply.signal > RELAY_SIGNAL_VAGUE) {
+        reply.customer = customer_of(p);
+    }
+    const enum relay_scope scope = relay_throttle_note(&r->throttle, key_of(p, hop), &reply, relay_mono_ms(r));
+    if (scope == RELAY_SCOPE_NONE) {
+        return;
+    }
+    if (scope == RELAY_SCOPE_ALL) {
+        relay_concurrency_halve(&site->concurrency, relay_mono_ms(r));
+    }
+    relay_metrics_count_pause();
+    log_warn("relay.slow_down", "a server asks us to slow down, so mail for it pauses",
+             LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.originator),
+             LOG_STR("status", session->signal_status), LOG_STR("scope", scope_names[scope]));
+}
+
 void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, const struct relay_session *session,
                          const struct route_hop *hop)
 {
-    struct relay *r = p->relay;
     if (p->statuses.delivered) {
-        relay_throttle_delivered(&r->throttle, key_of(p, hop), relay_mono_ms(r));
-    } else if (relay_throttle_note(&r->throttle, key_of(p, hop), session->signal, session->signal_status,
-                                   relay_mono_ms(r))) {
-        relay_concurrency_halve(&site->concurrency, relay_mono_ms(r));
-        relay_metrics_count_pause();
-        log_warn("relay.slow_down", "a server asks us to slow down, so mail for it pauses",
-                 LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.originator),
-                 LOG_STR("status", session->signal_status));
+        relay_throttle_delivered(&p->relay->throttle, key_of(p, hop), relay_mono_ms(p->relay));
+    } else if (session->signal != RELAY_SIGNAL_NONE) {
+        note_request(site, p, session, hop);
     }
 }
 

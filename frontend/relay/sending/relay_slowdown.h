@@ -8,7 +8,8 @@
 void relay_slowdown_init(struct relay *r);
 /* Whether a session that could not be opened was refused because of our rate. */
 bool relay_slowdown_is_requested(const struct relay_session *session);
-/* Learns from the replies of a transaction, or from such a refusal. */
+/* Learns from the replies of a transaction, or from such a refusal. If the transaction has delivered nothing, this
+ * may block the fiber while it looks up the sender's tenant. */
 void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, const struct relay_session *session,
                          const struct route_hop *hop);
 /* Whether a pause keeps the parcel from this hop, or from all of its hops. The recipients' statuses then say so. */

@@ -33,9 +33,37 @@ TEST(RelaySignal, OnlyRepliesAboutOurRateCount)
     }
 }
 
+TEST(RelayCause, TheWordsOfAReplySayWhomItConcerns)
+{
+    const std::pair<const char *, relay_cause> table[] = {
+        {"421 4.7.28 unusual rate of mail from your SPF domain [shop.test 15]", RELAY_CAUSE_SENDER},
+        {"421 4.7.28 mail from Shop.Test. is limited", RELAY_CAUSE_SENDER},
+        {"421 4.7.26 this message is unauthenticated", RELAY_CAUSE_SENDER},
+        {"421 4.7.27 checked with ip: [192.0.2.1], and SPF did not pass", RELAY_CAUSE_SENDER},
+        {"421 4.7.28 unusual rate of mail from your IP address", RELAY_CAUSE_ADDRESS},
+        {"421 4.7.0 messages from 192.0.2.1 are deferred", RELAY_CAUSE_ADDRESS},
+        {"421 4.7.0 <unknown[192.0.2.1]>: too much mail", RELAY_CAUSE_ADDRESS},
+        {"421 too much mail from 192.0.2.1:4711.", RELAY_CAUSE_ADDRESS},
+        {"421 client:192.0.2.1 is limited", RELAY_CAUSE_ADDRESS},
+        {"421 [2001:db8::1] is limited", RELAY_CAUSE_ADDRESS},
+        {"421 [IPv6:2001:db8::1] is limited", RELAY_CAUSE_ADDRESS},
+        {"421 out.shop.test sends too much", RELAY_CAUSE_ADDRESS},
+        {"421 4.7.28 unusual rate at 10:20:30, see the description", RELAY_CAUSE_UNKNOWN},
+        {"421 4.7.0 myshop.test is busy", RELAY_CAUSE_UNKNOWN},
+        {"421 4.7.0 <\"your IP 192.0.2.1\"@far.test>: later", RELAY_CAUSE_UNKNOWN},
+        {"421 4.7.0 ip@far.test: later <", RELAY_CAUSE_UNKNOWN},
+        {"", RELAY_CAUSE_UNKNOWN},
+    };
+    for (auto [text, cause] : table) {
+        EXPECT_EQ(relay_cause_of(text, "news@shop.test", "out.shop.test"), cause) << text;
+    }
+}
+
+/* Sender 123 belongs to domain 12 and to customer 1. */
 struct RelayThrottle : testing::Test {
     relay_throttle t{};
     uint64_t now = 1000;
+    relay_cause cause = RELAY_CAUSE_ADDRESS;
 
     RelayThrottle()
     {
@@ -49,14 +77,15 @@ struct RelayThrottle : testing::Test {
 
     static relay_throttle_key key(uint64_t sender, uint64_t server = 7)
     {
-        return {server, sender};
+        return {server, sender, sender / 10};
     }
 
     bool tell(uint64_t sender, relay_signal signal = RELAY_SIGNAL_STOP, int times = 1)
     {
+        const relay_throttle_reply reply{signal, cause, "4.7.0", sender / 100};
         bool began = false;
         for (int i = 0; i < times; i++) {
-            began |= relay_throttle_note(&t, key(sender), signal, "4.7.0", now);
+            began |= relay_throttle_note(&t, key(sender), &reply, now) != RELAY_SCOPE_NONE;
         }
         return began;
     }
@@ -119,10 +148,51 @@ TEST_F(RelayThrottle, WhatMayBeGreylistingNeverPausesOthers)
     EXPECT_EQ(pause_ms(11), 0u);
 }
 
+TEST_F(RelayThrottle, RepliesAboutSendersNeverPauseOthers)
+{
+    cause = RELAY_CAUSE_SENDER;
+    for (uint64_t sender : {110u, 111u, 112u, 210u, 310u, 410u}) {
+        EXPECT_TRUE(tell(sender));
+        EXPECT_EQ(pause_ms(sender), 100u);
+    }
+    EXPECT_EQ(pause_ms(113), 0u);
+}
+
+TEST_F(RelayThrottle, SeveralSendersPauseTheirDomainButOneCustomerNeverPausesAnother)
+{
+    cause = RELAY_CAUSE_UNKNOWN;
+    for (uint64_t sender = 100; sender < 190; sender++) {
+        EXPECT_EQ(pause_ms(sender), sender % 10 < RELAY_THROTTLE_SEVERAL ? 0u : 100u) << sender;
+        tell(sender);
+        tell(sender, RELAY_SIGNAL_SLOW, RELAY_THROTTLE_RUN);
+    }
+    EXPECT_EQ(pause_ms(190), 0u);
+    EXPECT_EQ(pause_ms(200), 0u);
+}
+
+TEST_F(RelayThrottle, SeveralCustomersWithoutADeliveryPauseEverybodyAndOneCannotRenewThat)
+{
+    cause = RELAY_CAUSE_UNKNOWN;
+    tell(100);
+    tell(200);
+    relay_throttle_delivered(&t, key(900), now);
+    for (uint64_t sender : {300u, 400u, 500u}) {
+        EXPECT_EQ(pause_ms(900), 0u);
+        tell(sender);
+    }
+    EXPECT_EQ(pause_ms(900), 100u);
+    tell(600);
+    tell(700);
+    now += 100;
+    tell(300);
+    EXPECT_EQ(pause_ms(900), 0u);
+}
+
 TEST_F(RelayThrottle, MemoryIsBoundedAndComesBack)
 {
-    for (uint64_t server = 0; server < RELAY_THROTTLE_ENTRIES_MAX; server++) {
-        EXPECT_TRUE(relay_throttle_note(&t, key(10, server), RELAY_SIGNAL_STOP, "4.7.0", now));
+    const relay_throttle_reply reply{RELAY_SIGNAL_STOP, RELAY_CAUSE_UNKNOWN, "4.7.0", 1};
+    for (uint64_t i = 0; i < RELAY_THROTTLE_ENTRIES_MAX; i++) {
+        EXPECT_EQ(relay_throttle_note(&t, key(10 * i, i % 9), &reply, now), RELAY_SCOPE_SENDER);
     }
     EXPECT_EQ(t.entries.count, size_t{RELAY_THROTTLE_ENTRIES_MAX});
     relay_throttle_tick(&t, now + 350 + RELAY_THROTTLE_FORGET_MS);
