@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/spooled_message.h"
 #include "frontend/mail/submit_parcel.h"
 #include "frontend/mail/submit_srs.h"
@@ -223,13 +224,15 @@ static bool originator_is_submitter(const struct submit *s, const struct submit_
     return strcmp(row_text(s->submitter), mail->originator) == 0;
 }
 
-/* A script of the same domain passes a user's message on as an alias would, so it is counted as that user's. Otherwise
- * a second account would lift the limits. A script of another domain must not be able to have the user held. */
-static enum err find_same_domain_user(struct submit *s, const struct submit_mail *mail)
+/* A script of the same customer passes a user's message on as an alias would, so it is counted as that user's.
+ * Otherwise a second account or domain would lift the limits. Another customer's script must not get the user held. */
+static enum err find_same_customer_user(struct submit *s, const struct submit_mail *mail)
 {
     const Pb__ReadResolveResult *r = NULL;
-    const char *submitter = row_text(s->submitter);
-    if (submitter[0] == '\0' || strcmp(mail_address_domain(submitter), mail_address_domain(mail->originator)) != 0) {
+    const char *submitter = s->submitter;
+    bool same;
+    TRY(backend_same_customer(s->cfg->backend, submitter, mail->originator, &same));
+    if (!same) {
         return OK;
     }
     TRY(backend_resolve(s->cfg->backend, slice_str(submitter), s->arena, &r));
@@ -255,7 +258,7 @@ static enum err find_charged(struct submit *s, const struct submit_mail *mail)
         return OK;
     }
     if (s->kind == SUBMIT_REDIRECT) {
-        return find_same_domain_user(s, mail);
+        return find_same_customer_user(s, mail);
     }
     return OK;
 }

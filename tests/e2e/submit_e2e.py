@@ -132,6 +132,23 @@ class TwoDomains(ScriptCase):
         self.assertIn("more than 3 recipients", eventually(lambda: self.held_accounts().get(user), "the hold"))
         self.wait_queued(["g1@far.test", "g2@far.test"], "--from", user)
 
+    def test_a_tenants_second_domain_lifts_neither_a_limit_nor_a_hold_and_another_tenant_has_nobody_held(self) -> None:
+        for tenant, domain in ("firm", "firm.test"), ("firm", "brand.test"), ("rival", "rival.test"):
+            self.server.ctl("tenant", "set", tenant)
+            self.server.ctl("domain", "add", domain, "--no-dkim")
+            self.server.ctl("domain", "set", domain, "--tenant", tenant)
+        user, second = self.limited("boss@firm.test"), self.user("helper@brand.test", 'redirect "h1@far.test"; redirect "h2@far.test";')
+        rival = self.user("fan@rival.test", 'redirect "i1@far.test"; redirect "i2@far.test";')
+        for _ in range(2):
+            self.submit(user, rival)
+        self.remote.wait_messages(2, to="i2@far.test")
+        self.assertNotIn(user, self.held_accounts())
+        self.assert_second_message_holds(user, lambda: self.submit(user, second), "h")
+        self.submit(user, second)
+        self.wait_queued(["h1@far.test", "h2@far.test"] * 2, "--from", user)
+        self.assertEqual(len(self.remote.messages_to("h2@far.test")), 1)
+        self.assertNotIn(second, self.held_accounts())
+
     def test_a_script_of_another_domain_has_nobody_held(self) -> None:
         user, other = self.limited("customer"), self.limited("fan@shop.test", 'redirect "f1@far.test"; redirect "f2@far.test";')
         for _ in range(2):
