@@ -110,6 +110,19 @@ static bool is_one_value(struct slice text)
     return text.n > 0 && !has_bare_line_end(text);
 }
 
+/* The seal covers Message-ID, which the frontend puts into the prefix of a message that lacks one. */
+static enum err seal_take_added_id(const struct signing *s)
+{
+    struct slice rest = buf_slice(s->prefix);
+    struct slice name, value, field;
+    while (msg_header_next(&rest, &name, &value, &field)) {
+        if (slice_ieq_str(name, "Message-ID") && !has_bare_line_end(field) && field.p[field.n - 1] == '\n') {
+            return submit_content_write(s->content, field);
+        }
+    }
+    return OK;
+}
+
 static enum err forward_seal(const struct signing *s)
 {
     const Pb__QueueMessage *m = s->work->message;
@@ -124,6 +137,7 @@ static enum err forward_seal(const struct signing *s)
     TRY(arc_result_restore(buf_slice(&s->mail->header), m->signing->arc_instances, m->signing->arc_failed, s->arena,
                            &verdicts->arc));
     submit_content_begin_sealed(s->content, m->id);
+    TRY(seal_take_added_id(s));
     TRY(submit_content_take(s->content, s->mail));
     submit_content_seal(s->content, m->id, m->originator, &room, s->prefix);
     return OK;

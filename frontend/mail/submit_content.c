@@ -5,6 +5,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_canon.h"
+#include "frontend/verify/dkim/dkim_coverage.h"
 #include "frontend/verify/verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -81,6 +82,27 @@ enum err submit_content_end(struct submit_content *c)
         return OK;
     }
     return dkim_message_sign(c->dkim, &c->signatures);
+}
+
+/* --- a missing Message-ID --- */
+
+bool submit_content_needs_id(const struct spooled_message *mail)
+{
+    const struct slice wanted = slice_str("Message-ID");
+    struct slice rest = buf_slice(&mail->header);
+    struct slice name, value, field;
+    while (msg_header_next(&rest, &name, &value, &field)) {
+        if (slice_ieq(name, wanted)) {
+            return false;
+        }
+    }
+    return mail->state != SPOOLED_CUT && !dkim_header_covers(buf_slice(&mail->header), wanted);
+}
+
+enum err submit_content_add_id(struct submit_content *c, const char *id, const char *hostname)
+{
+    TRY(buf_printf(&c->signatures, "Message-ID: <%s@%s>\r\n", id, hostname));
+    return submit_content_write(c, buf_slice(&c->signatures));
 }
 
 /* --- seals --- */
@@ -229,6 +251,9 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct spool
         TRY(content_set_domain(c, domain));
     } else if (r->login[0] == '\0') {
         submit_content_begin_sealed(c, r->id);
+    }
+    if (r->hostname != NULL && submit_content_needs_id(r->leaving)) {
+        TRY(submit_content_add_id(c, r->id, r->hostname));
     }
     return submit_content_take(c, r->leaving);
 }

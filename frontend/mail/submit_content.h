@@ -38,6 +38,12 @@ MUST_CHECK enum err submit_content_set_author(struct submit_content *c, const ch
 /* Before the first byte of an outside message that leaves, with `verdicts` and `results` set. A seal is a courtesy to
  * the next server, so mail that cannot be sealed leaves as it is. */
 void submit_content_begin_sealed(struct submit_content *c, const char *id);
+/* Whether a message with this header should get a Message-ID when it is passed on: it has none, and a new one would
+ * break no signature. */
+bool submit_content_needs_id(const struct spooled_message *mail);
+/* Puts a Message-ID in front of the copies that leave; the stored message stays as it is. For a message that is signed
+ * or sealed, call it after the beginning and before the first byte. */
+MUST_CHECK enum err submit_content_add_id(struct submit_content *c, const char *id, const char *hostname);
 /* Never blocks. */
 MUST_CHECK enum err submit_content_write(struct submit_content *c, struct slice bytes);
 /* The memory that the signer holds. */
@@ -59,6 +65,7 @@ MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const stru
 /* What has happened to a message before a script redirects it. */
 struct submit_redirect {
     const char *id;
+    const char *hostname;     /* For a Message-ID that the message lacks. NULL: it does not leave, and gets none. */
     const char *owner;        /* of the script */
     const char *login;        /* of the session that has brought the message; "": none */
     const char *reverse_path; /* this and the header as they came */

@@ -69,6 +69,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     spooled_init(&scratch, m->cfg->spool);
     TRY(script_plan_content(p, v, &scratch, &leaving));
     const struct submit_redirect redirect = {.id = m->id,
+                                             .hostname = submit_rcpts_leave(&v->to) ? m->cfg->hostname : NULL,
                                              .owner = p->host->account->name,
                                              .login = m->login,
                                              .reverse_path = m->reverse_path,

@@ -89,6 +89,14 @@ class Downgrade(SendingCase):
         self.submission("alice").sendmail(self.address("alice"), [self.address("bob")], FROM + b"\r\n" + UMLAUTS + LONG)
         self.assertEqual(self.stored("bob", 1)[0].get_payload(decode=True), UMLAUTS + LONG)
 
+    def test_an_invalid_message_id_is_replaced_before_the_message_is_signed(self) -> None:
+        self.server_is()
+        got = [self.submit(FROM + b"Message-ID:" + value + b"\r\n\r\nHello.\r\n") for value in (b"", b" <>", b" <no-domain>", b" bare@example.test")]
+        for one in got:
+            self.assertRegex(",".join(email.message_from_bytes(one.data).get_all("Message-ID")), r"^<\w+@[\w.]+>$")
+        self.assertIn(b"\r\nMessage-ID: <bare@example.test>\r\n", got[-1].data)
+        self.assert_signed(got)
+
     def test_a_vacation_reply_is_converted_before_it_is_signed(self) -> None:
         self.server_is()
         away, entity = self.new_user("away"), multipart(b"alternative", TEXT + "Grüße".encode())

@@ -34,7 +34,7 @@ class Forwards(SendingCase):
             self.assertTrue(got.data.startswith(f"Delivered-To: {name}@example.test\r\n".encode()))
             self.assertTrue(got.data.endswith(octets))
             checks = [b"ARC-Seal", b"ARC-Message-Signature", b"ARC-Authentication-Results", b"Authentication-Results"] if name == "mx" else []
-            self.assertEqual(re.findall(rb"(?m)^(\S+):", got.data[:-len(octets)]), [b"Delivered-To", *checks, b"Received"])
+            self.assertEqual(re.findall(rb"(?m)^(\S+):", got.data[:-len(octets)]), [b"Delivered-To", b"Message-ID", *checks, b"Received"])
 
     def test_a_stranger_who_claims_an_address_of_ours_is_rewritten_and_bounces_reach_its_owner(self) -> None:
         claimed = self.new_user("claimed")

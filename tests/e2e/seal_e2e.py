@@ -2,6 +2,7 @@
 """Mail from outside that is forwarded gets an ARC set, which dkimpy verifies against the records that `ctl domain dns` printed."""
 # Covers: frontend/sign frontend/verify/**
 
+import email
 import itertools
 import random
 import re
@@ -19,6 +20,11 @@ from sending import SendingCase, chunked, make_message
 STRANGER = "stranger@outside.test"
 MESSAGE = make_message(STRANGER, "To: someone@example.test\r\n")
 NUMBERS = itertools.count()
+NEW_ID = r"^<\w+@[\w.]+>$"
+
+
+def message_ids(message: bytes) -> str:
+    return ",".join(email.message_from_bytes(message).get_all("Message-ID", []))
 
 
 def seals(message: bytes) -> list[str]:
@@ -66,6 +72,26 @@ class Seals(SendingCase):
                    got[0].replace(b"s=k1;", b"s=k2;")]
         self.assertEqual(chains(changed, self.keys), ["fail"] * 4)
         self.assertRegex(self.server.get("/metrics")[1], r"\npillarbox_arc_seals_total [1-9]")
+
+    def test_a_forward_gets_a_missing_message_id_within_its_chain_unless_that_breaks_a_signature(self) -> None:
+        covers, spares = (f"DKIM-Signature: v=1; d=outside.test; h=from:{name}\r\n".encode() for name in ("message-id", "subject"))
+        empty = b"Message-ID: <>\r\n"
+        for client, chain in (self.smtp(), "pass"), (self.lmtp(), "none"):
+            for fields, wanted in (b"", NEW_ID), (empty, NEW_ID), (spares, NEW_ID), (covers, "^$"), (covers + empty, "^<>$"):
+                got, = self.forwarded(fields + MESSAGE, DOMAIN, client=client)
+                self.assertRegex(message_ids(got), wanted)
+                self.assertEqual(chains([got], self.keys), [chain])
+
+    def test_the_chain_of_a_forward_or_redirect_covers_a_new_message_id_that_the_kept_copy_lacks(self) -> None:
+        forwarder, redirector = self.new_user("forwarder"), self.new_user("redirector")
+        self.server.ctl("alias", "add", "--forward", forwarder, forwarder, "forwarder@far.test")
+        self.server.ctl("sieve", "put", redirector, "--activate", "--no-wait", stdin='redirect "redirector@far.test"; keep;')
+        for user in forwarder, redirector:
+            self.smtp().sendmail(STRANGER, [user], MESSAGE)
+            got = self.left_for(user.replace(DOMAIN, "far.test")).data
+            self.assertRegex(message_ids(got), NEW_ID)
+            self.assertEqual(chains([got], self.keys), ["pass"])
+            self.assertIsNone(self.stored(user, 1)[0]["Message-ID"])
 
     def test_binary_mail_is_verified_as_it_came_and_sealed_as_it_leaves(self) -> None:
         binary = bytes(range(256)).replace(b"\n", b"\r\n") + b"\r\n"  # dkimpy would sign a lone LF as CRLF

@@ -99,7 +99,7 @@ inline void fuzz_binary(slice in, size_t piece)
     }
 }
 
-inline void fuzz_head(slice in, size_t piece)
+inline void fuzz_unchanged_head(slice in, size_t piece)
 {
     smtp_head h;
     buf out;
@@ -115,6 +115,31 @@ inline void fuzz_head(slice in, size_t piece)
     must(from[0] == '\0' || (strchr(from, '@') != nullptr && strpbrk(from, "\r\n") == nullptr));
     smtp_head_fini(&h);
     buf_fini(&out);
+}
+
+inline std::string head_with_repaired_id(slice in, size_t piece)
+{
+    smtp_head h;
+    buf out;
+    smtp_head_init(&h);
+    h.checks_id = true;
+    h.add_message_id = slice_str("Message-ID: <new@id>\r\n");
+    buf_init(&out, size_t{1} << 20);
+    for (size_t at = 0; at < in.n; at += piece) {
+        must(smtp_head_feed(&h, slice_sub(in, at, at + piece), &out) == OK);
+    }
+    must(smtp_head_finish(&h, &out) == OK);
+    const slice bytes = buf_slice(&out);
+    const std::string result(bytes.p, bytes.p + bytes.n);
+    smtp_head_fini(&h);
+    buf_fini(&out);
+    return result;
+}
+
+inline void fuzz_head(slice in, size_t piece)
+{
+    fuzz_unchanged_head(in, piece);
+    must(head_with_repaired_id(in, piece) == head_with_repaired_id(in, in.n + 1));
 }
 
 /* What is accepted parses to the same again. */

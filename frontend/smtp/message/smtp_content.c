@@ -111,6 +111,7 @@ static enum err prepare_submission(struct smtp_content *c)
     TRY(smtp_trace_date(date_s, &c->date));
     TRY(smtp_trace_message_id(e->id, s->cfg->hostname, &c->message_id));
     c->head.sender = smtp_sender_field;
+    c->head.checks_id = true;
     c->head.keeps_bcc = e->sent_copy;
     c->head.add_date = buf_slice(&c->date);
     c->head.add_message_id = buf_slice(&c->message_id);
@@ -133,6 +134,7 @@ void smtp_content_begin(struct smtp_content *c)
     }
     if (s->envelope.n_remotes > 0) {
         c->head.delivered_to = record_delivered_to;
+        c->head.checks_id = s->envelope.n_targets == 0; /* A mailbox gets the bytes that were sent. */
     }
     refuse_on_error(c, smtp_body_begin(&c->body, s));
     if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
@@ -314,6 +316,24 @@ static enum err finish_header(struct smtp_content *c)
     return write_filtered(c, buf_slice(&filtered));
 }
 
+static bool is_forward(const struct smtp_content *c)
+{
+    return c->session->role != SMTP_ROLE_SUBMISSION && c->session->envelope.n_remotes > 0;
+}
+
+/* Each mail of the envelope has its own copy of the field, and they must all fit into the request. */
+static enum err add_forward_id(struct smtp_content *c)
+{
+    struct smtp_envelope *e = &c->session->envelope;
+    const char *hostname = c->session->cfg->hostname;
+    const size_t bytes = e->n_mails * (sizeof("Message-ID: <@>\r\n") + strlen(e->id) + strlen(hostname));
+    if (e->bytes + bytes > SMTP_TARGET_BYTES_MAX) {
+        return OK;
+    }
+    e->bytes += bytes;
+    return submit_content_add_id(&c->outgoing, e->id, hostname);
+}
+
 static enum err write_spooled(struct smtp_content *c)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
@@ -322,6 +342,9 @@ static enum err write_spooled(struct smtp_content *c)
     c->outgoing.results = buf_slice(&c->inspect.results);
     if (c->session->envelope.n_mails > 0 && !c->session->authenticated) {
         submit_content_begin_sealed(&c->outgoing, c->session->envelope.id);
+    }
+    if (is_forward(c) && submit_content_needs_id(&c->inspect.mail)) {
+        TRY(add_forward_id(c));
     }
     TRY(write_trace(c));
     for (uint64_t at = 0; takes_more(c) && at < spooled_bytes(&c->inspect.mail); at += piece.n) {
@@ -377,6 +400,9 @@ static enum err sign_and_commit(struct smtp_content *c)
     }
     if (c->head.tls_optional && (o->flags & QUEUE_FLAG_REQUIRETLS) == 0) { /* RFC 8689, 4.1 */
         c->outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
+    }
+    if (is_forward(c) && !c->inspected && !c->head.has_message_id && !c->head.id_signed) {
+        TRY(add_forward_id(c));
     }
     TRY(submit_content_end(&c->outgoing));
     if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */

@@ -1,9 +1,11 @@
 #include "frontend/smtp/syntax/smtp_head.h"
 
 #include "frontend/sieve/calls/generated_call.h"
+#include "frontend/verify/dkim/dkim_coverage.h"
 #include "proto/base/minmax.h"
 #include "proto/mail/proven_domain.h"
 #include "proto/message/address.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
@@ -17,6 +19,7 @@ void smtp_head_init(struct smtp_head *h)
     buf_init(&h->from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->senders, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->bcc, SMTP_HEAD_BCC_BYTES_MAX);
+    buf_init(&h->bad_ids, SMTP_HEAD_BAD_IDS_BYTES_MAX);
     buf_init(&h->resent_from, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->pending, SMTP_HEAD_AUTHORS_BYTES_MAX);
     buf_init(&h->sender_field, 4096);
@@ -30,6 +33,7 @@ void smtp_head_fini(struct smtp_head *h)
     buf_fini(&h->senders);
     buf_fini(&h->resent_from);
     buf_fini(&h->bcc);
+    buf_fini(&h->bad_ids);
     buf_fini(&h->pending);
     buf_fini(&h->sender_field);
 }
@@ -111,7 +115,7 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
     } else if (h->kind == SMTP_HEAD_RESENT_FROM) {
         TRY(head_copy(&h->resent_from, s));
     } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED ||
-               h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
+               h->kind == SMTP_HEAD_AUTO_SUBMITTED || h->kind == SMTP_HEAD_SIGNATURE) {
         TRY(head_copy(&h->copy, s));
     }
     return head_write(h, s, out);
@@ -123,6 +127,88 @@ static enum err field_write(struct smtp_head *h, struct buf *out)
     buf_reset(&h->field);
     return OK;
 }
+
+/* --- Message-ID --- */
+
+static void id_begin(struct smtp_head *h)
+{
+    h->in_id = !h->has_message_id;
+    if (h->in_id) {
+        h->id_bytes = 0;
+    }
+    if (h->checks_id && !h->id_signed) {
+        h->kind = SMTP_HEAD_MESSAGE_ID;
+    } else {
+        h->has_message_id = true;
+    }
+}
+
+static bool id_has_both_parts(struct slice id)
+{
+    const struct mail_address parts = mail_address_split(id);
+    return parts.has_at && slice_trim(parts.local).n > 0 && slice_trim(parts.domain).n > 0;
+}
+
+/* msg-id = [CFWS] "<" id-left "@" id-right ">" [CFWS]
+ * The characters of the two parts are not checked, since servers accept far more than the grammar does. */
+static bool id_is_valid(struct slice field)
+{
+    const struct slice rest = slice_sub(field, slice_find(field, '<') + 1, field.n);
+    const size_t end = slice_find(rest, '>');
+    return end < rest.n && id_has_both_parts(slice_sub(rest, 0, end));
+}
+
+static bool id_lacks_only_brackets(struct slice id)
+{
+    for (size_t i = 0; i < id.n; i++) {
+        if (id.p[i] >= 0x7f || strchr("<>()", id.p[i]) != NULL) {
+            return false;
+        }
+    }
+    return id.n < SMTP_HEAD_ID_BYTES && id_has_both_parts(id);
+}
+
+static enum err id_keep_field(struct smtp_head *h, struct buf *out)
+{
+    h->kind = SMTP_HEAD_PLAIN;
+    h->has_message_id = true;
+    return field_write(h, out);
+}
+
+/* The whole field is in `field`. */
+static enum err id_settle(struct smtp_head *h, struct buf *out)
+{
+    const struct slice field = buf_slice(&h->field);
+    if ((!h->has_message_id && id_is_valid(field)) || field.n > h->bad_ids.limit_bytes - h->bad_ids.len) {
+        return id_keep_field(h, out);
+    }
+    h->kind = SMTP_HEAD_PLAIN;
+    TRY(buf_append_slice(&h->bad_ids, field));
+    buf_reset(&h->field);
+    return OK;
+}
+
+/* An id that only lacks its brackets is kept, so that replies still match the sender's copy. */
+static enum err id_end_header(struct smtp_head *h, struct buf *out)
+{
+    const struct slice id = slice_make(h->id, h->id_bytes);
+    if (h->id_signed) {
+        h->has_message_id = h->has_message_id || h->bad_ids.len > 0;
+        h->has_8bit = h->has_8bit || !utf8_is_ascii(buf_slice(&h->bad_ids));
+        return buf_append_slice(out, buf_slice(&h->bad_ids));
+    }
+    if (h->has_message_id) {
+        return OK;
+    }
+    if (id_lacks_only_brackets(id)) {
+        h->has_message_id = true;
+        return buf_printf(out, "Message-ID: <%.*s>\r\n", (int)id.n, (const char *)id.p);
+    }
+    h->id_bytes = 0;
+    return buf_append_slice(out, h->add_message_id);
+}
+
+/* --- the beginning of a field --- */
 
 static enum smtp_head_kind submitted_kind(struct slice name)
 {
@@ -155,8 +241,9 @@ static void field_begin(struct smtp_head *h)
     } else if (slice_ieq_str(name, "Date")) {
         h->has_date = true;
     } else if (slice_ieq_str(name, "Message-ID")) {
-        h->in_id = !h->has_message_id;
-        h->has_message_id = true;
+        id_begin(h);
+    } else if ((h->checks_id || h->delivered_to != NULL) && dkim_is_signature_field(name)) {
+        h->kind = SMTP_HEAD_SIGNATURE;
     } else if (h->hostname.n > 0 && slice_ieq_str(name, "Authentication-Results")) {
         h->kind = SMTP_HEAD_AUTHRES;
         memset(&h->authres, 0, sizeof(h->authres));
@@ -207,9 +294,7 @@ static enum err end_header(struct smtp_head *h, bool blank, struct buf *out)
     if (!h->has_date) {
         TRY(buf_append_slice(out, h->add_date));
     }
-    if (!h->has_message_id) {
-        TRY(buf_append_slice(out, h->add_message_id));
-    }
+    TRY(id_end_header(h, out));
     TRY(buf_append_slice(out, buf_slice(&h->sender_field)));
     if (blank && h->add_date.n > 0) {
         return buf_append_str(out, "\r\n");
@@ -225,6 +310,9 @@ static void copy_evaluate(struct smtp_head *h)
         h->delivered_to(h->user, value);
     } else if (h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
         h->auto_submitted = h->auto_submitted || generated_is_auto_submitted(field);
+    } else if (h->kind == SMTP_HEAD_SIGNATURE) { /* A copy that was cut may lack a part of the list. */
+        h->id_signed =
+            h->id_signed || field.n == h->copy.limit_bytes || dkim_signature_covers(value, slice_str("Message-ID"));
     } else if (slice_ieq_str(value, "No")) {
         h->tls_optional = true;
     }
@@ -236,6 +324,9 @@ static enum err field_end(struct smtp_head *h, struct buf *out)
 {
     if (h->kind == SMTP_HEAD_AUTHRES) {
         return authres_settle(h, msg_authres_finish(&h->authres, h->hostname), out);
+    }
+    if (h->kind == SMTP_HEAD_MESSAGE_ID) {
+        return id_settle(h, out);
     }
     if (h->copy.len > 0) {
         copy_evaluate(h);
@@ -282,7 +373,7 @@ static enum err name_byte(struct smtp_head *h, uint8_t c, size_t *out_n, struct 
         TRY(buf_append_u8(&h->field, c));
         *out_n = 1;
         h->state = SMTP_HEAD_LINE;
-        if (h->kind == SMTP_HEAD_AUTHRES) {
+        if (h->kind == SMTP_HEAD_AUTHRES || h->kind == SMTP_HEAD_MESSAGE_ID) {
             return OK;
         }
         return field_write(h, out);
@@ -352,6 +443,11 @@ static enum err line_feed(struct smtp_head *h, struct slice rest, size_t *out_n,
     size_t used = 0;
     if (h->kind == SMTP_HEAD_AUTHRES) {
         TRY(authres_feed(h, line, &used, out));
+    } else if (h->kind == SMTP_HEAD_MESSAGE_ID && n > h->field.limit_bytes - h->field.len) {
+        TRY(id_keep_field(h, out));
+    } else if (h->kind == SMTP_HEAD_MESSAGE_ID) {
+        TRY(buf_append_slice(&h->field, line));
+        used = n;
     }
     TRY(head_put(h, slice_sub(line, used, n), out));
     h->state = lf < rest.n ? SMTP_HEAD_LINE_START : SMTP_HEAD_LINE;
@@ -371,7 +467,7 @@ static void keep_id(struct smtp_head *h, struct slice value)
 struct slice smtp_head_id(const struct smtp_head *h)
 {
     static const char name[] = "Message-ID:";
-    if (h->has_message_id || h->add_message_id.n == 0) {
+    if (h->has_message_id || h->id_signed || h->add_message_id.n == 0) {
         return slice_make(h->id, h->id_bytes);
     }
     return slice_trim(slice_sub(h->add_message_id, sizeof(name) - 1, h->add_message_id.n));

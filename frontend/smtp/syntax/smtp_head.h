@@ -1,8 +1,8 @@
 /* The header of a message while it streams by (RFC 5322, 2.2). Counts Received: fields, keeps the Message-ID and the
  * From for the log and the trace, takes out what claims to be our own Authentication-Results (RFC 8601, 5), and for
  * submission adds what is missing at the end of the header (RFC 6409, 8): Date, Message-ID, and a Sender when the
- * author is not who logged in. There it also takes out Bcc and Resent-Bcc. Everything else passes as it is. A filter,
- * resumable at every byte; pure but for its callbacks. */
+ * author is not who logged in. There it also takes out Bcc and Resent-Bcc. On request it takes out invalid Message-ID
+ * fields. Everything else passes as it is. A filter, resumable at every byte; pure but for its callbacks. */
 #pragma once
 
 #include <stdbool.h>
@@ -17,8 +17,10 @@
 #define SMTP_HEAD_FIELD_BYTES_MAX 16384
 /* From: and Sender: fields that are looked at, and the rest of a header behind a Sender: field that may have to go. */
 #define SMTP_HEAD_AUTHORS_BYTES_MAX (64 * 1024)
+#define SMTP_HEAD_BAD_IDS_BYTES_MAX 4096 /* Invalid Message-ID fields beyond this size stay in the message. */
 /* What smtp_head_feed may write beyond its input. */
-#define SMTP_HEAD_EXTRA_BYTES (SMTP_HEAD_FIELD_BYTES_MAX + SMTP_HEAD_AUTHORS_BYTES_MAX + 4096)
+#define SMTP_HEAD_EXTRA_BYTES                                                                                          \
+    (SMTP_HEAD_FIELD_BYTES_MAX + SMTP_HEAD_AUTHORS_BYTES_MAX + SMTP_HEAD_BAD_IDS_BYTES_MAX + 4096)
 #define SMTP_HEAD_BCC_BYTES_MAX (128 * 1024) /* a thousand long addresses */
 #define SMTP_HEAD_ID_BYTES 255               /* as much of a Message-ID is kept for the log */
 #define SMTP_HEAD_VALUE_BYTES 1024           /* and of a field whose value is looked at */
@@ -41,7 +43,9 @@ enum smtp_head_kind {
     SMTP_HEAD_RESENT_FROM,
     SMTP_HEAD_DELIVERED_TO,
     SMTP_HEAD_TLS_REQUIRED,
-    SMTP_HEAD_AUTO_SUBMITTED
+    SMTP_HEAD_AUTO_SUBMITTED,
+    SMTP_HEAD_MESSAGE_ID, /* It is buffered in `field` until it can be checked. */
+    SMTP_HEAD_SIGNATURE
 };
 
 /* Each has all fields of its name. */
@@ -60,11 +64,14 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     void (*delivered_to)(void *user, struct slice address);
     void *user;
     bool keeps_bcc; /* in `bcc` */
+    /* Takes out Message-ID fields that are invalid or repeated, unless a signature covers them. */
+    bool checks_id;
 
     enum smtp_head_state state;
     enum smtp_head_kind kind;
     bool has_date;
-    bool has_message_id;
+    bool has_message_id; /* The message has one that stays. */
+    bool id_signed;      /* A signature covers Message-ID. It is looked for with `checks_id` or `delivered_to`. */
     bool has_field;
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
@@ -83,7 +90,8 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     struct buf from;         /* copies of all From: fields, up to SMTP_HEAD_AUTHORS_BYTES_MAX */
     struct buf senders;      /* copies of the Sender: fields */
     struct buf bcc;          /* the Bcc: and Resent-Bcc: fields, up to SMTP_HEAD_BCC_BYTES_MAX */
-    struct buf resent_from;  /* and of the Resent-From: fields */
+    struct buf bad_ids;      /* Message-ID fields that were taken out. A later signature may still need them. */
+    struct buf resent_from;  /* copies of the Resent-From: fields */
     struct buf pending;      /* the header from the first Sender: field on: not written until `sender` has answered */
     struct buf sender_field; /* its answer */
     bool sender_checked;     /* it has answered */

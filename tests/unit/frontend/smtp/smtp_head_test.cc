@@ -5,6 +5,7 @@ extern "C" {
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 namespace
 {
@@ -16,7 +17,7 @@ err sender(void *, const smtp_head_people *people, buf *out)
     return has(people->from) || has(people->sender) ? OK : buf_append_str(out, "Sender: who\r\n");
 }
 
-enum { PLAIN, ADD, AUTHORS };
+enum { PLAIN, ADD, AUTHORS, REPAIR };
 
 std::string filter(const std::string &in, size_t split, int add, uint32_t *out_received)
 {
@@ -24,7 +25,8 @@ std::string filter(const std::string &in, size_t split, int add, uint32_t *out_r
     smtp_head_init(&h);
     h.hostname = slice_str("mx.test");
     h.sender = add == AUTHORS ? sender : nullptr;
-    if (add == ADD) {
+    h.checks_id = add == REPAIR;
+    if (add == ADD || add == REPAIR) {
         h.add_date = slice_str("Date: D\r\n");
         h.add_message_id = slice_str("Message-ID: <M>\r\n");
     }
@@ -97,6 +99,38 @@ TEST(SmtpHead, AddsWhatIsMissingAtTheEndOfTheHeader)
     expect("Date: x\r\nMessage-ID:\r\n <y>\r\n\r\nb", true, "Date: x\r\nMessage-ID:\r\n <y>\r\n\r\nb", 0);
     expect("Subject: only a header\r\n", true, "Subject: only a header\r\nDate: D\r\nMessage-ID: <M>\r\n", 0);
     expect("", true, "Date: D\r\nMessage-ID: <M>\r\n", 0);
+}
+
+TEST(SmtpHead, AnInvalidMessageIdIsReplacedAndARepeatedOneIsRemoved)
+{
+    const std::string rest = "Date: x\r\n", body = "\r\nMessage-ID: <>\r\n", valid = "message-id : (c)\r\n <a@b> \r\n";
+    for (const std::string id :
+         {"", " <>", "\r\n <\r\n >", " x", " <x>", " <@>", " <a@>", " <a@b", " a@b>", " (a@b)"}) {
+        const std::string field = "Message-ID:" + id + "\r\n";
+        expect(field + rest + body, REPAIR, rest + "Message-ID: <M>\r\n" + body, 0);
+        expect(rest + field, REPAIR, rest + "Message-ID: <M>\r\n", 0);
+        expect(field + valid + rest + field + valid + body, REPAIR, valid + rest + body, 0);
+    }
+    expect("Message-ID: a@b\r\n" + rest + body, REPAIR, rest + "Message-ID: <a@b>\r\n" + body, 0);
+    for (size_t bytes : {size_t{SMTP_HEAD_BAD_IDS_BYTES_MAX}, size_t{SMTP_HEAD_FIELD_BYTES_MAX}}) {
+        uint32_t n;
+        const std::string in = "Message-ID: " + std::string(bytes, 'x') + "\r\n" + rest + body;
+        EXPECT_EQ(filter(in, 100, REPAIR, &n), in);
+    }
+}
+
+TEST(SmtpHead, AMessageIdThatASignatureCoversIsNeitherReplacedNorAdded)
+{
+    const std::string bad = "Message-ID: <>\r\n", end = "Date: x\r\n\r\n";
+    for (const std::string &signature : std::vector<std::string>{
+             "DKIM-Signature: h=from :\r\n Message-Id; b=x\r\n", "ARC-Message-Signature: h=message-id\r\n",
+             "DKIM-Signature: x\r\n", "DKIM-Signature: h=" + std::string(SMTP_HEAD_VALUE_BYTES, 'x') + "\r\n"}) {
+        expect(signature + end, REPAIR, signature + end, 0);
+        expect(signature + bad + end, REPAIR, signature + bad + end, 0);
+        expect(bad + signature + end, REPAIR, signature + "Date: x\r\n" + bad + "\r\n", 0);
+    }
+    const std::string other = "DKIM-Signature: h=from:x-message-id; bh=message-id\r\n";
+    expect(other + bad + end, REPAIR, other + "Date: x\r\nMessage-ID: <M>\r\n\r\n", 0);
 }
 
 TEST(SmtpHead, KeepsTheMessageIdForTheLog)

@@ -20,7 +20,7 @@ namespace
 
 using std::string;
 
-const string HEAD = "From: alice@example.test\r\nDate: d\r\nMessage-ID: <m>\r\n";
+const string HEAD = "From: alice@example.test\r\nDate: d\r\nMessage-ID: <m@d>\r\n";
 const string MESSAGE = HEAD + "\r\nbody\r\n";
 
 struct Sent {

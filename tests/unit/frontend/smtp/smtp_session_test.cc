@@ -533,10 +533,10 @@ TEST_F(SmtpSession, BareLineEndsAreTreatedByRole)
     Session sub(submission_proto, &cfg);
     bring(&sub, SMTP_ROLE_SUBMISSION, SMTP_STATE_RCPT);
     EXPECT_EQ(
-        codes(sub.talk({"DATA\r\n", "Date: d\nMessage-ID: m\nFrom: alice@example.test\n\na\rb\n.\r\nc\r\n.\r\n"})),
+        codes(sub.talk({"DATA\r\n", "Date: d\nMessage-ID: <m@d>\nFrom: alice@example.test\n\na\rb\n.\r\nc\r\n.\r\n"})),
         "354 250");
     EXPECT_EQ(content(delivered.at(1).body),
-              "Date: d\r\nMessage-ID: m\r\nFrom: alice@example.test\r\n\r\na b\r\n.\r\nc\r\n");
+              "Date: d\r\nMessage-ID: <m@d>\r\nFrom: alice@example.test\r\n\r\na b\r\n.\r\nc\r\n");
 }
 
 TEST_F(SmtpSession, SubmissionAddsWhatIsMissingAndHidesTheClient)
@@ -578,10 +578,10 @@ TEST_F(SmtpSession, ASubmittedMessageNamesItsSenderUnlessTheAuthorIsTheLogin)
         Session s(submission_proto, &cfg);
         bring(&s, SMTP_ROLE_SUBMISSION, SMTP_STATE_RCPT);
         delivered.clear();
-        EXPECT_EQ(codes(s.talk({"DATA\r\n", "Date: x\r\nMessage-ID: <x>\r\n" + x.header + "\r\nbody\r\n.\r\n"})),
+        EXPECT_EQ(codes(s.talk({"DATA\r\n", "Date: x\r\nMessage-ID: <x@y>\r\n" + x.header + "\r\nbody\r\n.\r\n"})),
                   "354 250");
         EXPECT_EQ(content(delivered.at(0).body),
-                  "Date: x\r\nMessage-ID: <x>\r\n" + x.header + (x.sender ? said : "") + "\r\nbody\r\n");
+                  "Date: x\r\nMessage-ID: <x@y>\r\n" + x.header + (x.sender ? said : "") + "\r\nbody\r\n");
     }
 }
 
