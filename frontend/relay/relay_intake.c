@@ -2,7 +2,7 @@
 
 #include "frontend/mail/site_hint.h"
 #include "frontend/relay/sending/relay_commit.h"
-#include "frontend/relay/relay_dkim.h"
+#include "frontend/relay/sending/relay_dkim.h"
 #include "frontend/relay/sending/relay_content.h"
 #include "frontend/relay/state/relay_ownership.h"
 #include "frontend/relay/sending/relay_scheduler.h"

@@ -14,8 +14,8 @@ bool msg_has_long_line(struct slice text, size_t *io_column);
 MUST_CHECK enum err msg_header_fold(struct slice header, struct buf *out);
 
 /* header_encode.c: writes 8-bit text, and words that fit no line, as encoded words (RFC 2047) or as encoded parameters
- * (RFC 2231), in lines that may still be long. Addresses and message ids have no such form, and stay. `charset` is the
- * label for text that is not UTF-8. */
+ * (RFC 2231), in lines that may still be long. Addresses get A-labels; local parts and message ids stay. `charset` is
+ * the label for text that is not UTF-8. */
 MUST_CHECK enum err msg_header_encode(struct slice header, const char *charset, struct buf *out);
 /* The same for long words only: the header may have UTF-8 (RFC 6532). */
 MUST_CHECK enum err msg_header_encode_long(struct slice header, const char *charset, struct buf *out);

@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/fold.h"
+#include "proto/message/idn.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -12,6 +13,7 @@
 #define SECTION_OCTETS 20      /* of a parameter's value in one line */
 #define ONE_SECTION_OCTETS 100 /* a value up to this size is not cut, since more readers know that form */
 #define ATTRIBUTE_BYTES_MAX 40
+#define DOMAIN_ARENA_BYTES 8192
 
 struct writer {
     struct buf *out;
@@ -156,6 +158,22 @@ static enum err put_commented(const struct writer *w, struct slice text)
     return OK;
 }
 
+/* The domain of the first address in the text gets A-labels, unless something in front of it needs UTF-8 anyway. */
+static enum err put_address(const struct writer *w, struct slice text)
+{
+    const struct slice front = slice_sub(text, 0, span_until(text, "@") + 1);
+    const struct slice rest = slice_sub(text, front.n, text.n);
+    const struct slice domain = slice_sub(rest, 0, span_until(rest, ">; \t("));
+    struct slice ascii;
+    SCOPED_ARENA(arena, DOMAIN_ARENA_BYTES);
+    if (w->utf8 || utf8_is_ascii(domain) || !utf8_is_ascii(front) || idn_to_ascii(&arena, domain, &ascii) != OK) {
+        return put_commented(w, text);
+    }
+    TRY(put_commented(w, front));
+    TRY(buf_append_slice(w->out, ascii));
+    return put_commented(w, slice_sub(rest, domain.n, rest.n));
+}
+
 /* address = [display-name] "<" addr-spec ">" / addr-spec / display-name ":" [group-list] ";" */
 static enum err put_addresses(const struct writer *w, struct slice list)
 {
@@ -169,10 +187,10 @@ static enum err put_addresses(const struct writer *w, struct slice list)
             TRY(put_phrase(w, msg_trim(item)));
             TRY(buf_append_u8(w->out, ' '));
         } else {
-            TRY(put_commented(w, item));
+            TRY(put_address(w, item));
         }
         struct slice behind = slice_sub(list, 0, stop == '<' ? slice_find(list, '>') + 1 : 1);
-        TRY(buf_append_slice(w->out, behind));
+        TRY(put_address(w, behind));
         list = slice_sub(list, behind.n, list.n);
     }
     return OK;
@@ -267,9 +285,9 @@ static value_writer writer_of(struct slice name)
         {"Message-ID", put_commented},
         {"In-Reply-To", put_commented},
         {"References", put_commented},
-        {"Received", put_commented},
-        {"Return-Path", put_commented},
-        {"Delivered-To", put_commented},
+        {"Received", put_address},
+        {"Return-Path", put_address},
+        {"Delivered-To", put_address},
         {"Authentication-Results", put_commented},
         {"DKIM-Signature", put_commented},
         {"Autocrypt", put_commented},

@@ -89,6 +89,15 @@ class Downgrade(SendingCase):
         self.submission("alice").sendmail(self.address("alice"), [self.address("bob")], FROM + b"\r\n" + UMLAUTS + LONG)
         self.assertEqual(self.stored("bob", 1)[0].get_payload(decode=True), UMLAUTS + LONG)
 
+    def test_a_utf8_header_is_converted_and_signed_again_for_a_server_without_smtputf8(self) -> None:
+        self.server_is(eight_bit=False)
+        sent = [FROM + NESTED, FROM + "Subject: Grüße\r\n".encode() + LATE, FROM + "Cc: anna@köln.test\r\n\r\nHello.\r\n".encode()]
+        got = [self.submit(octets, "SMTPUTF8") for octets in sent]
+        for one, octets in zip(got[:2], sent):
+            self.assert_converted(one, octets)
+        self.assertIn(b"\r\nCc: anna@xn--kln-sna.test\r\n", got[2].data)
+        self.assert_signed(got)
+
     def test_an_invalid_message_id_is_replaced_before_the_message_is_signed(self) -> None:
         self.server_is()
         got = [self.submit(FROM + b"Message-ID:" + value + b"\r\n\r\nHello.\r\n") for value in (b"", b" <>", b" <no-domain>", b" bare@example.test")]

@@ -93,6 +93,30 @@ class Seals(SendingCase):
             self.assertEqual(chains([got], self.keys), ["pass"])
             self.assertIsNone(self.stored(user, 1)[0]["Message-ID"])
 
+    def test_a_utf8_header_is_converted_with_a_new_chain_for_a_server_without_smtputf8_unless_that_breaks_a_signature(self) -> None:
+        self.remote.extensions.remove("SMTPUTF8")
+        self.addCleanup(self.remote.hang_up)
+        self.addCleanup(self.remote.extensions.append, "SMTPUTF8")
+        self.remote.hang_up()
+        greeting = MESSAGE.replace(b"a letter", "Grüße".encode()) + "Köln\r\n".encode()
+
+        def forward(name: str, octets: bytes) -> str:
+            self.server.ctl("alias", "add", f"{name}@{DOMAIN}", f"{name}@far.test")
+            self.smtp().sendmail(STRANGER, [f"{name}@{DOMAIN}"], octets, ["SMTPUTF8"])
+            return f"{name}@far.test"
+        got = self.left_for(forward("unsigned", greeting)).data
+        self.assertTrue(got.endswith("Subject: =?utf-8?b?R3LDvMOfZQ==?=\r\n\r\nHello.\r\nKöln\r\n".encode()))
+        self.assertEqual((seals(got), chains([got], self.keys)), (["1 none example.test"], ["pass"]))
+        self.assertRegex(message_ids(got), NEW_ID)
+        note = "X-Note: ä\r\n".encode()
+        got = self.left_for(forward("beside", note + self.key.seal(self.key.sign(MESSAGE, "outside.test"), "lists.test", "dmarc=pass"))).data
+        self.assertTrue(got.isascii())
+        self.assertEqual((seals(got), chains([got], self.keys)), (["2 pass example.test", "1 none lists.test"], ["pass"]))
+        self.assertEqual(verify([got], self.keys), [["k1._domainkey.outside.test"]])
+        for to in forward("signed", self.key.sign(greeting, "outside.test")), forward("local", "Cc: jörg@far.test\r\n".encode() + MESSAGE):
+            eventually(lambda: re.search(rf'"relay.failed".*{to}.*"5.6.7"', self.server.logs()), "the failure")
+            self.assertEqual(self.remote.messages_to(to), [])
+
     def test_binary_mail_is_verified_as_it_came_and_sealed_as_it_leaves(self) -> None:
         binary = bytes(range(256)).replace(b"\n", b"\r\n") + b"\r\n"  # dkimpy would sign a lone LF as CRLF
         for encoding, body, holds in (("binary", binary, []), ("8bit", b"\xe4\r\n", ["k1._domainkey.outside.test"])):

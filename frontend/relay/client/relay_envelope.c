@@ -13,7 +13,7 @@ static const struct relay_obstacle bad_address = {"5.1.3", "an address has contr
 static const struct relay_obstacle no_requiretls = {
     "5.7.30", "the message demands REQUIRETLS, which the server does not offer over verified TLS"};
 static const struct relay_obstacle no_utf8 = {
-    "5.6.7", "an address or the header is not ASCII, and the server does not offer SMTPUTF8"};
+    RELAY_STATUS_NO_SMTPUTF8, "an address or the header is not ASCII, and the server does not offer SMTPUTF8"};
 static const struct relay_obstacle too_large = {"5.3.4", "the message is larger than the server accepts"};
 static const struct relay_obstacle too_late = {"5.4.7", "the time that the sender has set for delivery is over"};
 static const struct relay_obstacle no_deliverby = {

@@ -22,6 +22,8 @@ struct relay_envelope {
     bool downgrade; /* the message leaves in 7 bits and short lines, which breaks its signatures */
 };
 
+#define RELAY_STATUS_NO_SMTPUTF8 "5.6.7"
+
 /* Why a server cannot be given the message for a recipient. Trying again does not help. */
 struct relay_obstacle {
     const char *status, *text;

@@ -25,6 +25,7 @@ struct relay_statuses {
     size_t n;
     bool delivered;          /* to at least one recipient */
     bool long_lines_refused; /* a server has refused the message, so it is sent downgraded from now on */
+    bool smtputf8_missing;   /* a server could not be offered the message, because it lacks SMTPUTF8 */
     bool ipv6_refused;       /* a server has refused our IPv6 address, so only IPv4 addresses are tried from now on */
     char *tls;               /* protocol and cipher of the last session that was used; NULL: there was none */
 };

@@ -239,6 +239,7 @@ static void consider_recipient(struct transaction *t, uint8_t rcpt)
         t->offered.at[t->offered.n++] = rcpt;
         return;
     }
+    t->statuses->smtputf8_missing |= strcmp(obstacle->status, RELAY_STATUS_NO_SMTPUTF8) == 0;
     Pb__QueueReply *why = relay_status_reply(t->statuses->arena, obstacle->status, obstacle->text, t->hop->host, false);
     relay_status_set(t->statuses, rcpt, (struct relay_rcpt_status){.result = RELAY_FAILED, .reply = why});
 }

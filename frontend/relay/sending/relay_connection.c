@@ -1,5 +1,6 @@
 #include "frontend/relay/sending/relay_connection.h"
 
+#include "frontend/relay/sending/relay_ascii.h"
 #include "frontend/relay/sending/relay_commit.h"
 #include "frontend/relay/state/relay_metrics.h"
 #include "frontend/relay/state/relay_ownership.h"
@@ -187,13 +188,17 @@ static void learn_from(struct relay_connection *c, const struct relay_parcel *p,
 enum relay_reach relay_connection_deliver(struct relay_connection *c)
 {
     struct relay_parcel *p = c->parcel;
-    const struct relay_delivery delivery = {.message = relay_parcel_message(p),
-                                            .query = &p->query,
-                                            .route = &p->route,
-                                            .hooks = &hooks,
-                                            .user = c,
-                                            .statuses = &p->statuses};
+    struct relay_delivery delivery = {.message = relay_parcel_message(p),
+                                      .query = &p->query,
+                                      .route = &p->route,
+                                      .hooks = &hooks,
+                                      .user = c,
+                                      .statuses = &p->statuses};
     enum relay_reach reach = relay_client_deliver(&c->session, &delivery);
+    if (relay_ascii_convert(p, &c->session)) {
+        delivery.message = relay_parcel_message(p);
+        reach = relay_client_deliver(&c->session, &delivery);
+    }
     if (p->statuses.tls != NULL) {
         p->result.tls = p->statuses.tls;
     }

@@ -40,6 +40,7 @@ static enum err spool_and_sign(struct relay_parcel *p)
 enum err relay_content_sign(struct relay_parcel *p)
 {
     Pb__QueueMessage *m = p->work->message;
+    p->signing = m->signing;
     enum err e = spool_and_sign(p);
     if (e != ERR_CORRUPT && e != ERR_LIMIT && e != ERR_INVAL && e != ERR_FULL && e != ERR_IO) {
         return e;

@@ -92,7 +92,7 @@ TEST(Downgrade, WhatItsAuthorHasSignedIsKeptOnRequest)
     EXPECT_TRUE(every_server_takes(downgraded(signed_part) + downgraded(with_dkim)));
 }
 
-TEST(Downgrade, NamesCommentsAndParametersAreEncodedAndAddressesStay)
+TEST(Downgrade, NamesCommentsAndParametersAreEncodedAndLocalPartsStay)
 {
     const std::pair<string, string> rows[] = {
         {"Subject: Re: ä ö b", "Subject: Re: =?utf-8?b?w6Qgw7Y=?= b"},
@@ -101,6 +101,9 @@ TEST(Downgrade, NamesCommentsAndParametersAreEncodedAndAddressesStay)
         {"Cc: ä: \"x\" <ä@b>, ö@b;", "Cc: =?utf-8?b?w6Q=?= : \"x\" <ä@b>, ö@b;"},
         {"Content-Disposition: inline; filename=\"ä;.txt\"; a=b",
          "Content-Disposition: inline;\r\n filename*=utf-8''%C3%A4%3B.txt; a=b"},
+        {"To: a@köln.test (ä), b <c@köln.test>, ä@köln.test",
+         "To: a@xn--kln-sna.test (=?utf-8?b?w6Q=?=), b <c@xn--kln-sna.test>, ä@köln.test"},
+        {"Received: by b for <a@köln.test>; now", "Received: by b for <a@xn--kln-sna.test>; now"},
         {"Message-ID: <ä@b>", "Message-ID: <ä@b>"},
     };
     for (const auto &[field, wanted] : rows) {

@@ -1,4 +1,4 @@
-#include "frontend/relay/relay_dkim.h"
+#include "frontend/relay/sending/relay_dkim.h"
 
 #include "proto/base/piece.h"
 #include "proto/message/message.h"
