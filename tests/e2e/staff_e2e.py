@@ -77,6 +77,43 @@ class Staff(recovery_e2e.Case):
         for user in self.ann, eve:
             self.stranger.post("/login", {"address": user, "password": PASSWORD}, 200)
 
+    def mailboxes(self):
+        """The number of messages of each user, by the local part."""
+        return {u["user"].split("@")[0]: self.admin.get(f"/users/{u['user']}")["used_messages"] for u in self.admin.items("/users")}
+
+    def aliases(self):
+        return {a["alias"].split("@")[0]: [target.split("@")[0] for target in a["targets"]] for a in self.admin.items("/aliases")}
+
+    def numbered(self, *names):
+        rows = (f"{n};{name.title()};{name}@{self.domain};{{PLAIN}}{PASSWORD};{name}.x@{self.domain}\n" for n, name in enumerate(names, 1))
+        return "ID;Name;E-mail;Password;Alias\n" + "".join(rows)
+
+    def test_renumbered_rows_move_no_mailbox(self):
+        self.admin.post("/user-imports", {"file": self.numbered("carl", "dora", "eve"), "invite": True})
+        self.deliver(f"carl@{self.domain}", b"Subject: for Carl\r\n\r\n")
+        request = {"file": self.numbered("bea", "carl", "dora"), "staff": True, "update": True, "prune_aliases": True}
+        self.assertIn("more than 5 %", self.admin.post("/user-imports", request, 409)["detail"])
+        done = self.admin.post("/user-imports", {**request, "force": True})
+        self.assertEqual([done[key] for key in ("users_added", "users_unchanged", "aliases_removed")], [1, 2, 1])
+        self.assertEqual(self.aliases(), {"bea.x": ["bea"], "carl.x": ["carl"], "dora.x": ["dora"]})
+        # No id was stored, so even a panel's options find nothing to follow.
+        self.admin.post("/user-imports", {"file": self.numbered("dora", "bea", "carl"), "update": True, "prune": True, "force": True})
+        self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "carl": 1, "dora": 0, "eve": 0})
+
+    def test_a_user_with_another_stored_id_is_left_alone(self):
+        self.admin.post("/user-imports", {"file": self.numbered("carl", "dora")})
+        self.deliver(f"carl@{self.domain}", b"Subject: for Carl\r\n\r\n")
+        for staff in True, False:
+            request = {"file": self.numbered("bea", "carl", "dora"), "staff": staff, "update": True, "prune_aliases": True, "force": True}
+            self.assertEqual(self.admin.post("/user-imports", request)["users_differing"], 2)
+            self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "carl": 1, "dora": 0})
+
+    def test_the_aliases_of_a_row_with_a_problem_are_not_pruned(self):
+        self.admin.post("/user-imports", {"file": self.numbered("carl", "dora"), "staff": True})
+        text = self.numbered("carl", "dora").replace(f"carl.x@{self.domain}", f"carl.x@{self.domain};surplus")
+        done = self.admin.post("/user-imports", {"file": text, "staff": True, "update": True, "prune_aliases": True, "force": True, "skip_bad": True})
+        self.assertEqual(([p["line"] for p in done["problems"]], sorted(self.aliases())), ([2], ["carl.x", "dora.x"]))
+
     def test_a_workbook_is_told_how_to_become_csv(self):
         for start in b"PK\x03\x04\x14\0\x06\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0":
             self.assertIn("Save As", self.by_ctl(start)["problems"][0]["message"])

@@ -70,6 +70,7 @@ struct import_entry {
     const char *password;  /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
     bool unended;          /* the set's `unended_line` has it */
     const char *id;        /* the panel's, or IMPORT_NO_ID; NULL: not given */
+    const char *staff_id;  /* The id in a staff list. It is compared with a stored id, and is never stored. */
     const char *invite_to; /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;

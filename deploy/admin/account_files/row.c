@@ -240,6 +240,11 @@ static enum err id_merge(struct import_set *s, const struct import_row *r, struc
     if (id.n == 0 || (e->id != NULL && slice_eq_str(id, e->id))) {
         return OK;
     }
+    if (s->options.staff) { /* Offices renumber their rows, so this id must never decide who gets a mailbox. */
+        e->staff_id = arena_slice_str(&s->arena, slice_sub(id, 0, ID_BYTES_MAX));
+        TRY_ALLOC(e->staff_id);
+        return OK;
+    }
     if (e->id == NULL && id.n <= ID_BYTES_MAX) {
         e->id = arena_slice_str(&s->arena, id);
         return e->id == NULL ? ERR_NOMEM : OK;

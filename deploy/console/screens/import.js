@@ -20,7 +20,6 @@ const IGNORED_COLUMN = /^the column '(.*)' is ignored$/s;
 /** The server's messages that name an option which this form lacks, or names otherwise. @type {[RegExp, (value: string) => string][]} */
 const REWORDED = [
   [/`columns`/, () => t('import.no_header')],
-  [/^no column has passwords/, () => t('import.no_passwords')],
   [/^(\S+) has no password, and is no user yet/, (address) => t('import.no_password', { address })],
   [/'(.*)'.*`quota_unit`/, (value) => t('import.no_unit', { value })],
   [/'(.*)'.*`domain` gives/, (value) => t('import.no_domain', { value })],
@@ -72,7 +71,7 @@ function remarks(list) {
 
 /** @param {Record<string, number>} result @param {string} kind */
 function counts(result, kind) {
-  return ['added', 'updated', 'unchanged', 'differing', 'renamed', 'displaced', 'removed'].filter((key) => result[`${kind}_${key}`] > 0)
+  return ['added', 'updated', 'unchanged', 'differing', 'removed'].filter((key) => result[`${kind}_${key}`] > 0)
     .map((key) => t(`import.count.${key}`, { count: result[`${kind}_${key}`] })).join(', ') || t('common.none');
 }
 
@@ -115,11 +114,12 @@ export function importDialog(domain, done) {
       const request = {
         file: await read(/** @type {File} */ (values.data.get('file'))),
         update: values.flag('update') || values.flag('prune'),
-        prune: values.flag('prune') || undefined,
-        force: values.flag('prune') || undefined, // the preview names what is removed
+        prune_aliases: values.flag('prune') || undefined,
+        force: values.flag('prune') || undefined, // the preview names the aliases that are removed
+        staff: true,
         scheme: values.flag('scheme') ? 'PLAIN' : undefined,
         domain: domain ?? undefined,
-        ...(values.flag('invite') && !values.flag('prune') && { invite: true, language }),
+        ...(values.flag('invite') && { invite: true, language }),
       };
       return { request, result: await api.post('/user-imports', { ...request, dry_run: true }) };
     },

@@ -68,8 +68,13 @@ static const struct verb_param account_import_params[] = {
     {"prune", PARAM_FLAG, PARAM_OPTION,
      "remove imported aliases that the file lacks, turn aliases into users and back, and go on past problems",
      .needs = "update"},
+    {"prune_aliases", PARAM_FLAG, PARAM_OPTION,
+     "remove imported aliases and forwards that the file lacks, without renaming or replacing any mailbox",
+     .needs = "update", .excludes = "disable_missing|prune"},
     {"force", PARAM_FLAG, PARAM_OPTION, "import even if more than 5 % of the users, aliases or ids are missing",
-     .needs = "disable_missing|prune"},
+     .needs = "disable_missing|prune|prune_aliases"},
+    {"staff", PARAM_FLAG, PARAM_OPTION, "read it as a staff list, but invite nobody unless --invite is given",
+     .excludes = "source|disable_missing|prune"},
     {"invite", PARAM_FLAG, PARAM_OPTION, "read it as a staff list, and invite those who have no password",
      .excludes = "source|disable_missing|prune"},
     VERB_LANGUAGE_PARAM,
@@ -198,7 +203,7 @@ static void import_summary_give(struct verb *v, const struct verb_import *job, s
     if (job->disable_missing) {
         VERB_FIELDS(v, {"users_disabled", .number = s.counts.users_disabled});
     }
-    if (job->prune || s.counts.users_renamed + s.counts.users_displaced + s.counts.aliases_removed > 0) {
+    if (job->prunes_aliases || s.counts.users_renamed + s.counts.users_displaced + s.counts.aliases_removed > 0) {
         VERB_FIELDS(v, {"users_renamed", .number = s.counts.users_renamed},
                     {"users_displaced", .number = s.counts.users_displaced},
                     {"aliases_removed", .number = s.counts.aliases_removed});
@@ -292,7 +297,7 @@ static enum err missing_check(struct verb *v, const struct verb_import_counts *c
                          users, c->users, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->aliases_missing, c->aliases_imported)) {
-        return verb_fail(v, ERR_LIMIT, "prune",
+        return verb_fail(v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
                          "nothing was written; the file lacks %zu of its domains' %zu imported aliases and forwards, "
                          "which is more than %d %% (--force removes them)",
                          c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
@@ -390,6 +395,9 @@ static void job_fini(struct verb_import *job)
 
 static enum err level_check(struct verb *v)
 {
+    if (verb_given(v, "prune_aliases")) {
+        return verb_require(v, FEATURE_PRUNE);
+    }
     enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
     if (e == ERR_UNSUPPORTED) {
         return verb_fail(v, e, "prune",
@@ -437,6 +445,7 @@ static enum err import_end(struct verb *v, struct verb_import *job, struct summa
 static enum err account_import_run(struct verb *v)
 {
     const bool prune = verb_given(v, "prune");
+    const bool invite = verb_given(v, "invite");
     const bool follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing"));
     const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
                                            .encoding = verb_text(v, "encoding"),
@@ -446,7 +455,7 @@ static enum err account_import_run(struct verb *v)
                                            .quota_unit = verb_number(v, "quota_unit"),
                                            .follows = follows,
                                            .may_be_cut = prune,
-                                           .staff = verb_given(v, "invite")};
+                                           .staff = invite || verb_given(v, "staff")};
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),
@@ -454,7 +463,8 @@ static enum err account_import_run(struct verb *v)
                               .disable_missing = verb_given(v, "disable_missing"),
                               .reused_names = verb_given(v, "reused_names"),
                               .prune = prune,
-                              .invite = options.staff,
+                              .prunes_aliases = prune || verb_given(v, "prune_aliases"),
+                              .invite = invite,
                               .follows = follows,
                               .dry_run = verb_given(v, "dry_run"),
                               .messages_lock = PTHREAD_MUTEX_INITIALIZER};

@@ -112,12 +112,13 @@ struct verb_import_counts {
 
 struct verb_import {
     bool update, create_domains, pending, disable_missing, prune, invite, dry_run;
-    bool follows;       /* the file is the whole state of a panel's domains */
-    bool has_ids;       /* the cluster keeps ids, and the origins of aliases */
-    bool renames_done;  /* this is the comparison after them, so no holder leaves */
-    const char *source; /* NULL: none */
-    bool reused_names;  /* it is also for users whose names others have had */
-    bool digests;       /* the cluster keeps them */
+    bool prunes_aliases; /* Imported aliases that the file lacks are removed. `prune` implies this. */
+    bool follows;        /* the file is the whole state of a panel's domains */
+    bool has_ids;        /* the cluster keeps ids, and the origins of aliases */
+    bool renames_done;   /* this is the comparison after them, so no holder leaves */
+    const char *source;  /* NULL: none */
+    bool reused_names;   /* it is also for users whose names others have had */
+    bool digests;        /* the cluster keeps them */
     struct digest_key key;
     struct import_set set;
     pthread_mutex_t messages_lock;

@@ -75,7 +75,7 @@ static enum err targets_compare(struct verb *v, struct verb_import *job, const s
 {
     struct verb_import_found *found = &job->found[e->index];
     /* Panels give each user an alias to itself, which says only that the panel has no forward. */
-    if (job->prune && e->n_targets == 1 && verb_import_names_itself(v, e) && is_own_forward(v, e, item)) {
+    if (job->prunes_aliases && e->n_targets == 1 && verb_import_names_itself(v, e) && is_own_forward(v, e, item)) {
         return OK;
     }
     if (targets_same(e, item)) {
@@ -137,21 +137,37 @@ static bool is_switched_off(struct verb *v, const struct import_entry *e, const 
     return item->account == 0 && verb_import_is_only_inactive(e);
 }
 
+/* The aliases in a row that has a problem may not have been read, so their absence means nothing. */
+static bool leads_to_bad_entry(struct verb *v, const struct verb_import *job, const Pb__DirectoryItem *item)
+{
+    for (size_t i = 0; i < item->n_targets; i++) {
+        const char *address;
+        if (import_address_fold(&v->arena, slice_str(item->targets[i]), &address) != OK) {
+            continue;
+        }
+        const struct import_entry *target = import_entry_find(&job->set, address);
+        if (target != NULL && target->bad) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* e may be NULL. */
 static enum err alias_end(struct verb *v, struct verb_import *job, const struct import_entry *e,
                           const Pb__DirectoryItem *item)
 {
-    if (!job->follows || (verb_is_scoped(v) && mail_address_is_whole_domain(item->targets[0]))) {
+    if (verb_is_scoped(v) && mail_address_is_whole_domain(item->targets[0])) {
         return OK; /* an alias domain is a setting of the domain */
     }
-    if (e != NULL && is_switched_off(v, e, item)) {
+    if (job->follows && e != NULL && is_switched_off(v, e, item)) {
         return removal_add(v, job, item, (struct removal){.origin = item->origin, .line = e->line}, "is not active");
     }
-    if (item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED) {
+    if (job->follows && item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED) {
         return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is left from a rename");
     }
-    if (!job->prune || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
-        (e != NULL && e->named && item->account == 0)) {
+    if (!job->prunes_aliases || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
+        (e != NULL && e->named && item->account == 0) || (!job->follows && leads_to_bad_entry(v, job, item))) {
         return OK;
     }
     job->counts.aliases_missing++;

@@ -5,7 +5,10 @@
  * other entry has it.
  *
  * Panels give the id of a deleted user to the next one. So an id leads to another address only together with the text
- * of the password, and a user who was missing from an earlier file needs that text and its own address. */
+ * of the password, and a user who was missing from an earlier file needs that text and its own address.
+ *
+ * A staff list identifies people by their addresses. Its id only protects a user for whom a panel has stored another
+ * one: that user is left unchanged. */
 #include "deploy/admin/verbs/import/import.h"
 
 #include "deploy/admin/verbs/access/audit.h"
@@ -106,6 +109,9 @@ static void user_give(struct verb_import *job, const struct import_entry *e, str
 
 static unsigned id_compare(const struct import_entry *e, const char *has)
 {
+    if (!e->bad && e->staff_id != NULL && has[0] != '\0' && strcmp(e->staff_id, has) != 0) {
+        return CHANGE_HOLDER;
+    }
     if (e->bad || e->id == NULL || strcmp(e->id, has) == 0) {
         return 0;
     }

@@ -235,6 +235,11 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     if (job->found[e->index].unrecognised) {
         return import_note(&job->set, e->line, "%s " UNRECOGNISED, e->address);
     }
+    if ((changes & CHANGE_HOLDER) != 0 && job->set.options.staff) {
+        return import_note(
+            &job->set, e->line,
+            "%s has another id here, and is left alone; if the ids only number the rows, omit that column", e->address);
+    }
     if ((changes & CHANGE_HOLDER) != 0) {
         return import_note(&job->set, e->line,
                            "%s has another id here, and is left alone; --update --prune gives it a new mailbox",
