@@ -114,6 +114,15 @@ class Staff(recovery_e2e.Case):
         done = self.admin.post("/user-imports", {"file": text, "staff": True, "update": True, "prune_aliases": True, "force": True, "skip_bad": True})
         self.assertEqual(([p["line"] for p in done["problems"]], sorted(self.aliases())), ([2], ["carl.x", "dora.x"]))
 
+    def test_the_first_hundred_problems_are_listed(self):
+        for rows in ["no address"] * 5000, [f"x@other{n}.test" for n in range(150)]:
+            request = {"file": "\n".join(["E-mail", *rows]), "invite": True}
+            found = self.admin.post("/user-imports", {**request, "dry_run": True})
+            self.assertEqual([p["line"] for p in found["problems"]], list(range(2, 102)))
+            self.assertEqual([n["message"] for n in found["notes"]], ["only the first 100 problems are listed"])
+            self.assertIn("more than 100", self.admin.post("/user-imports", request, 422)["detail"])
+        self.assertEqual(len(self.admin.post("/user-imports", {**request, "skip_bad": True})["problems"]), 150)
+
     def test_a_workbook_is_told_how_to_become_csv(self):
         for start in b"PK\x03\x04\x14\0\x06\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0":
             self.assertIn("Save As", self.by_ctl(start)["problems"][0]["message"])

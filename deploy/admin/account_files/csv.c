@@ -31,7 +31,8 @@ static enum err quotes_undouble(struct slice text, struct arena *a, struct slice
     return OK;
 }
 
-/* Leaves the text at the separator or line end behind the cell. ERR_INVAL: its quotes are wrong. */
+/* Leaves the text at the separator or line end behind the cell. ERR_INVAL: its quotes are wrong, and the text is left
+ * where that was found. */
 static enum err cell_take(struct slice *io_text, uint8_t separator, struct arena *a, struct csv_cell *out)
 {
     struct slice text = spaces_skip(*io_text, separator);
@@ -44,10 +45,10 @@ static enum err cell_take(struct slice *io_text, uint8_t separator, struct arena
     text = slice_sub(text, 1, text.n);
     size_t end = closing_quote(text);
     struct slice rest = spaces_skip(slice_sub(text, end + 1, text.n), separator);
+    *io_text = rest;
     if (end == text.n || (rest.n > 0 && rest.p[0] != separator && rest.p[0] != '\n')) {
         return ERR_INVAL;
     }
-    *io_text = rest;
     out->quoted = true;
     return quotes_undouble(slice_sub(text, 0, end), a, &out->text);
 }
@@ -82,6 +83,7 @@ enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a
     out->problem = NULL;
     out->n = 0;
     enum err e = cells_take(&rest, separator, a, out);
+    out->scanned_bytes = lines->rest.n - rest.n;
     if (e == ERR_LIMIT) {
         out->problem = "there are too many cells";
     } else if (e == ERR_INVAL) {

@@ -15,6 +15,7 @@ struct csv_record {
     const char
         *problem; /* NULL: none. Otherwise only its first line was taken, and the cells before the fault are set */
     size_t n;     /* without empty cells at its end */
+    size_t scanned_bytes; /* With a problem, this includes the later lines that were read but not taken. */
     struct csv_cell cells[CSV_CELLS_MAX];
 };
 

@@ -39,6 +39,7 @@ struct import_options {
     bool follows;        /* the file is a panel's state: a row that is not active ends its alias, and ids must fit */
     bool may_be_cut;     /* a last line without its line end is doubted */
     bool staff;          /* the columns of staff lists count, and a table needs only that of the address */
+    size_t problems_max; /* A table with more problems is not read to its end. 0 means no limit. */
 };
 
 struct import_domain {
@@ -137,6 +138,9 @@ MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_note(struct imp
                                                                       const char *fmt, ...);
 /* By their lines. */
 void import_messages_sort(struct import_set *s);
+/* Keeps the sorted messages up to the last problem that options.problems_max allows, and notes that there are more. */
+MUST_CHECK enum err import_messages_limit(struct import_set *s);
+bool import_has_too_many_problems(const struct import_set *s);
 /* Forgets those that were shown. n_bad stays. */
 void import_messages_clear(struct import_set *s);
 

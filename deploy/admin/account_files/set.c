@@ -275,6 +275,25 @@ void import_messages_sort(struct import_set *s)
     }
 }
 
+bool import_has_too_many_problems(const struct import_set *s)
+{
+    return s->options.problems_max != 0 && s->n_bad > s->options.problems_max;
+}
+
+enum err import_messages_limit(struct import_set *s)
+{
+    size_t kept = 0;
+    if (!import_has_too_many_problems(s)) {
+        return OK;
+    }
+    for (size_t problems = 0; kept < s->n_messages && problems < s->options.problems_max; kept++) {
+        problems += import_message_at(s, kept)->bad;
+    }
+    buf_truncate(&s->messages, kept * sizeof(void *));
+    s->n_messages = kept;
+    return import_note(s, 0, "only the first %zu problems are listed", s->options.problems_max);
+}
+
 void import_messages_clear(struct import_set *s)
 {
     buf_reset(&s->messages);

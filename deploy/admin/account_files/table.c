@@ -5,6 +5,13 @@
 #include "proto/message/mail_address.h"
 
 #define TITLE_LINES_MAX 1000
+#define HEADER_BYTES_MAX ((size_t)64 * 1024)
+/* The search for the header ends when it has read this much. Looking a cell up counts as HEADER_CELL_COST_BYTES. */
+#define HEADER_SEARCH_BYTES_MAX (16 * HEADER_BYTES_MAX)
+#define HEADER_CELL_COST_BYTES 128
+/* After a record with a wrong quote, reading resumes at its second line. So text can be read repeatedly, and this
+ * limits how often on average. */
+#define SCANS_MAX 8
 #define SEPARATORS ",;\t|"
 
 struct table {
@@ -17,7 +24,15 @@ struct table {
     struct import_lines lines;
     struct csv_record record;
     size_t n_comments;
+    size_t scan_bytes_left; /* for the title and the rows */
 };
+
+static enum err record_take(struct import_set *s, struct table *t, struct import_lines *lines, struct csv_record *out)
+{
+    TRY(csv_take(lines, t->separator, &s->scratch, out));
+    t->scan_bytes_left -= size_min(t->scan_bytes_left, out->scanned_bytes);
+    return OK;
+}
 
 /* --- the header --- */
 
@@ -37,6 +52,9 @@ static bool record_is_header(const struct table *t)
 {
     const struct csv_record *r = &t->record;
     uint64_t fields = 0;
+    if (r->problem != NULL) {
+        return false;
+    }
     for (size_t i = 0; i < r->n; i++) {
         if (mail_address_has_at(r->cells[i].text)) { /* "root: a@example.com, user, mail" */
             return false;
@@ -48,10 +66,10 @@ static bool record_is_header(const struct table *t)
     fields &= ~(UINT64_C(1) << FIELD_IGNORED);
     unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_PRINCIPAL;
     if (t->address_suffices) {
-        return r->problem == NULL && (fields & addresses) != 0;
+        return (fields & addresses) != 0;
     }
     addresses |= 1U << FIELD_USER | 1U << FIELD_ALIASES;
-    return r->problem == NULL && (fields & addresses) != 0 && __builtin_popcountll(fields) >= 2;
+    return (fields & addresses) != 0 && __builtin_popcountll(fields) >= 2;
 }
 
 /* The separator that a line such as sep=; names for Excel. 0: it is no such line. */
@@ -70,21 +88,37 @@ static bool is_remark(struct slice line)
     return import_is_comment(line) && import_find_any(slice_sub(line, 1, 2), SEPARATORS) != 0;
 }
 
+/* Tries the record at these lines with t->separator. ERR_NOTFOUND: it is no header. */
+static enum err header_try(struct import_set *s, struct import_lines at, struct table *t, size_t *io_cost_bytes)
+{
+    struct import_lines window = {slice_sub(at.rest, 0, HEADER_BYTES_MAX), at.number};
+    arena_reset(&s->scratch);
+    TRY(csv_take(&window, t->separator, &s->scratch, &t->record));
+    const size_t taken = size_min(at.rest.n, HEADER_BYTES_MAX) - window.rest.n;
+    *io_cost_bytes += t->record.scanned_bytes + t->record.n * HEADER_CELL_COST_BYTES;
+    if (taken == HEADER_BYTES_MAX || !record_is_header(t)) {
+        return ERR_NOTFOUND;
+    }
+    t->lines = (struct import_lines){slice_sub(at.rest, taken, at.rest.n), window.number};
+    return OK;
+}
+
 /* Leaves the header in t->record, and the lines behind it in t->lines. ERR_NOTFOUND. */
 static enum err header_search(struct import_set *s, struct slice text, struct table *t)
 {
     struct import_lines at = {.rest = text};
     struct slice line;
+    size_t cost_bytes = 0;
     char separators[sizeof(SEPARATORS) + 1] = SEPARATORS;
     separators[strlen(SEPARATORS)] = separator_named(slice_sub(text, 0, slice_find(text, '\n')));
-    for (struct import_lines next = at; at.number < TITLE_LINES_MAX && import_line_take(&next, &line); at = next) {
+    for (struct import_lines next = at;
+         at.number < TITLE_LINES_MAX && cost_bytes < HEADER_SEARCH_BYTES_MAX && import_line_take(&next, &line);
+         at = next) {
         for (const char *separator = separators; *separator != '\0' && !is_remark(line); separator++) {
-            t->lines = at;
             t->separator = (uint8_t)*separator;
-            arena_reset(&s->scratch);
-            TRY(csv_take(&t->lines, t->separator, &s->scratch, &t->record));
-            if (record_is_header(t)) {
-                return OK;
+            const enum err e = header_try(s, at, t, &cost_bytes);
+            if (e != ERR_NOTFOUND) {
+                return e;
             }
         }
     }
@@ -192,9 +226,10 @@ static bool record_has_address(const struct table *t, const struct csv_record *r
 static enum err title_check(struct import_set *s, struct slice text, uint32_t header_line, struct table *t)
 {
     struct import_lines lines = {.rest = text};
-    while (lines.rest.n > 0 && lines.number + 1 < header_line) {
+    while (lines.rest.n > 0 && lines.number + 1 < header_line && t->scan_bytes_left > 0) {
         bool comment = lines.rest.p[0] == '#';
-        TRY(csv_take(&lines, t->separator, &s->scratch, &t->record));
+        arena_reset(&s->scratch);
+        TRY(record_take(s, t, &lines, &t->record));
         if (!comment && record_has_address(t, &t->record)) {
             TRY(import_go_on(
                 import_bad(s, t->record.line, "this row stands above the header of line %u", header_line)));
@@ -295,6 +330,13 @@ static void row_fill(const struct table *t, struct import_row *row)
 /* The header again, as in files that were joined. */
 static bool header_repeats(const struct table *t)
 {
+    size_t known = 0; /* One column that is read rules out nearly all rows, and saves looking up their other cells. */
+    while (known < t->record.n && t->columns[known].field == FIELD_IGNORED) {
+        known++;
+    }
+    if (known == t->record.n || column_find(t, t->record.cells[known].text).field != t->columns[known].field) {
+        return false;
+    }
     for (size_t i = 0; i < t->record.n; i++) {
         struct import_column column = column_find(t, t->record.cells[i].text);
         bool surplus = (column.field == FIELD_ID || column.field == FIELD_OF(PROPERTY_NAME)) &&
@@ -317,8 +359,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
         const enum import_field field = t->columns[i].field;
         bool any_text = field == FIELD_IGNORED || field == FIELD_OF(PROPERTY_NAME) ||
                         (field >= FIELD_ID && field < FIELD_PROPERTIES);
-        while (any_text && t->record.problem == NULL && lines.rest.n > 0) {
-            TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
+        while (any_text && t->record.problem == NULL && lines.rest.n > 0 && t->scan_bytes_left > 0) {
+            TRY(record_take(s, t, &lines, &inner));
             if (record_has_address(t, &inner)) {
                 t->record.problem = "a quote is closed only in a later row; within quotes a quote is written twice";
             }
@@ -398,8 +440,14 @@ static enum err rows_read(struct import_set *s, struct table *t)
             t->n_comments += import_line_take(&t->lines, &line);
             continue;
         }
-        TRY(csv_take(&t->lines, t->separator, &s->scratch, &t->record));
+        TRY(record_take(s, t, &t->lines, &t->record));
         TRY(import_go_on(record_add(s, t)));
+        if (t->scan_bytes_left == 0) {
+            return import_bad(s, 0, "too many quotes are not closed, so the rows cannot be told apart");
+        }
+        if (import_has_too_many_problems(s)) {
+            return ERR_INVAL;
+        }
     }
     if (t->n_comments > 0) {
         return import_note(s, 0, "rows that begin with # are left out: %zu", t->n_comments);
@@ -409,7 +457,7 @@ static enum err rows_read(struct import_set *s, struct table *t)
 
 enum err import_table_read(struct import_set *s, struct slice text)
 {
-    struct table t = {.staff = s->options.staff};
+    struct table t = {.staff = s->options.staff, .scan_bytes_left = SCANS_MAX * text.n + HEADER_SEARCH_BYTES_MAX};
     if (s->options.columns != NULL) {
         TRY(columns_from_option(s, text, &t));
     } else {

@@ -14,7 +14,8 @@ import { invitationsDialog, inviteesPreview } from './import_invitations.js';
 
 // The request may have 2 MiB, and JSON adds to the file.
 const FILE_BYTES_MAX = 1.5 * 2 ** 20;
-const REMARKS_SHOWN = 20;
+const REMARKS_SHOWN = 100;
+const MORE_PROBLEMS = /^only the first \d+ problems are listed$/;
 const IGNORED_COLUMN = /^the column '(.*)' is ignored$/s;
 
 /** The server's messages that name an option which this form lacks, or names otherwise. @type {[RegExp, (value: string) => string][]} */
@@ -64,7 +65,7 @@ async function read(file) {
 
 /** @param {Remark[]} list */
 function remarks(list) {
-  return h('ul', { class: 'remarks' },
+  return h('ul', { class: 'remarks', tabindex: 0 },
     list.slice(0, REMARKS_SHOWN).map(({ line, message }) => h('li', {}, line > 0 && h('strong', {}, t('import.line', { line: number(line) }), ' '), worded(message))),
     list.length > REMARKS_SHOWN && h('li', {}, t('import.more', { count: list.length - REMARKS_SHOWN })));
 }
@@ -78,8 +79,10 @@ function counts(result, kind) {
 /** @param {object} request @param {any} result of its dry run @param {() => unknown} done */
 function preview(request, result, done) {
   if (result.problems.length > 0) {
+    const count = result.problems.length;
+    const more = result.notes.some((/** @type {Remark} */ note) => MORE_PROBLEMS.test(note.message));
     dialog(t('import.needs_corrections'), (close) => [
-      notice('bad', t('import.problems', { count: result.problems.length })),
+      notice('bad', more ? t('import.many_problems', { count }) : t('import.problems', { count })),
       remarks(result.problems),
       row(button(t('common.close'), close, { reads: true })),
     ]);

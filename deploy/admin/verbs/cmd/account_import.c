@@ -11,6 +11,7 @@
 
 #define WHY_BYTES_MAX 8192
 #define MISSING_PERCENT_MAX 5
+#define STAFF_PROBLEMS_MAX 100
 
 static enum err import_format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
@@ -252,6 +253,7 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         e = verb_import_plan(v, job);
     }
     import_messages_sort(&job->set);
+    TRY(import_messages_limit(&job->set));
     if (messages_are_text(v) || (e != OK && verb_form(v) != FORM_DATA)) {
         verb_file_messages(v, verb_input_label(v, "file"), &job->set);
     }
@@ -271,6 +273,9 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
     }
     if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
         import_summary_give(v, job, summary_make(job), false);
+    }
+    if (import_has_too_many_problems(&job->set)) {
+        return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: more than %d", STAFF_PROBLEMS_MAX);
     }
     return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
@@ -446,6 +451,7 @@ static enum err account_import_run(struct verb *v)
 {
     const bool prune = verb_given(v, "prune");
     const bool invite = verb_given(v, "invite");
+    const bool staff = invite || verb_given(v, "staff");
     const bool follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing"));
     const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
                                            .encoding = verb_text(v, "encoding"),
@@ -455,7 +461,9 @@ static enum err account_import_run(struct verb *v)
                                            .quota_unit = verb_number(v, "quota_unit"),
                                            .follows = follows,
                                            .may_be_cut = prune,
-                                           .staff = invite || verb_given(v, "staff")};
+                                           .staff = staff,
+                                           .problems_max =
+                                               staff && !verb_given(v, "skip_bad") ? STAFF_PROBLEMS_MAX : 0};
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),

@@ -119,6 +119,22 @@ struct import_options with_domain()
     return o;
 }
 
+struct import_options as_staff()
+{
+    struct import_options o = with_scheme("PLAIN");
+    o.staff = true;
+    return o;
+}
+
+std::string repeated(const std::string &text, size_t times)
+{
+    std::string out;
+    for (size_t i = 0; i < times; i++) {
+        out += text;
+    }
+    return out;
+}
+
 const std::string clean = "address,password,quota\nal@a.test," + hash + ",1 GB\nbo@a.test,{PLAIN}pä,\n";
 const std::string clean_entries = "al@a.test HASH bytes=1073741824\nbo@a.test {PLAIN}pä\n";
 } // namespace
@@ -213,6 +229,40 @@ TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
     expect_refused("al@a.test,*\naddress,password\n", 1, "above the header");
     expect_refused("user,email,password\nal@a.test,al@b.test,*\n", 2, "two addresses");
     expect_refused("address,password,active\nal@a.test,*,maybe\n", 2, "'maybe' is neither");
+}
+
+TEST(ImportTable, TheSearchForTheHeaderReadsABoundedAmount)
+{
+    /* Each of these lines begins a record that runs through all the others. */
+    expect_refused(repeated("a\",\"b\n", 900) + clean, 0, "no line names the columns", as_staff());
+    EXPECT_EQ(entries_of(repeated("Our users, as of Monday\n", 900) + clean), clean_entries);
+    EXPECT_EQ(entries_of("\"A stray quote\n" + clean + repeated("al@a.test,,\n", 30000)), clean_entries);
+}
+
+TEST(ImportTable, RowsAreNotReadAgainForEachOpenQuote)
+{
+    File f(clean + repeated("a\",\"b\n", 20000));
+    EXPECT_TRUE(f.set.unreadable);
+    EXPECT_EQ(f.messages(true).find("0: too many quotes are not closed"), 0u);
+    EXPECT_LT(f.set.n_bad, 1000u);
+    File strays(clean + repeated("cy@a.test,\"x\"y\n", 20000));
+    EXPECT_FALSE(strays.set.unreadable);
+    EXPECT_EQ(strays.set.n_bad, 20000u);
+}
+
+TEST(ImportTable, ReadingEndsAfterTheMostProblems)
+{
+    struct import_options options = as_staff();
+    options.problems_max = 2;
+    File two("E-mail\na\nb\n", options);
+    ASSERT_EQ(import_messages_limit(&two.set), OK);
+    EXPECT_EQ(two.messages(false), "");
+    EXPECT_FALSE(two.set.unreadable);
+    File many("E-mail\n" + repeated("a\n", 1000), options);
+    ASSERT_EQ(import_messages_limit(&many.set), OK);
+    EXPECT_EQ(many.set.n_bad, 3u);
+    EXPECT_EQ(many.messages(true), replaced(two.messages(true), "'b'", "'a'"));
+    EXPECT_EQ(many.messages(false), "0: only the first 2 problems are listed\n");
 }
 
 TEST(ImportValues, QuotasAreReadAsPeopleWriteThem)
