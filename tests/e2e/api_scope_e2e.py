@@ -189,7 +189,7 @@ FREE = re.compile("|".join([
     r"/(invitation|recovery\S*) language$", MAILED.pattern,
     r"/rules/\S* (name|from|to|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",
-    r"/leave (forward|reply)$", r"/user-imports language$",
+    r"/leave (forward|reply)$", r"/user-imports (language|skip_columns)$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",
 ]))

@@ -7,6 +7,7 @@ import pathlib
 
 import case
 import recovery_e2e
+from polling import eventually
 from recovery_e2e import link_in, parsed
 from tenants_e2e import PASSWORD
 
@@ -122,6 +123,53 @@ class Staff(recovery_e2e.Case):
             self.assertEqual([n["message"] for n in found["notes"]], ["only the first 100 problems are listed"])
             self.assertIn("more than 100", self.admin.post("/user-imports", request, 422)["detail"])
         self.assertEqual(len(self.admin.post("/user-imports", {**request, "skip_bad": True})["problems"]), 150)
+
+    def test_an_export_of_microsoft_365_brings_its_aliases(self):
+        d, theirs = self.domain, self.customer()[1]
+        text = ("Block credential,Display name,Proxy addresses,User principal name\r\n"
+                f"False,Bob Smith,SMTP:bob.smith@{d}+smtp:sales@{d}+smtp:bob@t.onmicrosoft.com+smtp:bob@{theirs}+smtp:bob@old.test,bsmith@{d}\r\n"
+                f"True,Info,SMTP:info@{d}+smtp:hello@{d},info@{d}\r\nFalse,Admin,,admin@t.onmicrosoft.com\r\n")
+        done = self.admin.post("/user-imports", {"file": text, "invite": True})
+        self.assertEqual((self.aliases(), sorted(self.mailboxes())), ({"bsmith": ["bob.smith"], "sales": ["bob.smith"]}, ["ann", "bob.smith"]))
+        for words in f"bob@{theirs} is left out", "bob@old.test is left out", "as a team", f"alias hello@{d} is left out", "admin@t.onmicrosoft.com":
+            self.assertIn(words, str(done["notes"]))
+        self.assertIn("bob@old.test is left out", str(self.by_ctl(text.replace(theirs, d).encode(), "--staff", "--dry-run")["notes"]))
+        for local in "bob.smith", "bsmith", "sales":
+            self.deliver(f"{local}@{d}", b"Subject: hello\r\n\r\n")
+        self.assertEqual(self.mailboxes()["bob.smith"], 3)
+
+    def test_a_person_with_a_forward_gets_a_mailbox_and_an_alias_stays_one(self):
+        d = self.domain
+        self.admin.put(f"/aliases/sales@{d}", {"targets": [self.ann]})
+        request = {"file": f"Name;E-Mail;Passwort;Weiterleitung;Ziel\nBob;bob@{d};-;{self.ann};\nSales;sales@{d};;{self.ann};\nInfo;info@{d};;;{self.ann}\n",
+                   "invite": True, "update": True, "scheme": "PLAIN"}
+        done = self.admin.post("/user-imports", request)
+        self.assertEqual([i["user"] for i in done["invitations"]], [f"bob@{d}"])
+        for words in "only a placeholder", "a copy is kept", f"info@{d} has targets and no password":
+            self.assertIn(words, str(done["notes"]))
+        self.assertEqual(self.admin.post("/user-imports", request)["aliases_unchanged"], 3)
+        for local in "bob", "sales", "info":
+            self.deliver(f"{local}@{d}", b"Subject: hello\r\n\r\n")
+        eventually(lambda: self.mailboxes() == {"ann": 3, "bob": 1}, "the mail to arrive")
+
+    def test_rows_and_columns_are_skipped(self):
+        text = f"Name;Room;E-mail;Status\nBob;1;bob@{self.domain};new\nGuest;2;guest@home.test;new\nEve;3;eve@{self.domain};new\n"
+        request = {"file": text, "staff": True, "invite": True, "skip_lines": [4, 3], "skip_columns": ["status"]}
+        self.assertIn("cannot be skipped", str(self.admin.post("/user-imports", {**request, "skip_lines": [9], "skip_bad": True, "dry_run": True})))
+        self.admin.post("/user-imports", {**request, "skip_lines": [9], "skip_bad": True}, 422)
+        done = self.admin.post("/user-imports", request)
+        self.assertEqual([(c["column"], c["name"]) for c in done["columns"]], [(1, "Name"), (3, "E-mail"), (4, "Status")])
+        self.assertEqual(sorted(self.mailboxes()), ["ann", "bob"])
+        self.assertEqual(self.by_ctl(text.encode(), "--invite", "--skip-line", "3", "--skip-column", "4")["users_added"], 1)
+
+    def test_a_list_without_quotas_is_told_where_to_set_one(self):
+        self.provider.patch(self.at, {"quota_bytes": "1GiB"})
+        self.provider.patch(f"/tenants/{self.tenant}", {"limits": {"quota_bytes": "50GiB"}})
+        request = {"file": f"E-mail\nbob@{self.domain}\n", "invite": True}
+        customer = self.token("tenant", self.tenant)
+        self.assertIn("the domain's settings", customer.post("/user-imports", request, 409)["detail"])
+        self.provider.patch(f"/domains/{self.domain}", {"default_quota_bytes": "1GiB"})
+        self.assertEqual(customer.post("/user-imports", request)["users_added"], 1)
 
     def test_a_workbook_is_told_how_to_become_csv(self):
         for start in b"PK\x03\x04\x14\0\x06\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0":

@@ -66,6 +66,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     options.format = static_cast<enum import_format>((data[0] & 7) % (IMPORT_ALIASES + 1));
     options.domain = (data[0] & 8) != 0 ? "a.test" : nullptr;
     options.staff = (data[0] & 64) != 0;
+    options.invites = options.staff;
+    const uint32_t skipped_line = 3;
+    char second[] = "2";
+    char *const skipped_column = second;
+    if ((data[0] & 32) != 0) {
+        options.skip_lines = &skipped_line;
+        options.skip_columns = &skipped_column;
+        options.n_skip_lines = options.n_skip_columns = 1;
+    }
     options.scheme = (data[0] & 16) != 0 ? "PLAIN" : nullptr;
     options.columns = (data[0] & 128) != 0 ? "address,password,quota_mb" : nullptr;
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);

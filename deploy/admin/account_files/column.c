@@ -23,21 +23,29 @@ static const char *const names[FIELD_FIRST_NAME] = {
 
 /* Letters beyond ASCII are not compared: "geschäftlich" is "geschftlich". */
 static const char *const staff_names[FIELD_N] = {
-    [FIELD_ADDRESS] = "workemail workemailaddress emailwork businessemail companyemail primarysmtpaddress "
-                      "dienstlicheemail dienstlicheemailadresse emaildienstlich geschftlicheemail "
-                      "geschftlicheemailadresse emailgeschftlich firmenemail ",
+    [FIELD_ADDRESS] =
+        "workemail workemailaddress emailwork businessemail companyemail primarysmtpaddress primaryemailaddress "
+        "dienstlicheemail dienstlicheemailadresse emaildienstlich geschftlicheemail "
+        "geschftlicheemailadresse emailgeschftlich firmenemail ",
     [FIELD_ACTIVE] = "accountenabled statusreadonly ",
-    [FIELD_FIRST_NAME] = "firstname givenname forename vorname ",
-    [FIELD_LAST_NAME] = "lastname surname familyname nachname familienname zuname ",
+    [FIELD_FIRST_NAME] = "firstname givenname forename vorname namegivenname ",
+    [FIELD_LAST_NAME] = "lastname surname familyname nachname familienname zuname namefamilyname ",
     [FIELD_PRINCIPAL] = "userprincipalname upn benutzerprinzipalname ",
     [FIELD_PRIVATE] = "privateemail privateemailaddress privatemail emailprivate personalemail personalemailaddress "
                       "homeemail recoveryemail privateemailadresse privatemailadresse emailprivat emailadresseprivat "
                       "privatemailaddress privatmail ",
     [FIELD_SECONDARY] = "alternateemail alternateemailaddress alternateemailaddresses alternativeemail "
                         "alternativeemailadresse alternativeemailadressen secondaryemail homesecondaryemail ",
+    [FIELD_PROXIES] = "proxyaddresses proxyaddress proxyadressen emailaddresses emailadressen ",
+    [FIELD_FORWARD] = "forward forwards forwardto forwarding forwardings weiterleitung ",
+    [FIELD_ARCHIVED] = "archived archiviert ",
     [FIELD_OF(PROPERTY_DISABLED)] = "blockcredential anmeldeinformationenblockieren deaktiviert ",
-    [FIELD_OF(PROPERTY_NAME)] = "name displayname fullname anzeigename vollstndigername ",
+    [FIELD_OF(PROPERTY_NAME)] = "name displayname fullname anzeigename vollstndigername namefullname ",
 };
+
+/* A staff list may have several such columns, with a number behind the name: "Alias 2", "aliases.0". */
+static const char staff_alias_names[] = "alias aliases aliase aliasse emailalias emailaliases emailaliase emailaliasse "
+                                        "mailalias aliasemail aliasaddress aliasaddresses aliasadresse aliasadressen ";
 
 static bool is_column_of(const struct property *p, struct slice letters)
 {
@@ -80,14 +88,27 @@ static size_t letters_take(struct slice name, uint8_t letters[NAME_BYTES_MAX])
     return n;
 }
 
+bool import_letters_among(struct slice text, const char *words)
+{
+    uint8_t letters[NAME_BYTES_MAX];
+    const size_t n = letters_take(text, letters);
+    return slice_iamong(slice_make(letters, n), words);
+}
+
 enum import_field import_staff_field(struct slice name)
 {
     uint8_t letters[NAME_BYTES_MAX];
-    const size_t n = letters_take(name, letters);
+    size_t n = letters_take(name, letters);
     for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
         if (staff_names[field] != NULL && slice_iamong(slice_make(letters, n), staff_names[field])) {
             return field;
         }
+    }
+    while (n > 0 && letters[n - 1] >= '0' && letters[n - 1] <= '9') {
+        n--;
+    }
+    if (slice_iamong(slice_make(letters, n), staff_alias_names)) {
+        return FIELD_ALIASES;
     }
     return FIELD_IGNORED;
 }

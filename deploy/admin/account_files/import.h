@@ -40,6 +40,12 @@ struct import_options {
     bool may_be_cut;     /* a last line without its line end is doubted */
     bool staff;          /* the columns of staff lists count, and a table needs only that of the address */
     size_t problems_max; /* A table with more problems is not read to its end. 0 means no limit. */
+    bool invites;        /* People in a staff list become users even if they have no password. */
+
+    const uint32_t *skip_lines; /* The first lines of a table's rows that are left out, in ascending order. */
+    size_t n_skip_lines;
+    char *const *skip_columns; /* The names or numbers of a table's columns that are ignored. */
+    size_t n_skip_columns;
 };
 
 struct import_domain {
@@ -63,16 +69,18 @@ struct import_entry {
     struct import_domain *domain;
     size_t index;
     uint32_t line;
-    bool bad;              /* one of its lines is */
-    bool clear;            /* the password is "{PLAIN}..." */
-    bool unsalted;         /* it is clear, or a hash of which a guess needs no salt */
-    bool named;            /* a line without targets has it, so it must be a user or get targets; never "@domain" */
-    bool only_alias;       /* it stands in a user's `aliases`, so it must not be a user itself */
-    const char *password;  /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
-    bool unended;          /* the set's `unended_line` has it */
-    const char *id;        /* the panel's, or IMPORT_NO_ID; NULL: not given */
-    const char *staff_id;  /* The id in a staff list. It is compared with a stored id, and is never stored. */
-    const char *invite_to; /* the private address in a staff list; may be NULL */
+    bool bad;        /* one of its lines is */
+    bool clear;      /* the password is "{PLAIN}..." */
+    bool unsalted;   /* it is clear, or a hash of which a guess needs no salt */
+    bool named;      /* a line without targets has it, so it must be a user or get targets; never "@domain" */
+    bool only_alias; /* it stands in a user's `aliases`, so it must not be a user itself */
+    bool is_person;  /* A staff list has a person with a forward. The entry's own address was added to the targets. */
+    bool is_named_alias;         /* A row gives this alias a name, so a person may have been meant. */
+    const char *password;        /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
+    bool unended;                /* the set's `unended_line` has it */
+    const char *id;              /* the panel's, or IMPORT_NO_ID; NULL: not given */
+    const char *staff_id;        /* The id in a staff list. It is compared with a stored id, and is never stored. */
+    const char *invite_to;       /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;
     size_t n_targets;
@@ -93,10 +101,12 @@ struct import_set {
     struct hmap entries_by_address, domains_by_name, entries_by_login, ignored;
     struct buf entries, domains, messages; /* arrays of pointers */
     size_t n_entries, n_domains, n_messages, n_bad;
-    unsigned properties;   /* the set of those that some entry has */
-    bool unreadable;       /* as a whole; a message says why */
-    bool no_notes;         /* import_note adds nothing */
-    uint32_t unended_line; /* the last one, if it is doubted; else 0 */
+    struct import_list columns; /* A table's header. The name is empty for a column that has no meaning here. */
+    size_t n_without_address;   /* Number of rows of a staff list that were left out because they have no address. */
+    unsigned properties;        /* the set of those that some entry has */
+    bool unreadable;            /* as a whole; a message says why */
+    bool no_notes;              /* import_note adds nothing */
+    uint32_t unended_line;      /* the last one, if it is doubted; else 0 */
 };
 
 void import_set_init(struct import_set *s, const struct import_options *options);

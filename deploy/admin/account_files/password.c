@@ -21,7 +21,8 @@ static bool is_scientific(struct slice text)
 static bool is_spreadsheet_damage(struct slice text)
 {
     return is_scientific(text) || slice_istarts_with(text, "=\"") ||
-           slice_iamong(text, "#NAME? #VALUE! #REF! #DIV/0! #N/A #NUM! #ERROR! #WERT! #BEZUG! #NOM? Err:509 ");
+           slice_iamong(
+               text, "#NAME? #VALUE! #REF! #DIV/0! #N/A #NUM! #ERROR! #WERT! #BEZUG! #NOM? Err:509 #NV #ZAHL! #NULL! ");
 }
 
 /* As long as MD5, SHA-1, SHA-256 or SHA-512. */

@@ -17,11 +17,14 @@ enum import_field {
     FIELD_ALIASES,
     FIELD_TARGETS,
     FIELD_ID,
-    FIELD_FIRST_NAME, /* these five only in staff lists */
+    FIELD_FIRST_NAME, /* from here up to the properties: only in staff lists */
     FIELD_LAST_NAME,
     FIELD_PRINCIPAL,  /* Microsoft's login, which is the address unless the row has one */
     FIELD_PRIVATE,    /* gets the invitation */
     FIELD_SECONDARY,  /* the same, unless the row has both */
+    FIELD_PROXIES,    /* Microsoft's list of all addresses, each with its type. */
+    FIELD_FORWARD,    /* Targets, under a column name that suggests a person's forward. */
+    FIELD_ARCHIVED,   /* Google has this state beside "suspended". */
     FIELD_PROPERTIES, /* the first of them */
     FIELD_N = FIELD_PROPERTIES + PROPERTY_N,
 };
@@ -49,6 +52,7 @@ struct import_row {
     bool has_uid;                 /* it is a line as those of /etc/passwd */
     bool shadow;                  /* it is a line of a shadow file, so its password is a hash */
     bool targets_once;            /* another line with targets for the address is a mistake */
+    bool is_person; /* The row describes a person with a forward, so it is no alias even without a password. */
 };
 
 /* A text's lines, from 1 on. */
@@ -91,6 +95,8 @@ MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const ch
 struct import_column import_column_find(struct slice name);
 /* What only a staff list understands. FIELD_IGNORED for all other names. */
 enum import_field import_staff_field(struct slice name);
+/* Compares a name or a cell as column names are compared. The words are in lower case, each followed by a space. */
+bool import_letters_among(struct slice text, const char *words);
 enum property_type import_field_type(enum import_field field);
 /* With the row's domain if it has none, folded. */
 MUST_CHECK enum err import_address(struct import_set *s, const struct import_row *r, struct slice text,
@@ -117,6 +123,17 @@ MUST_CHECK enum err import_row_reject(struct import_set *s, const struct import_
 
 /* Fills the row's address and name from the cells that only a staff list has, and adds it. */
 MUST_CHECK enum err import_staff_row_add(struct import_set *s, struct import_row *io);
+/* After the last row: reports the rows that have no address. */
+MUST_CHECK enum err import_staff_finish(struct import_set *s);
+/* Whether the text stands for a missing address or password, as "-", "n/a" and "none" do. */
+bool import_staff_says_none(struct slice text);
+
+/* --- staff_addresses.c --- */
+
+/* Fills the cells of the address and of the aliases. If the row has no other address than one in onmicrosoft.com,
+ * *out_microsoft is that address; otherwise it is empty. */
+MUST_CHECK enum err import_staff_addresses_choose(struct import_set *s, struct import_row *io,
+                                                  struct slice *out_microsoft);
 
 /* --- the readers --- */
 

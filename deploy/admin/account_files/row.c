@@ -352,13 +352,15 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     bool inactive = false;
     TRY(cells_parse(s, r, &said, &inactive));
     const bool ends = inactive && s->options.follows;
-    if (said.password == NULL && r->cells[FIELD_TARGETS].n > 0) { /* an alias: its state is its own, not a user's */
+    const bool is_person = r->is_person && said.password == NULL && !inactive;
+    if (said.password == NULL && r->cells[FIELD_TARGETS].n > 0 && !is_person) { /* an alias: its state is its own */
         if (ends) {
             return inactive_merge(s, r, e);
         }
         if (said.values[PROPERTY_DISABLED].number != 0) {
             return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
         }
+        e->is_named_alias = e->is_named_alias || said.values[PROPERTY_NAME].n > 0;
         said.values[PROPERTY_DISABLED].n = 0;
         said.values[PROPERTY_NAME].n = 0;
     } else {
@@ -366,6 +368,10 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     }
     TRY(user_merge(s, r->line, &said, e));
     TRY(ends ? inactive_merge(s, r, e) : targets_merge(s, r, e));
+    if (is_person) {
+        e->is_person = e->named = true;
+        TRY(target_add(s, r->line, e, e->address));
+    }
     TRY(senders_merge(s, r, PROPERTY_BLOCKED, e));
     TRY(senders_merge(s, r, PROPERTY_ALLOWED, e));
     TRY(logins_merge(s, r, e));

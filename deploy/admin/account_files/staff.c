@@ -1,6 +1,16 @@
 /* The cells of a staff list, as offices keep it and as Microsoft 365 and Google Workspace export it. */
 #include "deploy/admin/account_files/reader.h"
-#include "proto/message/mail_address.h"
+#include "proto/base/minmax.h"
+#include "proto/message/utf8.h"
+
+#define ADDRESSLESS_NOTES_MAX 100
+/* Letters beyond ASCII are not compared: "gelöscht" is "gelscht". */
+#define GONE_WORDS                                                                                                     \
+    "archived blocked deactivated deleted former left notactive retired terminated inactif archiviert ausgeschieden "  \
+    "ausgetreten blockiert deaktiviert ehemalig gelscht inaktiv nichtaktiv "
+#define EMPLOYED_WORDS                                                                                                 \
+    "current employed fulltime parttime onleave maternityleave parentalleave actif aktiviert angestellt azubi "        \
+    "beschftigt elternzeit minijob mutterschutz teilzeit vollzeit "
 
 static bool contains(struct slice text, struct slice part)
 {
@@ -44,18 +54,152 @@ static enum err name_compose(struct import_set *s, struct import_row *io)
     return OK;
 }
 
+/* --- cells that stand for nothing --- */
+
+/* Dashes, dots and the like, or what a spreadsheet shows when a lookup has found nothing. */
+static bool is_placeholder(struct slice text)
+{
+    if (slice_iamong(text, "n/a n.a. k.a. #N/A #NV ") || slice_ieq_str(text, "k. A.")) {
+        return true;
+    }
+    while (text.n > 0) {
+        const struct slice character = slice_sub(text, 0, size_max(utf8_character_bytes(text), 1));
+        if (!slice_iamong(character, "- _ . / ? \xe2\x80\x93 \xe2\x80\x94 \xe2\x80\xa2 \xe2\x80\xa6 ")) {
+            return false;
+        }
+        text = slice_sub(text, character.n, text.n);
+    }
+    return true;
+}
+
+bool import_staff_says_none(struct slice text)
+{
+    return is_placeholder(text) || slice_iamong(text, "0 none no unknown tbd kein keine keins nein unbekannt ");
+}
+
+static bool consists_of(struct slice text, uint8_t letter)
+{
+    size_t n = 0;
+    while (n < text.n && ascii_lower(text.p[n]) == letter) {
+        n++;
+    }
+    return n == text.n;
+}
+
+static enum err password_placeholder_clear(struct import_set *s, uint32_t line, struct slice *io_cell)
+{
+    const struct slice text = import_trim(*io_cell);
+    if (text.n > 2 && consists_of(text, '*')) { /* Google hides every password in this way, so it gets no note. */
+        io_cell->n = 0;
+    } else if (text.n > 0 && (import_staff_says_none(text) || consists_of(text, 'x'))) {
+        io_cell->n = 0;
+        return import_note(s, line, "the password is only a placeholder, and counts as missing");
+    }
+    return OK;
+}
+
+static bool holds_addresses(enum import_field field)
+{
+    return field == FIELD_ADDRESS || field == FIELD_ALIASES || field == FIELD_TARGETS ||
+           (field >= FIELD_PRINCIPAL && field <= FIELD_FORWARD);
+}
+
+static enum err placeholders_clear(struct import_set *s, struct import_row *io)
+{
+    for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
+        struct slice *cell = &io->cells[field];
+        if (import_is_password(field)) {
+            TRY(password_placeholder_clear(s, io->line, cell));
+        } else if (is_placeholder(*cell) || (holds_addresses(field) && import_staff_says_none(*cell))) {
+            cell->n = 0;
+        }
+    }
+    return OK;
+}
+
+/* --- states --- */
+
+/* Replaces the words of personnel records with those that every table may have. Other words stay, and are refused. */
+static void states_translate(struct slice cells[FIELD_N])
+{
+    struct slice *disabled = &cells[FIELD_OF(PROPERTY_DISABLED)];
+    if (import_letters_among(cells[FIELD_ACTIVE], GONE_WORDS)) {
+        cells[FIELD_ACTIVE] = slice_str("inactive");
+    } else if (import_letters_among(cells[FIELD_ACTIVE], EMPLOYED_WORDS)) {
+        cells[FIELD_ACTIVE] = slice_str("active");
+    }
+    if (slice_ieq_str(*disabled, "x") || import_letters_among(*disabled, GONE_WORDS)) {
+        *disabled = slice_str("yes");
+    }
+    if (cells[FIELD_ARCHIVED].n > 0 && !slice_iamong(cells[FIELD_ARCHIVED], "0 false no n nein falsch ")) {
+        cells[FIELD_ACTIVE].n = 0;
+        *disabled = slice_str("yes");
+    }
+}
+
+/* --- the row --- */
+
+/* It comes after name_compose. */
+static enum err forward_take(struct import_set *s, struct import_row *io)
+{
+    struct slice *cells = io->cells;
+    const struct slice forward = cells[FIELD_FORWARD];
+    const struct slice targets = import_or(cells[FIELD_TARGETS], slice_str(""));
+    if (forward.n == 0) {
+        return OK;
+    }
+    const char *both = arena_printf(&s->scratch, "%.*s %.*s", (int)targets.n, (const char *)targets.p, (int)forward.n,
+                                    (const char *)forward.p);
+    TRY_ALLOC(both);
+    cells[FIELD_TARGETS] = slice_str(both);
+    io->is_person = s->options.invites && (cells[FIELD_OF(PROPERTY_NAME)].n > 0 || cells[FIELD_PRIVATE].n > 0);
+    return OK;
+}
+
+/* Lists have headings, totals, and people who need no mailbox. */
+static enum err addressless_row_note(struct import_set *s, uint32_t line)
+{
+    if (++s->n_without_address > ADDRESSLESS_NOTES_MAX) {
+        return OK;
+    }
+    return import_note(s, line, "the row has no address, and is left out");
+}
+
 enum err import_staff_row_add(struct import_set *s, struct import_row *io)
 {
     struct slice *cells = io->cells;
+    struct slice microsoft;
     if (contains(cells[FIELD_PRINCIPAL], slice_str("#EXT#"))) {
         return import_note(s, io->line, "a guest of Microsoft 365 is left out");
     }
-    if (!mail_address_has_at(cells[FIELD_USER])) {
-        cells[FIELD_ADDRESS] = import_or(cells[FIELD_ADDRESS], cells[FIELD_PRINCIPAL]);
-    }
-    if (slice_eq_str(import_trim(cells[FIELD_PASSWORD]), "****")) { /* as Google hides it */
-        cells[FIELD_PASSWORD].n = 0;
+    TRY(placeholders_clear(s, io));
+    TRY(import_staff_addresses_choose(s, io, &microsoft));
+    if (microsoft.n > 0) {
+        return import_note(s, io->line, "%s is left out, because only Microsoft can receive mail for that address",
+                           import_shown(s, microsoft));
     }
     TRY(name_compose(s, io));
+    TRY(forward_take(s, io));
+    if (cells[FIELD_ADDRESS].n + cells[FIELD_USER].n == 0 &&
+        (cells[FIELD_ALIASES].n == 0 || cells[FIELD_TARGETS].n == 0)) {
+        return addressless_row_note(s, io->line);
+    }
+    if (cells[FIELD_PROXIES].n > 0 && import_find_any(cells[FIELD_PROXIES], ":@") == cells[FIELD_PROXIES].n &&
+        !slice_eq_str(cells[FIELD_PROXIES], "[]")) {
+        TRY(import_note(s, io->line, "%s is no list of addresses, and is ignored",
+                        import_shown(s, cells[FIELD_PROXIES])));
+    }
+    states_translate(cells);
     return import_row_add(s, io);
+}
+
+enum err import_staff_finish(struct import_set *s)
+{
+    if (s->n_without_address > 0 && s->n_entries == 0 && s->n_bad == 0) {
+        return import_bad(s, 0, "no row has an address");
+    }
+    if (s->n_without_address > ADDRESSLESS_NOTES_MAX) {
+        return import_note(s, 0, "rows without an address are left out: %zu", s->n_without_address);
+    }
+    return OK;
 }

@@ -2,6 +2,7 @@
  * staff list has no such record, the address alone will do. */
 #include "deploy/admin/account_files/csv.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 #define TITLE_LINES_MAX 1000
@@ -21,6 +22,8 @@ struct table {
     size_t n_columns;
     struct import_column columns[CSV_CELLS_MAX];
     bool unnamed[CSV_CELLS_MAX]; /* and no note has said so yet */
+    bool skipped[CSV_CELLS_MAX]; /* The column is ignored although its name may be known. */
+    size_t n_lines_skipped;      /* Number of the options' skip_lines that have been passed. */
     struct import_lines lines;
     struct csv_record record;
     size_t n_comments;
@@ -31,6 +34,65 @@ static enum err record_take(struct import_set *s, struct table *t, struct import
 {
     TRY(csv_take(lines, t->separator, &s->scratch, out));
     t->scan_bytes_left -= size_min(t->scan_bytes_left, out->scanned_bytes);
+    return OK;
+}
+
+/* --- what the caller skips --- */
+
+/* A mistyped line or column refuses the file, because otherwise the import would add what was to be left out. */
+static enum err skip_lines_check(struct import_set *s, const struct table *t, uint32_t next_row_line)
+{
+    if (t->n_lines_skipped < s->options.n_skip_lines && s->options.skip_lines[t->n_lines_skipped] < next_row_line) {
+        return import_bad(s, s->options.skip_lines[t->n_lines_skipped],
+                          "no row begins in this line, so it cannot be skipped");
+    }
+    return OK;
+}
+
+/* Finds out whether t->record is to be skipped, and notes that. */
+static enum err record_skip(struct import_set *s, struct table *t, uint32_t last_line, bool *out_skipped)
+{
+    const uint32_t line = t->record.line;
+    const size_t before = t->n_lines_skipped;
+    TRY(skip_lines_check(s, t, line));
+    while (t->n_lines_skipped < s->options.n_skip_lines && s->options.skip_lines[t->n_lines_skipped] == line) {
+        t->n_lines_skipped++;
+    }
+    *out_skipped = t->n_lines_skipped > before;
+    if (!*out_skipped) {
+        return OK;
+    }
+    if (last_line > line) {
+        return import_note(s, line, "the row is skipped, and ends in line %u", last_line);
+    }
+    return import_note(s, line, "the row is skipped");
+}
+
+/* The header is in t->record. wanted: a name, or a number from 1. */
+static enum err column_skip(struct import_set *s, struct table *t, struct slice wanted)
+{
+    uint64_t number = 0;
+    const bool by_number = slice_u64(wanted, &number) == OK;
+    bool found = false;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (by_number ? number == i + 1 : slice_ieq(import_trim(t->record.cells[i].text), wanted)) {
+            t->skipped[i] = found = true;
+        }
+    }
+    if (!found) {
+        return import_bad(s, 0, "there is no column %s, so it cannot be skipped", import_shown(s, wanted));
+    }
+    return OK;
+}
+
+static enum err columns_skip(struct import_set *s, struct table *t)
+{
+    if (s->options.n_skip_columns > CSV_CELLS_MAX) {
+        return import_bad(s, 0, "at most %d columns can be skipped", CSV_CELLS_MAX);
+    }
+    for (size_t i = 0; i < s->options.n_skip_columns; i++) {
+        TRY(column_skip(s, t, import_trim(slice_str(s->options.skip_columns[i]))));
+    }
     return OK;
 }
 
@@ -64,7 +126,7 @@ static bool record_is_header(const struct table *t)
         }
     }
     fields &= ~(UINT64_C(1) << FIELD_IGNORED);
-    unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_PRINCIPAL;
+    unsigned addresses = 1U << FIELD_ADDRESS | 1U << FIELD_PRINCIPAL | 1U << FIELD_PROXIES;
     if (t->address_suffices) {
         return (fields & addresses) != 0;
     }
@@ -185,26 +247,92 @@ static void several_names_ignore(struct table *t)
     }
 }
 
-static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
+static bool names_the_user(enum import_field field)
 {
-    struct slice names[FIELD_N] = {{.n = 0}};
+    return field == FIELD_ADDRESS || field == FIELD_USER || field == FIELD_PRINCIPAL || field == FIELD_PROXIES;
+}
+
+/* Counts the cells with an "@" in each column of the rows. */
+static enum err addresses_count(const struct table *t, uint32_t io_counts[CSV_CELLS_MAX])
+{
+    SCOPED_ARENA(arena, 4 * IMPORT_FILE_BYTES_MAX);
+    struct import_lines lines = t->lines;
+    struct csv_record row;
+    size_t bytes_left = t->scan_bytes_left;
+    while (lines.rest.n > 0 && bytes_left > 0) {
+        arena_reset(&arena);
+        TRY(csv_take(&lines, t->separator, &arena, &row));
+        bytes_left -= size_min(bytes_left, row.scanned_bytes);
+        for (size_t i = 0; i < row.n; i++) {
+            io_counts[i] += mail_address_has_at(row.cells[i].text);
+        }
+    }
+    return OK;
+}
+
+/* In a staff list, "Address" is often the postal address, and Microsoft's "Source" says where an account comes from.
+ * Such a column is ignored if another one has far more mail addresses. */
+static enum err postal_columns_ignore(struct table *t)
+{
+    uint32_t counts[CSV_CELLS_MAX] = {0};
+    uint32_t most = 0;
+    size_t candidates = 0;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        candidates += names_the_user(t->columns[i].field);
+    }
+    if (!t->staff || candidates < 2) {
+        return OK;
+    }
+    TRY(addresses_count(t, counts));
+    for (size_t i = 0; i < t->n_columns; i++) {
+        most = names_the_user(t->columns[i].field) ? u32_max(most, counts[i]) : most;
+    }
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (2 * counts[i] < most && import_letters_among(t->record.cells[i].text, "address adresse source ")) {
+            t->columns[i].field = FIELD_IGNORED;
+            t->skipped[i] = true;
+        }
+    }
+    return OK;
+}
+
+/* Gives each column of the header in t->record its field, and lists those with a known name in the set. */
+static enum err columns_assign(struct import_set *s, struct table *t)
+{
     t->n_columns = t->record.n;
     for (size_t i = 0; i < t->n_columns; i++) {
-        t->columns[i] = column_find(t, t->record.cells[i].text);
+        const struct slice name = import_trim(t->record.cells[i].text);
+        t->columns[i] = column_find(t, name);
+        const char *listed = t->columns[i].field == FIELD_IGNORED ? "" : arena_slice_str(&s->scratch, name);
+        TRY_ALLOC(listed);
+        TRY(import_text_append(s, listed, &s->columns.items, &s->columns.n));
+    }
+    TRY(columns_skip(s, t));
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (t->skipped[i]) {
+            t->columns[i] = (struct import_column){.field = FIELD_IGNORED};
+        }
     }
     several_ids_ignore(t);
     several_names_ignore(t);
+    return postal_columns_ignore(t);
+}
+
+static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
+{
+    struct slice names[FIELD_N] = {{.n = 0}};
+    TRY(columns_assign(s, t));
     for (size_t i = 0; i < t->n_columns; i++) {
         struct slice name = import_trim(t->record.cells[i].text);
         enum import_field field = t->columns[i].field;
         if (field == FIELD_IGNORED && name.n > 0) {
             TRY(import_ignored(s, line, "column", name));
-        } else if (field != FIELD_IGNORED && names[field].n > 0) {
+        } else if (field != FIELD_IGNORED && names[field].n > 0 && !(t->staff && field == FIELD_ALIASES)) {
             return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
                               import_shown(s, names[field]), import_shown(s, name));
         }
         names[field] = name;
-        t->unnamed[i] = name.n == 0;
+        t->unnamed[i] = name.n == 0 && !t->skipped[i];
     }
     return OK;
 }
@@ -230,7 +358,9 @@ static enum err title_check(struct import_set *s, struct slice text, uint32_t he
         bool comment = lines.rest.p[0] == '#';
         arena_reset(&s->scratch);
         TRY(record_take(s, t, &lines, &t->record));
-        if (!comment && record_has_address(t, &t->record)) {
+        bool skipped = false;
+        TRY(record_skip(s, t, lines.number, &skipped));
+        if (!comment && !skipped && record_has_address(t, &t->record)) {
             TRY(import_go_on(
                 import_bad(s, t->record.line, "this row stands above the header of line %u", header_line)));
         }
@@ -327,6 +457,22 @@ static void row_fill(const struct table *t, struct import_row *row)
     }
 }
 
+/* Puts all of a staff list's columns of aliases into one cell. */
+static enum err alias_cells_join(struct import_set *s, const struct table *t, struct import_row *io)
+{
+    SCOPED_BUF(joined, IMPORT_FILE_BYTES_MAX);
+    for (size_t i = 0; i < t->record.n; i++) {
+        if (t->columns[i].field == FIELD_ALIASES) {
+            TRY(buf_append_slice(&joined, cell_value(FIELD_ALIASES, t->record.cells[i].text)));
+            TRY(buf_append_u8(&joined, ' '));
+        }
+    }
+    const char *cell = arena_slice_str(&s->scratch, buf_slice(&joined));
+    TRY_ALLOC(cell);
+    io->cells[FIELD_ALIASES] = import_trim(slice_str(cell));
+    return OK;
+}
+
 /* The header again, as in files that were joined. */
 static bool header_repeats(const struct table *t)
 {
@@ -341,7 +487,7 @@ static bool header_repeats(const struct table *t)
         struct import_column column = column_find(t, t->record.cells[i].text);
         bool surplus = (column.field == FIELD_ID || column.field == FIELD_OF(PROPERTY_NAME)) &&
                        t->columns[i].field == FIELD_IGNORED;
-        if (!surplus && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
+        if (!surplus && !t->skipped[i] && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
             return false;
         }
     }
@@ -426,6 +572,7 @@ static enum err record_add(struct import_set *s, struct table *t)
     }
     TRY(name_unguard(s, &row.cells[FIELD_OF(PROPERTY_NAME)]));
     if (t->staff) {
+        TRY(alias_cells_join(s, t, &row));
         return import_staff_row_add(s, &row);
     }
     return import_row_add(s, &row);
@@ -441,7 +588,11 @@ static enum err rows_read(struct import_set *s, struct table *t)
             continue;
         }
         TRY(record_take(s, t, &t->lines, &t->record));
-        TRY(import_go_on(record_add(s, t)));
+        bool skipped = false;
+        TRY(record_skip(s, t, t->lines.number, &skipped));
+        if (!skipped) {
+            TRY(import_go_on(record_add(s, t)));
+        }
         if (t->scan_bytes_left == 0) {
             return import_bad(s, 0, "too many quotes are not closed, so the rows cannot be told apart");
         }
@@ -449,6 +600,8 @@ static enum err rows_read(struct import_set *s, struct table *t)
             return ERR_INVAL;
         }
     }
+    TRY(skip_lines_check(s, t, UINT32_MAX));
+    TRY(import_staff_finish(s));
     if (t->n_comments > 0) {
         return import_note(s, 0, "rows that begin with # are left out: %zu", t->n_comments);
     }

@@ -82,6 +82,39 @@ static bool has_utf8_letters(struct slice file)
     return false;
 }
 
+static bool is_small_letter(uint8_t c)
+{
+    return c >= 'a' && c <= 'z';
+}
+
+static bool is_small_consonant(uint8_t c)
+{
+    return is_small_letter(c) && strchr("aeiou", c) == NULL;
+}
+
+/* Whether the byte is an accented letter in Mac Roman, and stands where its meaning in Windows-1252 makes no sense.
+ * The byte of "ö" is "š" there, which is rare only between consonants. */
+static bool is_mac_letter(uint8_t before, uint8_t c, uint8_t after)
+{
+    if (c == 0x9a) {
+        return is_small_consonant(ascii_lower(before)) && is_small_consonant(after);
+    }
+    return c >= 0x80 && strchr("\x87\x88\x89\x8a\x8c\x8d\x8e\x8f\x90\x9f\xa7", c) != NULL &&
+           (is_small_letter(before) || (is_small_letter(ascii_lower(before)) && is_small_letter(after)));
+}
+
+/* Excel on a Mac saves CSV in this encoding. The console makes the same guess. */
+static bool is_mac_roman(struct slice file)
+{
+    size_t mac = 0;
+    size_t windows = 0;
+    for (size_t i = 1; i + 1 < file.n; i++) {
+        mac += is_mac_letter(file.p[i - 1], file.p[i], file.p[i + 1]);
+        windows += file.p[i] >= 0xdf && file.p[i] <= 0xfc;
+    }
+    return mac > windows;
+}
+
 static enum err encoding_convert(struct import_set *s, struct buf *io_file)
 {
     enum utf8_stop stop;
@@ -100,6 +133,11 @@ static enum err encoding_convert(struct import_set *s, struct buf *io_file)
         return import_bad(
             s, line_at(file, valid),
             "this line is not UTF-8, and other parts of the file are: save it anew, or name its --encoding");
+    }
+    if (s->options.staff && is_mac_roman(file)) {
+        TRY(import_note(s, line_at(file, valid),
+                        "the file is not UTF-8 and is read as Mac Roman; --encoding names another"));
+        return charset_convert(s, "macintosh", io_file);
     }
     TRY(import_note(s, line_at(file, valid),
                     "the file is not UTF-8 and is read as Windows-1252; --encoding names another"));

@@ -1,19 +1,21 @@
 // Imports users and aliases from a file. The server reads it, first only to say what it would do.
-import { button } from '../lib/actions.js';
+import { button, onThisScreen } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
-import { checkbox, field, fieldError } from '../lib/form.js';
+import { checkbox, field, form } from '../lib/form.js';
 import { number } from '../lib/format.js';
 import { said } from '../lib/server_texts.js';
 import { language, t } from '../lib/texts.js';
 import { facts, muted, notice, row } from '../lib/ui.js';
+import { readFile } from './import_file.js';
 import { invitationsDialog, inviteesPreview } from './import_invitations.js';
+import { skipFields, skipsOf } from './import_skip.js';
 
 /** @typedef {{line: number, message: string}} Remark */
+/** @typedef {import('../lib/dom.js').Child} Child */
+/** @typedef {{request: import('./import_skip.js').Skips & {file: string}, guess?: string, result: any}} Checked a request, and the result of its dry run */
 
-// The request may have 2 MiB, and JSON adds to the file.
-const FILE_BYTES_MAX = 1.5 * 2 ** 20;
 const REMARKS_SHOWN = 100;
 const MORE_PROBLEMS = /^only the first \d+ problems are listed$/;
 const IGNORED_COLUMN = /^the column '(.*)' is ignored$/s;
@@ -37,32 +39,6 @@ function worded(message) {
   return words ? text(words(pattern?.exec(message)?.[1] ?? '')) : said(message);
 }
 
-/** By the signatures of ZIP (xlsx, ods, numbers) and OLE2 (xls). @param {File} file */
-async function isWorkbook(file) {
-  const start = new DataView(await file.slice(0, 4).arrayBuffer());
-  return start.byteLength === 4 && [0x504b0304, 0xd0cf11e0].includes(start.getUint32(0));
-}
-
-/** Spreadsheets also write UTF-16 and Windows-1252. @param {Uint8Array} data */
-function decode(data) {
-  if (data[0] + data[1] === 0xff + 0xfe) return new TextDecoder(data[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(data);
-  if (data[0] === 0 || data[1] === 0) return new TextDecoder(data[0] === 0 ? 'utf-16be' : 'utf-16le').decode(data);
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(data);
-  } catch {
-    return new TextDecoder('windows-1252').decode(data);
-  }
-}
-
-/** @param {File} file */
-async function read(file) {
-  if (await isWorkbook(file)) throw fieldError('file', t('import.workbook'));
-  if (file.size > FILE_BYTES_MAX) throw fieldError('file', t('import.too_large'));
-  const content = decode(new Uint8Array(await file.arrayBuffer()));
-  if (content.includes('\0')) throw fieldError('file', t('import.no_text'));
-  return content;
-}
-
 /** @param {Remark[]} list */
 function remarks(list) {
   return h('ul', { class: 'remarks', tabindex: 0 },
@@ -76,36 +52,71 @@ function counts(result, kind) {
     .map((key) => t(`import.count.${key}`, { count: result[`${kind}_${key}`] })).join(', ') || t('common.none');
 }
 
-/** @param {object} request @param {any} result of its dry run @param {() => unknown} done */
-function preview(request, result, done) {
-  if (result.problems.length > 0) {
-    const count = result.problems.length;
-    const more = result.notes.some((/** @type {Remark} */ note) => MORE_PROBLEMS.test(note.message));
-    dialog(t('import.needs_corrections'), (close) => [
-      notice('bad', more ? t('import.many_problems', { count }) : t('import.problems', { count })),
-      remarks(result.problems),
-      row(button(t('common.close'), close, { reads: true })),
-    ]);
+/** Asks the server what it would do. @param {Omit<Checked, 'result'>} file @returns {Promise<Checked>} */
+async function check({ request, guess }) {
+  return { request, guess, result: await api.post('/user-imports', { ...request, dry_run: true }) };
+}
+
+/** Offers to skip rows and columns, and then checks the file again. @param {Checked} checked @param {() => unknown} done @param {string} title @param {...Child} lead */
+function skipDialog({ request, guess, result }, done, title, ...lead) {
+  const next = onThisScreen((/** @type {Checked} */ again) => preview(again, done));
+  dialog(title, (close) => form({
+    submit: t('import.check_again'),
+    buttons: button(t('common.close'), close, { reads: true }),
+    async save(values) {
+      const again = await check({ request: { ...request, ...skipsOf(values, result.columns) }, guess });
+      close();
+      next(again);
+    },
+  }, ...lead, skipFields(request, result.columns, result.problems.length > 0)));
+}
+
+/** @param {Checked} checked @param {() => unknown} done */
+function problemsDialog(checked, done) {
+  /** @type {{problems: Remark[], notes: Remark[], columns: unknown[]}} */
+  const { problems, notes, columns } = checked.result;
+  const count = problems.length;
+  const more = notes.some(({ message }) => MORE_PROBLEMS.test(message));
+  const lead = [notice('bad', more ? t('import.many_problems', { count }) : t('import.problems', { count })), remarks(problems)];
+  if (columns.length > 0 || problems.some(({ line }) => line > 0)) skipDialog(checked, done, t('import.needs_corrections'), lead);
+  else dialog(t('import.needs_corrections'), (close) => [...lead, row(button(t('common.close'), close, { reads: true }))]);
+}
+
+/** @param {Checked} checked @param {() => unknown} done */
+function preview(checked, done) {
+  const { request, guess, result } = checked;
+  /** @type {{problems: Remark[], notes: Remark[]}} */
+  const { problems, notes } = result;
+  const hasOthers = Object.entries(result).some(([key, count]) => /^(users|aliases)_/.test(key) && Number(count) > 0);
+  if (problems.length > 0 && !(request.skip_bad && hasOthers)) {
+    problemsDialog(checked, done);
     return;
   }
-  /** @type {Remark[]} */
-  const notes = result.notes;
   const ignored = notes.flatMap(({ message }) => IGNORED_COLUMN.exec(message)?.[1] ?? []);
   const others = notes.filter(({ message }) => !IGNORED_COLUMN.test(message));
   const invitees = result.invitations ?? [];
   /** @param {any} written is missing if another process of the API has run the job, and its result is long */
   function reveal(written) {
-    const news = [...written?.problems ?? [], ...written?.notes ?? []].filter((remark) => !notes.some((note) => note.message === remark.message));
+    const shown = new Set([...problems, ...notes].map(({ message }) => message));
+    const news = [...written?.problems ?? [], ...written?.notes ?? []].filter(({ message }) => !shown.has(message));
     return invitationsDialog(written?.invitations ?? invitees, Boolean(written), news.length > 0 && notice('warn', remarks(news)));
   }
+  /** @type {HTMLButtonElement} */
+  const skip = button(t('import.skip'), () => {
+    skip.closest('dialog')?.close();
+    skipDialog(checked, done, t('import.skip'));
+  }, { reads: true });
   formDialog({
     title: t('import.ready'), submit: t('common.import'), save: () => api.post('/user-imports', request), message: t('import.done'), done,
     reveal: invitees.length > 0 ? reveal : undefined,
   },
   facts([[t('nav.users'), counts(result, 'users')], [t('nav.aliases'), counts(result, 'aliases')],
     ignored.length > 0 && [t('import.ignored'), text(ignored.join(', '))]]),
+  guess && notice('info', t(`import.encoding.${guess}`)),
   invitees.length > 0 && inviteesPreview(invitees),
-  others.length > 0 && notice('warn', remarks(others)));
+  problems.length > 0 && notice('warn', h('p', {}, t('import.left_out')), remarks(problems)),
+  others.length > 0 && notice('warn', remarks(others)),
+  result.columns.length > 0 && row(skip));
 }
 
 /** @param {string | null} domain for names that have none @param {() => unknown} done */
@@ -114,8 +125,9 @@ export function importDialog(domain, done) {
     title: t('import.title'),
     submit: t('import.check'),
     async save(values) {
+      const { content, guess } = await readFile(/** @type {File} */ (values.data.get('file')));
       const request = {
-        file: await read(/** @type {File} */ (values.data.get('file'))),
+        file: content,
         update: values.flag('update') || values.flag('prune'),
         prune_aliases: values.flag('prune') || undefined,
         force: values.flag('prune') || undefined, // the preview names the aliases that are removed
@@ -124,9 +136,9 @@ export function importDialog(domain, done) {
         domain: domain ?? undefined,
         ...(values.flag('invite') && { invite: true, language }),
       };
-      return { request, result: await api.post('/user-imports', { ...request, dry_run: true }) };
+      return check({ request, guess });
     },
-    done: ({ request, result }) => preview(request, result, done),
+    done: (checked) => preview(checked, done),
   },
   muted(t('import.lead')),
   h('code', { class: 'sample' }, t('import.sample')),

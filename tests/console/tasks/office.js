@@ -58,6 +58,29 @@ export const long = {
     await accept(tab, world, await world.mailed_link('home4@elsewhere.example', 1), 'person4@office.example');
   },
 
+  async anAdministratorSkipsRowsAndColumns(tab, world) {
+    const list = file('ID;Name;E-mail;Status;Aliases', '1;J\x9arg M\x9fller;joerg@skipping.example;new;sales@skipping.example',
+      '2;Guest;guest@elsewhere.example;new;', '3;Eve;eve@skipping.example;new;');
+    await world.customer('skipping', []);
+    await tab.go(await world.link('tenant', 'skipping'));
+    await tab.go('#/users');
+    await tab.ask('Import', 'Check the file', { File: list });
+    await tab.sees('is neither yes nor no');
+    await tab.check('office-problems');
+    await tab.submit('Check again', { Status: true, 'Skip all rows that have problems': true });
+    for (const words of ['Addresses with these problems are left out:', 'Mac Roman', 'Jörg Müller']) await tab.sees(words);
+    await tab.check('office-skipped');
+    await tab.press('Skip rows or columns');
+    await tab.submit('Check again', { 'Skip these lines': 'four' });
+    await tab.sees('Enter line numbers');
+    await tab.submit('Check again', { 'Skip these lines': '4' });
+    await tab.sees('The row is skipped.');
+    await tab.press('Import');
+    await tab.press('Done');
+    assert.deepEqual((await world.get('/users?domain=skipping.example')).items.map((u) => u.user), ['joerg@skipping.example']);
+    assert.deepEqual((await world.get('/aliases/sales@skipping.example')).targets, ['joerg@skipping.example']);
+  },
+
   async aNewUserGetsAPasswordOrAnInvitation(tab, world) {
     await world.customer('joining', []);
     await tab.go(await world.link('domain', 'joining.example'));

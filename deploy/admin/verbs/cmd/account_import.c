@@ -1,3 +1,5 @@
+#include <stdlib.h>
+
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/directory/limits.h"
@@ -50,6 +52,11 @@ static const struct verb_param account_import_params[] = {
     {"pending", PARAM_FLAG, PARAM_OPTION, "add new domains as pending, until DNS proves them", .role = ROLE_PROVIDER,
      .needs = "create_domains"},
     {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
+    {"skip_line", PARAM_NUMBER, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE,
+     "leave out the table's row that begins in this line", .label = "N", .min = 1, .max = INT32_MAX,
+     .excludes = "disable_missing|prune", .member = "skip_lines"},
+    {"skip_column", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "ignore the table's column that has this name or number", .label = "NAME|N", .member = "skip_columns"},
     {"format", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the file's format; detected by default", .label = "NAME",
      .check = import_format_check},
     {"encoding", PARAM_TEXT, PARAM_OPTION, "the file's character encoding", .label = "NAME", .role = ROLE_OPERATOR},
@@ -88,6 +95,12 @@ static const struct verb_cell message_cells[] = {
     {NULL},
 };
 
+static const struct verb_cell import_column_cells[] = {
+    {"column", CELL_NUMBER, "its number, from 1"},
+    {"name", CELL_TEXT, "its name in the header"},
+    {NULL},
+};
+
 static const struct verb_cell account_import_fields[] = {
     {"format", CELL_TEXT, "in which the file was read"},
     {"written", CELL_BOOL, "otherwise the numbers say what would be done"},
@@ -107,6 +120,8 @@ static const struct verb_cell account_import_fields[] = {
     {"weak_hashes", CELL_NUMBER, "imported hashes that are quick to guess"},
     {"addresses_left_out", CELL_NUMBER, "for their problems"},
     {"invitations", CELL_LIST, "only given with `invite`", verb_import_invitation_cells},
+    {"columns", CELL_LIST, "the columns whose names are known, also if they are skipped; only given with `staff`",
+     .cells = import_column_cells, .only = FORM_JSON},
     {"problems", CELL_LIST, "what keeps an address from being imported", .cells = message_cells, .only = FORM_JSON},
     {"notes", CELL_LIST, "what does not", .cells = message_cells, .only = FORM_JSON},
     {NULL},
@@ -134,6 +149,16 @@ static void messages_list(struct verb *v, const struct import_set *s, const char
         if (m->bad == bad) {
             VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0},
                      {"message", .text = verb_wording(v, m->text, worded)});
+        }
+    }
+}
+
+static void import_columns_list(struct verb *v, const struct import_set *s)
+{
+    verb_list(v, "columns");
+    for (size_t i = 0; i < s->columns.n; i++) {
+        if (s->columns.items[i][0] != '\0') {
+            VERB_ROW(v, {"column", .number = i + 1}, {"name", .text = s->columns.items[i]});
         }
     }
 }
@@ -213,6 +238,9 @@ static void import_summary_give(struct verb *v, const struct verb_import *job, s
         verb_list(v, "invitations");
         verb_import_invitation_rows(v, job);
     }
+    if (verb_given(v, "staff")) {
+        import_columns_list(v, &job->set);
+    }
     messages_list(v, &job->set, "problems", true);
     messages_list(v, &job->set, "notes", false);
     verb_end(v);
@@ -230,6 +258,31 @@ static bool messages_are_text(const struct verb *v)
 static bool is_explained(const struct verb *v, enum err e)
 {
     return e != OK && e == v->reported && verb_form(v) == FORM_DATA;
+}
+
+static int import_line_order(const void *a, const void *b)
+{
+    const uint32_t x = *(const uint32_t *)a;
+    const uint32_t y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static enum err import_skips_take(struct verb *v, struct import_set *set)
+{
+    const struct verb_texts given = verb_texts(v, "skip_line");
+    uint32_t *lines = arena_calloc(&set->arena, given.n + 1, sizeof(*lines));
+    TRY_ALLOC(lines);
+    for (size_t i = 0; i < given.n; i++) {
+        uint64_t line;
+        TRY(slice_u64(slice_str(given.list[i]), &line));
+        lines[i] = (uint32_t)line;
+    }
+    qsort(lines, given.n, sizeof(*lines), import_line_order);
+    set->options.skip_lines = lines;
+    set->options.n_skip_lines = given.n;
+    set->options.skip_columns = verb_texts(v, "skip_column").list;
+    set->options.n_skip_columns = verb_texts(v, "skip_column").n;
+    return OK;
 }
 
 static enum err file_take(struct verb *v, struct import_set *set)
@@ -326,6 +379,13 @@ static enum err import_quotas_check(struct verb *v, const struct verb_import *jo
             continue;
         }
         const uint64_t bytes = verb_import_new_quota(job, e).bytes;
+        if (bytes == 0 && e->values[PROPERTY_QUOTA].n == 0) {
+            verb_code(v, "quota_limit");
+            return verb_fail_on(
+                v, ERR_LIMIT, NULL, e->address,
+                "each user needs a quota: add a column Quota to the file, or set the space of new users "
+                "in the domain's settings (see `pillarbox ctl domain default-quota`)");
+        }
         if (bytes == 0) {
             return verb_tenant_refusal(v, ERR_QUOTA, e->address, (struct verb_growth){.quota_bytes = &bytes});
         }
@@ -462,6 +522,7 @@ static enum err account_import_run(struct verb *v)
                                            .follows = follows,
                                            .may_be_cut = prune,
                                            .staff = staff,
+                                           .invites = invite,
                                            .problems_max =
                                                staff && !verb_given(v, "skip_bad") ? STAFF_PROBLEMS_MAX : 0};
     SCOPED(job_fini)
@@ -483,6 +544,7 @@ static enum err account_import_run(struct verb *v)
     buf_init(&job.removals, IMPORT_FILE_BYTES_MAX);
     TRY(level_check(v));
     TRY(import_source_find(v, &job));
+    TRY(import_skips_take(v, &job.set));
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
     TRY(missing_check(v, &job.counts));

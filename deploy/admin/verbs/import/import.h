@@ -71,9 +71,10 @@ struct verb_import_domain {
     const char *stored; /* its spelling in the directory; NULL: it is not ours */
     bool foreign;       /* it lies outside the caller's scope, and counts as not ours */
     bool create;
-    bool walked;     /* its users were read for `has_remote` */
-    bool has_remote; /* some of them wait for their switch */
-    size_t n_wanted; /* entries that say something */
+    bool walked;       /* its users were read for `has_remote` */
+    bool has_remote;   /* some of them wait for their switch */
+    size_t n_optional; /* Number of a staff list's entries that are only aliases or inactive people. */
+    size_t n_wanted;   /* entries that say something */
     struct verb_quota quota;
 };
 

@@ -176,13 +176,30 @@ static enum err alias_end(struct verb *v, struct verb_import *job, const struct 
 
 /* --- all --- */
 
+/* A staff list's row with a name and a forward has turned out to be an alias that exists. It stays an alias. */
+static void person_demote(struct import_entry *e)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < e->n_targets; i++) {
+        if (!slice_ieq_str(slice_str(e->targets[i]), e->address)) {
+            e->targets[kept++] = e->targets[i];
+        }
+    }
+    e->n_targets = kept;
+    e->is_person = false;
+    e->values[PROPERTY_DISABLED].n = 0;
+}
+
 static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
     struct verb_import *job = user;
     const char *address;
     TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
     const struct verb_import_holder *h = verb_import_holder_find(job, address);
-    const struct import_entry *e = import_entry_find(&job->set, address);
+    struct import_entry *e = import_entry_find(&job->set, address);
+    if (e != NULL && e->is_person && item->account == 0) {
+        person_demote(e);
+    }
     job->counts.aliases_imported += item->origin == PB__ALIAS_ORIGIN__ORIGIN_IMPORT;
     if (h != NULL && h->leaves && h->moves_to == NULL) { /* it goes when its user is displaced */
         return OK;

@@ -91,6 +91,24 @@ static enum err keys_check(struct verb *v, struct verb_import *job, const struct
                        d->name);
 }
 
+/* An export has aliases and former staff in domains that the office has not brought along. They are left out. */
+static bool is_optional_domain(const struct verb_import *job, const struct import_domain *d)
+{
+    return job->set.options.staff && !job->create_domains && job->domains[d->index].n_optional == d->n_entries;
+}
+
+static enum err optional_entries_leave_out(struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        struct import_entry *e = import_entry_at(&job->set, i);
+        if (job->domains[e->domain->index].stored == NULL && is_optional_domain(job, e->domain)) {
+            e->bad = true;
+            TRY(import_note(&job->set, e->line, "%s is left out, because its domain is not one of yours", e->address));
+        }
+    }
+    return OK;
+}
+
 static enum err domain_look_up(struct verb *v, struct verb_import *job, const struct import_domain *d)
 {
     struct verb_import_domain *ours = &job->domains[d->index];
@@ -100,6 +118,9 @@ static enum err domain_look_up(struct verb *v, struct verb_import *job, const st
     TRY(verb_in_scope(v, d->name, &own));
     if (!own) {
         ours->foreign = true;
+        if (is_optional_domain(job, d)) {
+            return OK;
+        }
         return import_go_on(import_bad(&job->set, d->line, "the domain '%s' is not one of yours", d->name));
     }
     enum err e = verb_domain_find(v, d->name, &stored);
@@ -122,6 +143,8 @@ enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
         const struct import_entry *e = import_entry_at(&job->set, i);
         job->domains[e->domain->index].n_wanted +=
             !e->bad && !verb_import_is_only_inactive(e) && (e->named || e->password != NULL || e->n_targets > 0);
+        job->domains[e->domain->index].n_optional +=
+            (e->only_alias && !e->named && e->password == NULL) || verb_import_is_only_inactive(e);
     }
     if (!verb_is_scoped(v)) {
         TRY(models_find(v, job, &models));
@@ -131,11 +154,12 @@ enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
     for (size_t i = 0; i < job->set.n_domains; i++) {
         const struct import_domain *d = import_domain_at(&job->set, i);
         TRY(domain_look_up(v, job, d));
-        if (job->domains[i].stored == NULL && !job->domains[i].foreign && job->domains[i].n_wanted > 0) {
+        if (job->domains[i].stored == NULL && !job->domains[i].foreign && job->domains[i].n_wanted > 0 &&
+            !is_optional_domain(job, d)) {
             TRY(import_go_on(missing_decide(job, &models, d)));
         }
     }
-    return OK;
+    return optional_entries_leave_out(job);
 }
 
 /* --- domains that are moving in --- */

@@ -47,7 +47,8 @@ enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, str
 {
     struct verb_import_found *found = &job->found[e->index];
     if (!job->invite || e->password != NULL || !e->named || e->values[PROPERTY_DISABLED].number != 0 ||
-        (found->changes & CHANGE_HOLDER) != 0 || (!found->is_user && (found->is_alias || e->n_targets > 0))) {
+        (found->changes & CHANGE_HOLDER) != 0 ||
+        (!found->is_user && (found->is_alias || (e->n_targets > 0 && !e->is_person)))) {
         return OK;
     }
     const enum err level = verb_require(v, FEATURE_RECOVERY);

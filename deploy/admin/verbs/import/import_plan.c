@@ -139,7 +139,8 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
     if (d == NULL || job->domains[d->index].foreign) {
         return target_elsewhere_look_up(v, target, found);
     }
-    if (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0 || (job->invite && e->named))) {
+    if (e != NULL && !e->bad &&
+        (e->password != NULL || e->n_targets > 0 || (job->invite && e->named && !verb_import_is_only_inactive(e)))) {
         return OK;
     }
     TRY(verb_resolve(v, target, &r));
@@ -238,7 +239,7 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     if ((changes & CHANGE_HOLDER) != 0 && job->set.options.staff) {
         return import_note(
             &job->set, e->line,
-            "%s has another id here, and is left alone; if the ids only number the rows, omit that column", e->address);
+            "%s has another id here, and is left alone; if the ids only number the rows, skip that column", e->address);
     }
     if ((changes & CHANGE_HOLDER) != 0) {
         return import_note(&job->set, e->line,
@@ -283,6 +284,53 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
     return OK;
 }
 
+/* Whether the entry is a new alias from the rows of a staff list, and none of those rows gives a user. */
+static bool is_alias_of_nobody(const struct verb_import *job, const struct import_entry *e)
+{
+    if (!job->set.options.staff || !e->only_alias || job->found[e->index].is_alias) {
+        return false;
+    }
+    for (size_t i = 0; i < e->n_targets; i++) {
+        const struct import_entry *owner = import_entry_find(&job->set, e->targets[i]);
+        if (owner == NULL || job->found[owner->index].is_user || !(owner->bad || verb_import_is_only_inactive(owner))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err inactive_note(struct verb_import *job, const struct import_entry *e)
+{
+    if (job->follows) {
+        return OK;
+    }
+    if (job->set.options.staff) { /* Microsoft 365 blocks the sign-in of a shared mailbox. */
+        return import_note(&job->set, e->line,
+                           "%s is not active, and is left out; if it is a shared mailbox, add it as a team",
+                           e->address);
+    }
+    return import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
+}
+
+/* Says what becomes of an entry whose targets are written, if that may be unexpected. */
+static enum err targets_note(struct verb_import *job, const struct import_entry *e, bool to_itself)
+{
+    const struct verb_import_found *found = &job->found[e->index];
+    const bool is_user = found->is_user || e->password != NULL;
+    if (is_user && !to_itself) {
+        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and no copy is kept", e->address));
+    } else if (e->is_person) {
+        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and a copy is kept", e->address));
+    } else if (!is_user && e->is_named_alias && job->set.options.staff) {
+        TRY(import_note(&job->set, e->line, "%s has targets and no password, so it is an alias without a mailbox",
+                        e->address));
+    }
+    if (found->nobody != NULL) {
+        return import_note(&job->set, e->line, "the target %s is nobody's address yet", found->nobody);
+    }
+    return OK;
+}
+
 static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
@@ -298,9 +346,10 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     }
     if (!found->is_user && verb_import_is_only_inactive(e)) {
         found->changes = found->differ = 0;
-        return job->follows
-                   ? OK
-                   : import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
+        return inactive_note(job, e);
+    }
+    if (is_alias_of_nobody(job, e)) {
+        return import_note(&job->set, e->line, "the alias %s is left out together with its user", e->address);
     }
     found->lacking = properties_present(e->values) & ~(PROPERTIES_IN_ACCOUNT | found->stored);
     if (e->password == NULL && !found->is_user) { /* panels give names to aliases too */
@@ -324,12 +373,8 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     if ((found->lacking & PROPERTIES_REPLACED) != 0) {
         found->changes |= CHANGE_PROPERTY_NEW;
     }
-    bool sets_targets = (verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
-    if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {
-        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and no copy is kept", e->address));
-    }
-    if (sets_targets && found->nobody != NULL) {
-        TRY(import_note(&job->set, e->line, "the target %s is nobody's address yet", found->nobody));
+    if ((verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0) {
+        TRY(targets_note(job, e, to_itself));
     }
     return differences_note(job, e, found->changes);
 }

@@ -265,6 +265,109 @@ TEST(ImportTable, ReadingEndsAfterTheMostProblems)
     EXPECT_EQ(many.messages(false), "0: only the first 2 problems are listed\n");
 }
 
+TEST(ImportTable, RowsAndColumnsCanBeSkipped)
+{
+    const std::string text =
+        "zed@a.test,*\naddress,password,Status,email\nal@a.test,*,new\n\"bo\n\",*\ncy@a.test,*,new\n";
+    const uint32_t lines[] = {1, 4, 4, 5};
+    char status[] = "STATUS", fourth[] = "4", unknown[] = "5";
+    char *const columns[] = {status, fourth, unknown};
+    struct import_options o = {};
+    o.skip_lines = lines;
+    o.n_skip_lines = 3;
+    o.skip_columns = columns;
+    o.n_skip_columns = 2;
+    EXPECT_EQ(entries_of(text, o), "al@a.test *\ncy@a.test *\n");
+    EXPECT_EQ(File(text, o).messages(false),
+              "1: the row is skipped\n2: the column 'Status' is ignored\n"
+              "2: the column 'email' is ignored\n4: the row is skipped, and ends in line 5\n");
+    expect_refused("al@a.test:" + hash, 0, "only in CSV and TSV", o);
+    o.n_skip_lines = 4;
+    expect_refused(text, 5, "no row begins in this line", o);
+    o.n_skip_columns = 3;
+    expect_refused(text, 0, "there is no column '5'", o);
+}
+
+TEST(ImportStaff, MicrosoftsListsOfAddressesGiveTheAddressAndItsAliases)
+{
+    for (std::string proxies : {
+             "smtp:a+b@a.test+X500:/o=Org/ou=Group "
+             "(F1)/cn=x@a.test+SMTP:ann@a.test+SIP:sip@a.test+smtp:ann@t.onmicrosoft.com",
+             "SPO:SPO_1@SPO_2 smtp:a+b@a.test SMTP:ann@a.test",
+             "\"{smtp:a+b@a.test, SMTP:ann@a.test}\"",
+             "\"[\"\"smtp:a+b@a.test\"\",\"\"SMTP:ann@a.test\"\"]\"",
+             "X400:C=US;A= ;P=Org;+smtp:a+b@a.test;SMTP:ann@a.test",
+         }) {
+        EXPECT_EQ(
+            entries_of("Alias,Proxy addresses,User principal name\nnick," + proxies + ",login@a.test", as_staff()),
+            "ann@a.test\na+b@a.test >ann@a.test\nlogin@a.test >ann@a.test\n")
+            << proxies;
+    }
+    const std::string head = "mail,proxyAddresses,userPrincipalName\n";
+    EXPECT_EQ(
+        entries_of(head + "al@a.test,[],al@corp.local\nbo@t.onmicrosoft.com,SMTP:bo@t.onmicrosoft.com+smtp:bo@a.test,",
+                   as_staff()),
+        "al@a.test\nbo@a.test\n");
+    File odd(head + ",,admin@t.onmicrosoft.com\nal@a.test,System.Object[],", as_staff());
+    EXPECT_EQ(odd.entries() + odd.messages(false), "al@a.test\n2: 'admin@t.onmicrosoft.com' is left out, because only "
+                                                   "Microsoft can receive mail for that address\n"
+                                                   "3: 'System.Object[]' is no list of addresses, and is ignored\n");
+}
+
+TEST(ImportStaff, AliasesMayStandInSeveralColumns)
+{
+    for (const char *text :
+         {"primaryEmail,aliases,aliases.0,aliases.1\nal@a.test,2,x@a.test,y@a.test\nbo@a.test,0,,",
+          "E-Mail;Alias 1;Alias 2;Alias 3\nAl <al@a.test>;x@a.test;-;y@a.test\nmailto:bo@a.test;keine",
+          "E-mail,Email aliases\nal@a.test,x@a.test|y@a.test\nbo@a.test",
+          "E-mail,Alias\nal@a.test,x\nal@a.test,y\nbo@a.test,bo"}) {
+        EXPECT_EQ(entries_of(text, as_staff()), "al@a.test\nx@a.test >al@a.test\ny@a.test >al@a.test\nbo@a.test\n")
+            << text;
+    }
+    EXPECT_EQ(entries_of("alias,targets\nx@a.test,al@a.test", as_staff()), "x@a.test >al@a.test\n");
+}
+
+TEST(ImportStaff, APlaceholderIsNoPassword)
+{
+    for (std::string cell :
+         {"-", "--", "–", "n/a", "N/A", "#NV", "#N/A", "k. A.", "?", "keins", "xxx", "0", "********"}) {
+        EXPECT_EQ(entries_of("E-Mail;Passwort\nal@a.test;" + cell, as_staff()), "al@a.test\n") << cell;
+    }
+    EXPECT_EQ(entries_of("E-Mail;Passwort;Kontingent;Ziel\nal@a.test;-a-;-;n/a\nbo@a.test;*;0\ncy@a.test;{PLAIN}-",
+                         as_staff()),
+              "al@a.test {PLAIN}-a-\nbo@a.test * bytes=0\ncy@a.test {PLAIN}-\n");
+    expect_refused("address;password\nal@a.test;#NV", 2, "spreadsheet", with_scheme("PLAIN"));
+}
+
+TEST(ImportStaff, OrdinaryListsAreRead)
+{
+    for (const char *text : {"Name;Adresse;E-Mail;Status\nAl;Hauptstr. 1;al@a.test;Elternzeit\nBo;;bo@a.test;inaktiv",
+                             "Username,Address,Status\nal@a.test,Leeds,Active\nbo@a.test,1 High Street,Archived",
+                             "Username,Address,suspended,archived\nal,al@a.test,False,False\nbo,bo@a.test,False,True",
+                             "Name;E-Mail;Gesperrt\nVertrieb\nAl;al@a.test\nCy;-\nBo;bo@a.test;x\nSumme: 3"}) {
+        EXPECT_EQ(entries_of(text, as_staff()), "al@a.test\nbo@a.test disabled\n") << text;
+    }
+    expect_refused("Name;E-Mail\nAl;\nBo;", 0, "no row has an address", as_staff());
+    expect_refused("E-Mail;Status\nal@a.test;maybe", 2, "neither yes nor no", as_staff());
+    expect_refused("Adresse;E-Mail\nal@a.test;al@b.test", 1, "mean the same", as_staff());
+    File headings("Name;E-Mail\nAl;al@a.test\n" + repeated("Sales\n", 150), as_staff());
+    EXPECT_EQ(headings.set.n_messages, 101u);
+    EXPECT_EQ(headings.messages(false).find("0: rows without an address are left out: 150\n"), 0u);
+}
+
+TEST(ImportStaff, MacRomanIsToldFromWindows1252)
+{
+    const std::pair<std::string, std::string> names[] = {{"J\x9arg M\x9fller", "Jörg Müller"},
+                                                         {"Ren\x8e", "René"},
+                                                         {"J\xf6rg M\xfcller", "Jörg Müller"},
+                                                         {"Milo\x9a \x8eiga", "Miloš Žiga"}};
+    for (const auto &[bytes, name] : names) {
+        File f("Name;E-Mail\n" + bytes + ";al@a.test", as_staff());
+        ASSERT_EQ(f.set.n_entries, 1u);
+        EXPECT_EQ(import_entry_at(&f.set, 0)->values[PROPERTY_NAME].texts[0], name);
+    }
+}
+
 TEST(ImportValues, QuotasAreReadAsPeopleWriteThem)
 {
     const std::pair<std::string, uint64_t> quotas[] = {{"0", 0},
