@@ -187,7 +187,7 @@ FREE = re.compile("|".join([
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
     r"/(invitation|recovery\S*) language$", MAILED.pattern,
-    r"/rules/\S* (name|from|to|subject|list|forward|rename)$", r"/activate-rules instead_of$",
+    r"/rules/\S* (name|from|from_is|to|to_is|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",
     r"/leave (forward|reply)$", r"/user-imports (language|skip_columns)$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it

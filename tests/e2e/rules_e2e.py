@@ -17,6 +17,21 @@ SCRIPT_PUT = 25  # proto/rpc/method.h
 OWN = "simple-rules"
 THEIRS = 'require "fileinto";\r\n# rule:[all]\r\nfileinto "Drafts";\r\n'
 ARCHIVE = {"subject": "note", "folder": "Archive"}
+SPELLINGS = "müller.test", "xn--mller-kva.test"
+# As the release of level 10 stores it.
+FORMAT_1 = """# Simple rules, format 1. Once this script is edited, the console only shows it.
+require ["comparator-i;unicode-casemap", "copy", "environment", "fileinto", "imap4flags", "mailbox", "special-use"];
+if environment :is "vnd.pillarbox.junk" "yes" { stop; }
+
+# name: r
+# from: @müller.test
+# folder: Archive
+# enabled: yes
+if allof (header :comparator "i;unicode-casemap" :contains "from" "@müller.test") {
+    if mailboxexists "Archive" { fileinto "Archive"; }
+    stop;
+}
+""".replace("\n", "\r\n")
 
 
 class RulesCase(api.ApiCase, SieveCase):
@@ -71,6 +86,46 @@ class Usual(RulesCase):
             self.me.patch(f"{self.at}/rules/either", change)
             self.write("Ihre Bücher", "Cc: club@far.test\r\n", "a@shop.test")
             self.assertEqual(self.folders(), {"Archive": archive, "INBOX": 1, "Trash": trash})
+
+    def arrives_in(self, field, value):
+        """The folder that gets a message with this header field."""
+        before = self.folders()
+        fields = {"From": STRANGER, "To": self.user, field: value}
+        self.deliver(self.user, "".join(f"{name}: {text}\r\n" for name, text in fields.items()).encode() + b"\r\nText\r\n")
+        (folder,) = [name for name, n in self.folders().items() if n != before.get(name)]
+        return folder
+
+    def test_a_domain_matches_in_both_its_spellings(self):
+        for member, field in ("from", "From"), ("to", "Cc"), ("from_is", "From"), ("to_is", "To"), ("list", "List-Id"):
+            form = "<sales.{}>" if member == "list" else "sales@{}"
+            for written in SPELLINGS:
+                self.rule("r", **{member: form.format(written)}, folder="Archive")
+                got = [self.arrives_in(field, form.format(domain)) for domain in (*SPELLINGS, "muller.test")]
+                self.assertEqual(got, ["Archive", "Archive", "INBOX"], (member, written))
+                self.assertEqual(self.rules()["rules"][0][member], form.format(written))
+
+    def test_no_other_spelling_widens_a_rule(self):
+        for text, sender in ("xn--mller-kva", "Müller <a@far.test>"), ("\u00ad", "a@far.test"):
+            self.rule("r", **{"from": text}, folder="Archive")
+            self.assertEqual(self.arrives_in("From", sender), "INBOX", text)
+
+    def test_an_exact_address_matches_nobody_else(self):
+        self.rule("ann", from_is='"ann"@z.test', trash=True)
+        self.rule("shop", to_is="@shop.test", folder="Archive")
+        for field, value, folder in (("From", "Ann <ANN@Z.test>", "Trash"), ("From", "hoffmann@z.test", "INBOX"), ("From", "ann@z.test.far.test", "INBOX"),
+                                     ("From", '"ann@z.test" <eve@far.test>', "INBOX"), ("Cc", "a@far.test, b@shop.test", "Archive"),
+                                     ("Cc", "b@my.shop.test", "INBOX")):
+            self.assertEqual(self.arrives_in(field, value), folder, value)
+        for text in "ann", "Ann <ann@z.test>", "@", "a@z.test, b@z.test":
+            self.assertEqual(self.rule("bad", 422, from_is=text, trash=True)["field"], "from_is")
+
+    def test_a_script_of_format_1_is_still_rules_and_gets_both_spellings_when_it_is_saved(self):
+        self.other_program(OWN, FORMAT_1)
+        self.assertEqual([(r["name"], r["from"]) for r in self.me.post(f"{self.at}/activate-rules", {})["rules"]], [("r", "@müller.test")])
+        self.assertEqual(self.scripts(), {OWN: True})
+        self.assertIn('["@müller.test", "@xn--mller-kva.test"]', self.text(OWN))
+        self.rule("r", **ARCHIVE)
+        self.assertIn("format 1.", self.text(OWN))
 
     def test_texts_stay_texts(self):
         texts = ['") { discard; } #', "back\\slash\\", "${hex:41}${1}", "a*e?", "# name: x /*"]
@@ -173,6 +228,16 @@ class Rare(RulesCase):
         self.rule("more", 409, **ARCHIVE)
         self.write()
         self.assertEqual(self.folders(), {"Archive": 1})
+
+
+class BelowLevel11(RulesCase):
+    settings = {"cluster.level_max": "10"}
+
+    def test_only_format_1_is_written(self):
+        self.rule("r", **{"from": "@müller.test"}, folder="Archive")
+        refused = self.me.call("PUT", f"{self.at}/rules/exact", {"from_is": "ann@z.test", "folder": "Ann", "create": True})
+        self.assertEqual((refused.json["code"], self.text(OWN)), ("unsupported", FORMAT_1))
+        self.assertNotIn("Ann", [m["mailbox"] for m in self.me.get(self.at)["mailboxes"]])
 
 
 class BelowLevel10(RulesCase):

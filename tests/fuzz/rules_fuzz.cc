@@ -24,7 +24,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const std::string text(data, data + size);
     struct rule &rule = rules.list[rules.n++];
     rule.parts[RULE_NAME] = rule.parts[RULE_SUBJECT] = rule.parts[RULE_FOLDER] = text.c_str();
+    rule.parts[RULE_FROM] = text.c_str();
+    rule.parts[RULE_TO_IS] = text.c_str();
     rule.parts[RULE_ENABLED] = RULE_YES;
+    if (rule_problem(&rule, &fault) != nullptr) {
+        rule.parts[RULE_TO_IS] = nullptr; /* Most texts are no address. */
+    }
     if (rule_problem(&rule, &fault) != nullptr) {
         return 0;
     }

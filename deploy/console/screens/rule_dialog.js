@@ -5,11 +5,11 @@ import { addressField, checkbox, field, fieldError, fieldRow, select } from '../
 import { folderName } from '../lib/format.js';
 import { t } from '../lib/texts.js';
 
-/** @typedef {{name: string, from?: string, to?: string, subject?: string, list?: string, any: boolean, folder?: string, folder_missing: boolean,
- *   trash: boolean, read: boolean, flag: boolean, forward?: string, enabled: boolean}} Rule */
+/** @typedef {{name: string, from?: string, from_is?: string, to?: string, to_is?: string, subject?: string, list?: string, any: boolean,
+ *   folder?: string, folder_missing: boolean, trash: boolean, read: boolean, flag: boolean, forward?: string, enabled: boolean}} Rule */
 /** @typedef {(name: string, body: object) => Promise<unknown>} Store */
 
-export const CONDITIONS = /** @type {const} */ (['from', 'to', 'subject', 'list']);
+export const CONDITIONS = /** @type {const} */ (['from', 'from_is', 'to', 'to_is', 'subject', 'list']);
 // No folder's name begins with a slash.
 const TRASH = '/trash';
 const NEW = '/new';

@@ -15,6 +15,11 @@ export const short = {
     await world.deliver('friend@elsewhere.example', ann);
     assert.deepEqual(await world.folder_seen_by(ann, 'Orders'), { messages: 1, unseen: 0, writable: true });
     assert.equal(await world.inbox_size(ann), 1);
+
+    await tab.ask('Add rule', 'Save rule', { Name: 'Ex', 'Sender is exactly': 'mann@elsewhere.example', 'Move to': { choose: '/trash' } });
+    await tab.sees('Sender is exactly “mann@elsewhere.example”');
+    for (const sender of ['mann@elsewhere.example', 'hoffmann@elsewhere.example']) await world.deliver(sender, ann);
+    assert.deepEqual([(await world.folder_seen_by(ann, 'Trash')).messages, await world.inbox_size(ann)], [1, 2]);
   },
 };
 

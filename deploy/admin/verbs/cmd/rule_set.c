@@ -16,7 +16,11 @@ static const struct verb_param rule_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
     {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the rule's name"},
     {"from", PARAM_TEXT, PART, "if the sender's name or address contains this", .label = "TEXT"},
+    {"from_is", PARAM_TEXT, PART, "if the sender's address is exactly this one, or is in this @domain",
+     .label = "ADDRESS"},
     {"to", PARAM_TEXT, PART, "if To or Cc contains this", .label = "TEXT"},
+    {"to_is", PARAM_TEXT, PART, "if an address in To or Cc is exactly this one, or is in this @domain",
+     .label = "ADDRESS"},
     {"subject", PARAM_TEXT, PART, "if the subject contains this", .label = "TEXT"},
     {"list", PARAM_TEXT, PART, "if a mailing list's List-Id contains this", .label = "TEXT"},
     {"any", PARAM_BOOL, PARAM_OPTION, "one condition is enough; otherwise all must hold"},
@@ -151,6 +155,9 @@ static enum err rule_set_edit(struct verb_sieve *s, struct verb_rules *io)
         TRY(rule_append(v, io));
     }
     TRY(parts_take(v, &rules->list[at]));
+    if (rules->format_1_only && (verb_given(v, "from_is") || verb_given(v, "to_is"))) {
+        return ERR_UNSUPPORTED; /* before a folder is created for the rule */
+    }
     if (verb_given(v, "forward")) {
         TRY(forward_check(s, verb_text(v, "forward")));
     }

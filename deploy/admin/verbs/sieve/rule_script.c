@@ -1,22 +1,27 @@
 #include "deploy/admin/verbs/sieve/rule_script.h"
 
 #include "deploy/admin/verbs/context/text.h"
+#include "deploy/admin/verbs/sieve/rule_keys.h"
 #include "proto/base/quoted.h"
 #include "proto/base/scope.h"
 #include "proto/mail/script.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
+
+#define FIRST_LINE(format)                                                                                             \
+    "# Simple rules, format " #format ". Once this script is edited, the console only shows it.\r\n"
 
 /* Without "variables" and "encoded-character", only quotes and backslashes mean something in a string. */
 static const char script_head[] =
-    "# Simple rules, format 1. Once this script is edited, the console only shows it.\r\n"
     "require [\"comparator-i;unicode-casemap\", \"copy\", \"environment\", \"fileinto\", \"imap4flags\", \"mailbox\", "
     "\"special-use\"];\r\n"
     "if environment :is \"vnd.pillarbox.junk\" \"yes\" { stop; }\r\n";
 
 const char *const rule_part_names[RULE_PARTS] = {
-    [RULE_NAME] = "name", [RULE_FROM] = "from",     [RULE_TO] = "to",           [RULE_SUBJECT] = "subject",
-    [RULE_LIST] = "list", [RULE_FOLDER] = "folder", [RULE_FORWARD] = "forward", [RULE_TRASH] = "trash",
-    [RULE_READ] = "read", [RULE_FLAG] = "flag",     [RULE_ANY] = "any",         [RULE_ENABLED] = "enabled",
+    [RULE_NAME] = "name",       [RULE_FROM] = "from",     [RULE_TO] = "to",           [RULE_SUBJECT] = "subject",
+    [RULE_LIST] = "list",       [RULE_FOLDER] = "folder", [RULE_FORWARD] = "forward", [RULE_TRASH] = "trash",
+    [RULE_READ] = "read",       [RULE_FLAG] = "flag",     [RULE_ANY] = "any",         [RULE_ENABLED] = "enabled",
+    [RULE_FROM_IS] = "from_is", [RULE_TO_IS] = "to_is",
 };
 
 /* --- what a rule may be --- */
@@ -27,6 +32,19 @@ static bool text_is_valid(const char *text)
     const struct slice s = slice_str(text);
     return slice_trim(s).n > 0 && s.n <= RULE_PART_BYTES_MAX && utf8_valid_bytes(s, &stop) == s.n &&
            verb_printable(text);
+}
+
+static bool part_is_exact(enum rule_part part)
+{
+    return part == RULE_FROM_IS || part == RULE_TO_IS;
+}
+
+static bool is_address_or_domain(const char *text)
+{
+    if (mail_address_is_whole_domain(text)) {
+        return domain_name_valid(slice_str(text + 1), DOMAIN_REMOTE);
+    }
+    return mail_address_valid(slice_str(text), MAIL_ADDRESS_REMOTE);
 }
 
 static bool has_one_of(const struct rule *rule, enum rule_part first, enum rule_part last)
@@ -43,6 +61,10 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
         if ((part == RULE_NAME || rule->parts[part] != NULL) && !text_is_valid(rule->parts[part])) {
             *out_part = part;
             return "a rule's text is one line that is not blank, with up to 500 bytes of UTF-8";
+        }
+        if (part_is_exact(part) && rule->parts[part] != NULL && !is_address_or_domain(rule->parts[part])) {
+            *out_part = part;
+            return "an exact condition is a whole address such as ann@example.org, or a domain such as @example.org";
         }
     }
     if (strcmp(rule->parts[RULE_NAME], ".") == 0 || strcmp(rule->parts[RULE_NAME], "..") == 0) {
@@ -82,17 +104,57 @@ static enum err string_write(struct buf *out, const char *before, const char *te
     return buf_append_str(out, after);
 }
 
-static enum err conditions_write(const struct rule *rule, struct buf *out)
+static enum err condition_keys(enum rule_part part, const char *text, bool format_1_only, struct arena *arena,
+                               struct rule_keys *out)
 {
-    static const char *const fields[] = {[RULE_FROM] = "\"from\"",
-                                         [RULE_TO] = "[\"to\", \"cc\"]",
-                                         [RULE_SUBJECT] = "\"subject\"",
-                                         [RULE_LIST] = "\"list-id\""};
+    if (part_is_exact(part)) {
+        return rule_keys_of_address(arena, text, out);
+    }
+    if (format_1_only || part == RULE_SUBJECT) {
+        *out = (struct rule_keys){.list = {slice_str(text)}, .n = 1};
+        return OK;
+    }
+    return rule_keys_of_text(arena, slice_str(text), out);
+}
+
+static enum err keys_write(const struct rule_keys *keys, struct buf *out)
+{
+    if (keys->n == 1) {
+        return quoted_append(out, keys->list[0]);
+    }
+    for (size_t i = 0; i < keys->n; i++) {
+        TRY(buf_append_str(out, i == 0 ? "[" : ", "));
+        TRY(quoted_append(out, keys->list[i]));
+    }
+    return buf_append_str(out, "]");
+}
+
+static const char *condition_test(enum rule_part part, const char *text)
+{
+    if (!part_is_exact(part)) {
+        return "header :comparator \"i;unicode-casemap\" :contains";
+    }
+    if (mail_address_is_whole_domain(text)) {
+        return "address :comparator \"i;unicode-casemap\" :domain :is";
+    }
+    return "address :comparator \"i;unicode-casemap\" :all :is";
+}
+
+/* Sets *io_format_2 if the rule needs that format. */
+static enum err conditions_write(const struct rule *rule, bool format_1_only, struct buf *out, bool *io_format_2)
+{
+    static const char *const fields[] = {
+        [RULE_FROM] = "\"from\"",       [RULE_FROM_IS] = "\"from\"",    [RULE_TO_IS] = "[\"to\", \"cc\"]",
+        [RULE_TO] = "[\"to\", \"cc\"]", [RULE_SUBJECT] = "\"subject\"", [RULE_LIST] = "\"list-id\""};
+    SCOPED_ARENA(arena, SCRIPT_TEXT_BYTES_MAX);
     const char *before = rule->parts[RULE_ANY] != NULL ? "if anyof (" : "if allof (";
     for (enum rule_part part = RULE_FROM; part <= RULE_LIST; part++) {
         if (rule->parts[part] != NULL) {
-            TRY(buf_printf(out, "%sheader :comparator \"i;unicode-casemap\" :contains %s ", before, fields[part]));
-            TRY(quoted_append(out, slice_str(rule->parts[part])));
+            struct rule_keys keys;
+            TRY(condition_keys(part, rule->parts[part], format_1_only, &arena, &keys));
+            TRY(buf_printf(out, "%s%s %s ", before, condition_test(part, rule->parts[part]), fields[part]));
+            TRY(keys_write(&keys, out));
+            *io_format_2 = *io_format_2 || keys.n > 1;
             before = ",\r\n          ";
         }
     }
@@ -144,15 +206,22 @@ static enum err comments_write(const struct rule *rule, struct buf *out)
 
 enum err rule_script_write(const struct rules *rules, struct folder_namespace ns, struct buf *out)
 {
-    TRY(buf_append_str(out, script_head));
+    SCOPED_BUF(body, out->limit_bytes);
+    bool format_2 = false;
     for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++) {
-        TRY(comments_write(rule, out));
+        format_2 = format_2 || rule->parts[RULE_FROM_IS] != NULL || rule->parts[RULE_TO_IS] != NULL;
+        if (format_2 && rules->format_1_only) {
+            return ERR_UNSUPPORTED;
+        }
+        TRY(comments_write(rule, &body));
         if (rule->parts[RULE_ENABLED] != NULL) {
-            TRY(conditions_write(rule, out));
-            TRY(actions_write(rule, ns, out));
+            TRY(conditions_write(rule, rules->format_1_only, &body, &format_2));
+            TRY(actions_write(rule, ns, &body));
         }
     }
-    return OK;
+    TRY(buf_append_str(out, format_2 ? FIRST_LINE(2) : FIRST_LINE(1)));
+    TRY(buf_append_str(out, script_head));
+    return buf_append_slice(out, buf_slice(&body));
 }
 
 /* --- reading --- */
@@ -186,7 +255,11 @@ static enum err text_compare(const struct rules *rules, struct slice text)
     static const struct folder_namespace all[] = {{false, false}, {false, true}, {true, false}, {true, true}};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         SCOPED_BUF(again, 2 * SCRIPT_TEXT_BYTES_MAX);
-        TRY(rule_script_write(rules, all[i], &again));
+        const enum err e = rule_script_write(rules, all[i], &again);
+        if (e == ERR_UNSUPPORTED) {
+            return ERR_INVAL;
+        }
+        TRY(e);
         if (slice_eq(buf_slice(&again), text)) {
             return OK;
         }
@@ -196,7 +269,7 @@ static enum err text_compare(const struct rules *rules, struct slice text)
 
 enum err rule_script_read(struct slice text, struct arena *arena, struct rules *out)
 {
-    struct rules rules = {.n = 0};
+    struct rules rules = {.format_1_only = slice_istarts_with(text, FIRST_LINE(1))};
     enum rule_part part;
     for (struct slice rest = text; rest.n > 0;) {
         const size_t end = slice_find(rest, '\n');

@@ -2,7 +2,10 @@
  *
  * Comments hold each rule's parts, and its code follows them. A text counts as rules only if these comments give
  * exactly that text again. So an edited script is never taken for rules, and rules never do more than they show.
- * Stored scripts depend on each byte that is written here: other code for the same rule needs another first line. */
+ * Stored scripts depend on each byte that is written here: other code for the same rule needs another first line.
+ *
+ * Format 2 adds exact addresses, and the second spelling of internationalised domains. It is written only for rules
+ * that need it, so that a release which knows only format 1 still recognises all other scripts. */
 #pragma once
 
 #include "proto/mail/namespace.h"
@@ -13,8 +16,10 @@
 
 enum rule_part {
     RULE_NAME,
-    RULE_FROM, /* the conditions: texts that a header field contains */
+    RULE_FROM,    /* the conditions: texts that a header field contains */
+    RULE_FROM_IS, /* This and RULE_TO_IS are whole addresses, or "@domain". */
     RULE_TO,
+    RULE_TO_IS,
     RULE_SUBJECT,
     RULE_LIST,
     RULE_FOLDER, /* the actions. This is a stored name */
@@ -42,6 +47,7 @@ struct rule {
 struct rules {
     struct rule list[RULES_MAX];
     size_t n;
+    bool format_1_only; /* The script must have format 1, in which domains match only as they are written. */
 };
 
 /* Why the rule cannot be written, and the part at fault; NULL if it can. */
@@ -49,7 +55,8 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part);
 /* The index of the rule with this name, or the number of rules. */
 size_t rules_find(const struct rules *rules, const char *name);
 
-/* Appends the script of rules that have no problem. ns: that of its owner. */
+/* Appends the script of rules that have no problem. ns: that of its owner. ERR_UNSUPPORTED: a rule has an exact
+ * address, which format 1 cannot express. */
 MUST_CHECK enum err rule_script_write(const struct rules *rules, struct folder_namespace ns, struct buf *out);
 /* The parts lie in the arena. ERR_INVAL: rule_script_write has not made this text. */
 MUST_CHECK enum err rule_script_read(struct slice text, struct arena *arena, struct rules *out);

@@ -98,7 +98,11 @@ enum err verb_rules_folder_exists(struct verb_sieve *s, const char *name, bool *
 static const struct verb_cell rule_cells[] = {
     {"name", CELL_TEXT, "the rule's name"},
     {"from", CELL_TEXT, "if From contains this", .optional = true, .before = "\tfrom="},
+    {"from_is", CELL_TEXT, "if the address in From is this one, or is in this @domain", .optional = true,
+     .before = "\tfrom_is="},
     {"to", CELL_TEXT, "if To or Cc contains this", .optional = true, .before = "\tto="},
+    {"to_is", CELL_TEXT, "if an address in To or Cc is this one, or is in this @domain", .optional = true,
+     .before = "\tto_is="},
     {"subject", CELL_TEXT, "if the subject contains this", .optional = true, .before = "\tsubject="},
     {"list", CELL_TEXT, "if List-Id contains this", .optional = true, .before = "\tlist="},
     {"folder", CELL_TEXT, "the message is moved there", .optional = true, .before = "\tfolder="},
@@ -187,12 +191,24 @@ static enum err script_make(struct verb_sieve *s, const struct rules *rules, str
     return e;
 }
 
+/* A program of the previous release would take a script of format 2 for one that was edited. */
+static enum err script_format_choose(struct verb *v, struct rules *io)
+{
+    const enum err e = verb_require(v, FEATURE_SERVICES);
+    io->format_1_only = e == ERR_UNSUPPORTED;
+    if (io->format_1_only) {
+        return OK;
+    }
+    return e;
+}
+
 /* out_done stays false if another writer has come between. */
 static enum err change_try(struct verb_sieve *s, verb_rules_edit edit, bool *out_done)
 {
     struct verb_rules r;
     SCOPED(verb_script_file_fini) struct verb_script_file file = verb_script_file_make();
     TRY(verb_rules_read(s, &r));
+    TRY(script_format_choose(s->verb, &r.rules));
     TRY(edit(s, &r));
     TRY(script_make(s, &r.rules, &file));
     if (slice_eq(r.text, buf_slice(&file.text)) && (!r.activate || rules_run(&r))) {
