@@ -62,6 +62,7 @@ class Secure(Case):
         self.admin.put(f"{self.at}/shares/{bob}", {"folder": "INBOX", "rights": "lr"})
         self.deliver(self.ann, b"Subject: forwarded\r\n\r\n")
         browser.put(f"{self.at}/vacation", {"text": "Pay elsewhere."})
+        browser.put(f"{self.at}/senders", {"blocked": ["@bank.test"]})
         self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')
         self.activate("rules")
         imap, smtp = self.imap_session(self.ann, phone), self.submission(self.ann)
@@ -80,6 +81,7 @@ class Secure(Case):
                          [["phone"], True, ["fence@one.test"], "Pay elsewhere.", 3])
         self.assertEqual([(s["name"], s["folders"], s["redirects"]) for s in shown["scripts"]], [("rules", ["Sent"], ["thief@one.test"])])
         self.assertEqual([(s["folder"], s["grantee"]) for s in shown["shares"]], [("INBOX", bob)])
+        self.assertEqual(shown["blocked_senders"], ["@bank.test"])
         self.assertEqual((self.alive(browser, token), self.queued("--state", "held")), ([True, True], []))
 
         done = self.admin.post(f"{self.at}/secure", {"password": NEW})

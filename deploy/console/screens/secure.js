@@ -25,6 +25,7 @@ import { scriptSummary, sendsMail } from './scripts.js';
  * @property {string | null} vacation
  * @property {import('./scripts.js').Script[]} scripts
  * @property {{folder: string, grantee: string}[]} shares
+ * @property {string[]} [blocked_senders]
  * @property {number} held_recipients
  */
 
@@ -60,12 +61,13 @@ function ending(found) {
 }
 
 /** What somebody has to look at. @param {Findings} found */
-function staying({ scripts, shares, administrator }) {
+function staying({ scripts, shares, administrator, blocked_senders }) {
   const harmless = scripts.filter((s) => !sendsMail(s));
   const lines = [
     shares.length > 0 && h('p', {},
       rich('secure.shares_stay', { people: some(shares.map((s) => s.grantee)), folders: some(shares.map((s) => folderName(s.folder) || t('secure.new_folders'))) })),
     harmless.length > 0 && h('p', {}, rich('secure.script_stays', { names: texts(harmless.map((s) => s.name)) })),
+    blocked_senders && h('p', {}, rich('secure.blocked_stay', { senders: some(blocked_senders) })),
     administrator && h('p', {}, t('secure.administrator_stays')),
   ].filter(Boolean);
   return lines.length > 0 && notice('warn', lines);

@@ -13,6 +13,7 @@ export const long = {
     await world.put(`${at}/scripts/inner`, { text: 'require "copy"; redirect :copy "thief@elsewhere.example";' });
     await world.put(`${at}/scripts/${encodeURIComponent(name)}`, { text: 'require "include"; include "inner";', active: true });
     await world.put(`${at}/vacation`, { text: '<b>Pay to our new account.</b>' });
+    await world.put(`${at}/senders`, { blocked: ['@bank.example'] });
     await world.put(`${at}/shares/bob@stolen.example`, { folder: 'INBOX', rights: 'lr' });
 
     await tab.go(await world.link('domain', 'stolen.example'));
@@ -26,7 +27,7 @@ export const long = {
     await tab.press('Secure account');
     await tab.page.locator('dialog[open]').waitFor();
     const shown = await tab.top.innerText();
-    for (const words of ['phone', 'kept-open', 'fence@', 'thief@', name, '<b>Pay', 'bob@', '1 recipient']) assert.ok(shown.includes(words), words);
+    for (const words of ['phone', 'kept-open', 'fence@', 'thief@', name, '<b>Pay', 'bob@', '@bank', '1 recipient']) assert.ok(shown.includes(words), words);
     await tab.check('stolen-dialog');
     assert.equal(await world.status_with(token, '/me'), 200);
 

@@ -13,6 +13,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/users/secure.h"
+#include "deploy/admin/verbs/users/senders.h"
 #include "deploy/admin/verbs/users/session.h"
 #include "frontend/backend/backend_node.h"
 #include "proto/base/scope.h"
@@ -43,6 +44,7 @@ static const struct verb_cell user_secure_fields[] = {
     {"vacation", CELL_TEXT, "the text of an enabled reply, which is switched off and kept"},
     {"scripts", CELL_LIST, "that run; those that can send mail are switched off and kept", verb_running_script_cells},
     {"shares", CELL_LIST, "the rights on the user's folders, which stay", verb_share_cells},
+    {"blocked_senders", CELL_TEXTS, "the senders that the user has blocked, who stay blocked", .optional = true},
     {"held_recipients", CELL_NUMBER, "of the queued and the scheduled mail, which is held"},
     {NULL},
 };
@@ -142,6 +144,15 @@ static enum err pass_run(struct verb *v, struct verb_secure *s, void *out_queued
     return verb_queue_hold_stolen(v, &s->user, s->dry_run, out_queued);
 }
 
+/* A thief may block the bank to hide its warnings. The user's own entries look the same, so the list is only shown. */
+static enum err blocked_senders_give(struct verb *v, const char *user)
+{
+    struct verb_senders lists;
+    TRY(verb_senders_get(v, user, &lists));
+    VERB_FIELDS(v, {"blocked_senders", .texts = lists.blocked.list, .n = lists.blocked.n});
+    return OK;
+}
+
 static enum err user_secure_run(struct verb *v)
 {
     SCOPED_ARENA(arena, v->arena.limit_bytes);
@@ -164,6 +175,7 @@ static enum err user_secure_run(struct verb *v)
     }
     verb_list(v, "shares");
     TRY(verb_share_rows(v, s.user, NULL));
+    TRY(blocked_senders_give(v, s.user.name));
     VERB_FIELDS(v, {"held_recipients", .number = queued.held});
     return OK;
 }
