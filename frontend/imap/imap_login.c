@@ -19,7 +19,6 @@ static void imap_session_login(struct imap_session *s, const struct account_ref 
     }
     imap_session_enter(s, IMAP_STATE_AUTHENTICATED);
     imap_frame_limit(&s->frame, s->cfg->limits.line_bytes_max);
-    conn_set_idle_ms(s->conn, s->cfg->idle_ms);
 }
 
 void imap_session_forget(struct imap_session *s)

@@ -14,6 +14,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 #define IN_BYTES_MAX ((size_t)128 * 1024)
 /* Up to this many literals of a command are checked against the grammar before they are accepted; the first one that
@@ -210,10 +211,29 @@ static void check_ends(struct imap_session *s)
     }
 }
 
+/* The connection's idle timer serves both the autologout and the keepalive of IDLE, so a keepalive needs no memory. */
+static void idle_timer_set(struct imap_session *s, uint64_t until_logout_ms)
+{
+    conn_set_idle_ms(s->conn, s->idling ? u64_min(until_logout_ms, s->cfg->keepalive_ms) : until_logout_ms);
+}
+
+/* The timer may have fired just before the client ended IDLE, so the clock decides about the autologout. */
+static void on_idle_timer(struct imap_session *s)
+{
+    const uint64_t silent_ms = loop_mono_ms(conn_loop(s->conn)) - s->heard_ms;
+    if (s->state == IMAP_STATE_NOT_AUTHENTICATED || silent_ms >= s->cfg->idle_ms) {
+        imap_bye(s, "Autologout; idle for too long", "timeout");
+        return;
+    }
+    if (s->idling) {
+        imap_out_str(&s->out, "* OK Still idling\r\n");
+    }
+    idle_timer_set(s, s->cfg->idle_ms - silent_ms);
+}
+
 static enum err on_input(struct conn *c, void *session)
 {
     struct imap_session *s = session;
-    (void)c;
     while (!s->ended && s->out.err == OK) {
         struct slice in = imap_in_peek(s);
         if (in.n == 0) {
@@ -229,6 +249,10 @@ static enum err on_input(struct conn *c, void *session)
         }
         check_ends(s);
     }
+    if (s->state != IMAP_STATE_NOT_AUTHENTICATED) {
+        s->heard_ms = loop_mono_ms(conn_loop(c));
+        idle_timer_set(s, s->cfg->idle_ms);
+    }
     return session_finish(s);
 }
 
@@ -238,7 +262,7 @@ static enum err on_event(struct conn *c, void *session, enum conn_event ev)
     (void)c;
     switch (ev) {
     case CONN_EVENT_TIMEOUT:
-        imap_bye(s, "Autologout; idle for too long", "timeout");
+        on_idle_timer(s);
         break;
     case CONN_EVENT_NOTIFY:
         imap_updates_wake(s);

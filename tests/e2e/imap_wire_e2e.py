@@ -10,7 +10,7 @@ import wire
 
 
 class Wire(case.ServerCase):
-    settings = {"imap.errors_max": "10", "imap.login_timeout": "10 s"}
+    settings = {"imap.errors_max": "10", "imap.login_timeout": "10 s", "imap.idle_keepalive": "1 s"}
 
     def test_a_session_that_comes_one_octet_at_a_time_works(self):
         c = self.wire_imap()
@@ -25,6 +25,20 @@ class Wire(case.ServerCase):
         c.send(b"a NOOP\r\nb SELECT INBOX\r\nc FETCH 1:* FLAGS\r\nd CLOSE\r\ne CAPABILITY\r\n")
         for tag in (b"a", b"b", b"c", b"d", b"e"):
             self.assertEqual(c.finish(tag)[0], "OK", tag)
+
+    def test_idle_sends_keepalives_also_with_tls_and_compression(self):
+        plain, wrapped = self.wire_imap("bob"), self.wire_imap()
+        wrapped.must("STARTTLS")
+        wrapped.start_tls(self.tls())
+        wrapped.login(self.address("bob"), self.password("bob"))
+        wrapped.compress()
+        wrapped.must("SELECT INBOX")
+        for c in plain, wrapped:
+            c.send(b"i IDLE\r\n")
+        for c in plain, wrapped:
+            self.assertEqual([c.line() for _ in range(3)], [b"+ idling", b"* OK Still idling", b"* OK Still idling"])
+            c.send(b"DONE\r\n")
+            self.assertEqual(c.finish(b"i")[0], "OK")
 
     def test_a_literal_plus_is_not_waited_for(self):
         c = self.wire_imap("alice")

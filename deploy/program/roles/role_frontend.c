@@ -331,6 +331,7 @@ static void protocols_make(struct frontend *f)
     f->imap.limits.line_bytes_max = c->imap_line_bytes_max;
     f->imap.limits.message_bytes_max = c->message_bytes_max;
     f->imap.limits.errors_max = (uint32_t)c->imap_errors_max;
+    f->imap.keepalive_ms = c->imap_keepalive_ms;
     f->imap.budget_bytes = c->imap_budget_bytes;
     imap_server_config_defaults(&f->imap);
     pop3_server_config_init(&f->pop3);

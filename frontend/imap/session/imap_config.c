@@ -16,6 +16,7 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
     cfg->shared_prefix = cfg->shared_prefix == NULL ? "Other Users" : cfg->shared_prefix;
     DEFAULT(cfg->login_ms, 60000);
     DEFAULT(cfg->idle_ms, 30 * 60000);
+    DEFAULT(cfg->keepalive_ms, 2 * 60000);
     DEFAULT(cfg->budget_bytes, (size_t)512 * 1024 * 1024);
     DEFAULT(cfg->budget_wait_ms, 10000);
     DEFAULT(cfg->literal_ms, 2 * 60000);

@@ -34,6 +34,7 @@ struct imap_server_config {
     struct client_limits *clients; /* NULL: none */
     uint64_t login_ms;             /* silence before login; 1 min. The whole login may take three times that */
     uint64_t idle_ms;              /* silence after login (RFC 3501, 5.4: not below 30 min); 30 min */
+    uint64_t keepalive_ms;         /* between the untagged OKs that a client in IDLE gets; 2 min */
     size_t budget_bytes;           /* of the process, for sorting, threading and inflating (imap_budget.h); 512 MiB */
     uint64_t budget_wait_ms;       /* for room in that budget; 10 s */
     uint64_t literal_ms;           /* silence within the message of APPEND; 2 min */

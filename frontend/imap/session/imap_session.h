@@ -57,6 +57,7 @@ struct imap_session {
     struct client client;
     uint64_t opened_ms;   /* loop time */
     uint64_t login_by_ms; /* loop time at which a session that is not logged in ends */
+    uint64_t heard_ms;    /* loop time at which the last input of a logged-in client was handled */
     uint64_t commands;
     uint64_t bytes_in;
     const char *end_reason; /* for the log */

@@ -122,6 +122,38 @@ TEST_F(ImapEvery, EsearchEndsAtItsLimitOfMailboxes)
     EXPECT_EQ(0u, run(*c, "ESEARCH IN (personal) ALL").find("NO [LIMIT] "));
 }
 
+TEST_F(ImapEvery, KeepalivesOfIdleDoNotExtendTheAutologout)
+{
+    cfg_.keepalive_ms = 20;
+    cfg_.idle_ms = 3000;
+    serve(&imap_proto);
+    net_test::Client c = connect();
+    c.send("a LOGIN alice@example.test pw\r\nb IDLE\r\n");
+    ASSERT_EQ(0u, c.line().find("a OK "));
+    ASSERT_EQ("+ idling", c.line());
+    uint64_t keepalives = 0;
+    std::string line = c.line();
+    for (; line == "* OK Still idling" && keepalives < cfg_.idle_ms / cfg_.keepalive_ms; line = c.line()) {
+        keepalives++;
+    }
+    EXPECT_GT(keepalives, 0u);
+    EXPECT_EQ("* BYE Autologout; idle for too long", line);
+}
+
+TEST_F(ImapEvery, KeepalivesEndWithIdle)
+{
+    cfg_.keepalive_ms = 1;
+    serve(&imap_proto);
+    std::unique_ptr<net_test::Client> c;
+    bring(c, IMAP_STATE_SELECTED);
+    for (int i = 0; i < 100; i++) { /* DONE often arrives together with the timer */
+        ASSERT_EQ("OK IDLE completed", run(*c, "IDLE"));
+        net_test::sleep_ms(3);
+        c->send("n NOOP\r\n");
+        ASSERT_EQ("n OK NOOP completed", c->line());
+    }
+}
+
 TEST_F(ImapEvery, CommandRunsInEveryState)
 {
     serve(&imap_proto);
