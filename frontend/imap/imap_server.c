@@ -20,6 +20,8 @@
 /* Up to this many literals of a command are checked against the grammar before they are accepted; the first one that
  * APPEND streams is the second at most. There is a limit because each check reads the command from its start. */
 #define LITERALS_CHECKED 2
+/* The most memory that an octet of a command takes once it is parsed, as in SEARCH 1 1 1 or FETCH 1 (BODY[] BODY[]). */
+#define PARSED_BYTES_PER_OCTET 192
 
 /* The end of every callback: hands over the output and gives memory back. */
 static enum err session_finish(struct imap_session *s)
@@ -44,7 +46,7 @@ static enum err on_open(struct conn *c, void *session)
     s->end_reason = "disconnected";
     imap_frame_init(&s->frame, s->cfg->limits.prelogin_bytes_max);
     imap_out_init(&s->out, imap_send_text, s);
-    arena_init(&s->arena, IMAP_ARENA_BYTES_MAX);
+    arena_init(&s->arena, size_max(IMAP_ARENA_BYTES_MAX, PARSED_BYTES_PER_OCTET * s->cfg->limits.line_bytes_max));
     imap_session_forget(s);
     imap_metrics_init();
     imap_metrics_session(1);

@@ -5,8 +5,6 @@
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
 
-#define FORMS_MAX 3 /* of a name: as given, NFC and NFD */
-
 static const char *const kind_words[] = {
     [IMAP_FILTER_SELECTED] = "selected",       [IMAP_FILTER_SELECTED_DELAYED] = "selected-delayed",
     [IMAP_FILTER_INBOXES] = "inboxes",         [IMAP_FILTER_PERSONAL] = "personal",
@@ -35,14 +33,10 @@ static enum err add_forms(struct arena *arena, char *name, struct buf *names)
 /* one-or-more-mailbox = mailbox / "(" mailbox *(SP mailbox) ")" */
 static bool parse_filter_names(struct imap_cursor *c, struct imap_mailbox_filter *f)
 {
-    SCOPED_BUF(names, sizeof(char *) * FORMS_MAX * IMAP_FILTER_NAMES_MAX);
+    SCOPED_BUF(names, c->arena->limit_bytes);
     bool list = imap_take(c, '(');
-    size_t given = 0;
     do {
         char *name;
-        if (given++ == IMAP_FILTER_NAMES_MAX) {
-            return imap_parse_fail(c, "Too many mailboxes");
-        }
         if (!imap_parse_mailbox(c, &name)) {
             return false;
         }

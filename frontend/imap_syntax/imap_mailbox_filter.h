@@ -3,8 +3,6 @@
 
 #include "frontend/imap_syntax/imap_parse.h"
 
-#define IMAP_FILTER_NAMES_MAX 1000 /* of one filter */
-
 enum imap_filter_kind {
     IMAP_FILTER_SELECTED,
     IMAP_FILTER_SELECTED_DELAYED, /* NOTIFY only */

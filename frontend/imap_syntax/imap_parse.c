@@ -3,11 +3,13 @@
 #include "frontend/backend/share_spelling.h"
 #include "frontend/imap_syntax/imap_frame.h"
 #include "frontend/imap_syntax/imap_utf7.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/namespace.h"
 #include "proto/message/utf8.h"
 
 #define MAILBOX_BYTES_MAX 4096
+#define ARRAY_ITEMS_FIRST 8
 
 void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *arena, const struct imap_limits *limits)
 {
@@ -34,6 +36,21 @@ bool imap_parse_fail(struct imap_cursor *c, const char *reason)
 bool imap_parse_nomem(struct imap_cursor *c)
 {
     return imap_parse_fail(c, "Command is too complex");
+}
+
+/* The array doubles when it is full, which it is at ARRAY_ITEMS_FIRST and at each later power of two. */
+void *imap_parse_grow(struct imap_cursor *c, void *array, size_t n, size_t item_bytes)
+{
+    if (n != 0 && (n < ARRAY_ITEMS_FIRST || (n & (n - 1)) != 0)) {
+        return array;
+    }
+    void *grown = arena_calloc(c->arena, size_max(ARRAY_ITEMS_FIRST, 2 * n), item_bytes);
+    if (grown == NULL) {
+        (void)imap_parse_nomem(c);
+    } else if (n > 0) {
+        memcpy(grown, array, n * item_bytes);
+    }
+    return grown;
 }
 
 bool imap_parse_char(struct imap_cursor *c, char ch)

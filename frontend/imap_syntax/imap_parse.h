@@ -29,6 +29,9 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
 /* Sets the reason unless there is one; always false. */
 bool imap_parse_fail(struct imap_cursor *c, const char *reason);
 bool imap_parse_nomem(struct imap_cursor *c);
+/* Returns an array in the arena with the n items of `array` and space for one more. Only this function may have
+ * allocated `array`, which is ignored if n is 0. Returns NULL, and fails the cursor, if the arena is full. */
+void *imap_parse_grow(struct imap_cursor *c, void *array, size_t n, size_t item_bytes);
 
 /* The next byte, 0 at the end (NUL is never valid outside of literals). */
 static inline uint8_t imap_peek(const struct imap_cursor *c)

@@ -1,9 +1,6 @@
 /* Sequence sets and flag lists: the part of the grammar's primitives that makes arrays in the arena. */
 #include "frontend/imap_syntax/imap_parse.h"
-#include "proto/base/minmax.h"
 #include "proto/mail/flags.h"
-
-#define KEYWORDS_FIRST 8
 
 /* seq-number = nz-number / "*" */
 static bool parse_seq_number(struct imap_cursor *c, struct imap_set *set, uint32_t *out)
@@ -49,9 +46,6 @@ bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
         if (*p == ',') {
             max++;
         }
-    }
-    if (max > c->limits->set_ranges_max) {
-        return imap_parse_fail(c, "Sequence set has too many ranges");
     }
     struct imap_set set = {.ranges = arena_calloc(c->arena, max, sizeof(struct imap_range)), .n = 0, .star = false};
     if (set.ranges == NULL) {
@@ -103,22 +97,6 @@ bool imap_flags_have(const struct imap_flags *f, struct slice name)
     return false;
 }
 
-/* Makes room for one more keyword. The array doubles when it is full, which it is at KEYWORDS_FIRST and each power of
- * two after it. */
-static bool keywords_room(struct imap_cursor *c, struct imap_flags *io)
-{
-    size_t n = io->n_keywords;
-    if (n != 0 && (n < KEYWORDS_FIRST || (n & (n - 1)) != 0)) {
-        return true;
-    }
-    char **grown = arena_calloc(c->arena, size_max(KEYWORDS_FIRST, 2 * n), sizeof(char *));
-    if (grown != NULL && n > 0) {
-        memcpy(grown, io->keywords, n * sizeof(char *));
-    }
-    io->keywords = grown;
-    return grown != NULL;
-}
-
 static bool parse_flag(struct imap_cursor *c, struct imap_flags *out)
 {
     if (imap_take(c, '\\')) {
@@ -135,7 +113,8 @@ static bool parse_flag(struct imap_cursor *c, struct imap_flags *out)
         return imap_parse_fail(c, "Too many keywords");
     }
     char *keyword = arena_slice_str(c->arena, name);
-    if (keyword == NULL || !keywords_room(c, out)) {
+    out->keywords = imap_parse_grow(c, out->keywords, out->n_keywords, sizeof(char *));
+    if (keyword == NULL || out->keywords == NULL) {
         return imap_parse_nomem(c);
     }
     out->keywords[out->n_keywords++] = keyword;

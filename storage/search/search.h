@@ -16,18 +16,16 @@
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/uidset.h"
+#include "proto/mail/search_limits.h"
 #include "proto/message/message.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/search/search_cache.h"
 #include "storage/text/text_query.h"
 
-/* IMAP lets a client nest 100 deep; what the frontend makes of a key (NOT, NEW, the AND around all) is a level more. */
-#define SEARCH_DEPTH_MAX 104
-#define SEARCH_KEYS_MAX 1000
 /* Bounds of a text to search for, as given and after casemapping. */
-#define SEARCH_TEXT_BYTES_MAX (8 * 1024)
-#define SEARCH_NEEDLE_BYTES_MAX (32 * 1024)
+#define SEARCH_TEXT_BYTES_MAX (64 * 1024)
+#define SEARCH_NEEDLE_BYTES_MAX (256 * 1024)
 #define SEARCH_HEADER_BYTES_MAX (256 * 1024) /* in memory at a time */
 /* Runs of UIDs in one result, which must fit a reply frame: 5 bytes each. Longer ones are rare. Gaps add up to at most
  * 2^32, so fewer than 2,100 take four bytes or more; and no budget lets a run have 16,384 messages. */

@@ -38,13 +38,20 @@ static size_t step_bytes(struct slice utf8)
     return n;
 }
 
+/* The kept bytes are searched again with the new ones. Waiting for as many new bytes keeps the cost of a long needle
+ * linear. */
+static enum err hand_over_gathered(struct search_pass *p)
+{
+    return hand_over(p, size_max(GATHER_BYTES, p->kept));
+}
+
 static enum err put_text(void *ctx, struct slice utf8)
 {
     struct search_pass *p = ctx;
     while (utf8.n > 0 && !p->done) {
         size_t n = step_bytes(utf8);
         TRY(search_map(p->s, &p->canon, slice_sub(utf8, 0, n)));
-        TRY(hand_over(p, GATHER_BYTES));
+        TRY(hand_over_gathered(p));
         utf8 = slice_sub(utf8, n, utf8.n);
     }
     return OK;
@@ -53,7 +60,7 @@ static enum err put_text(void *ctx, struct slice utf8)
 /* Text has been added to search.mapped. */
 static enum err put_mapped(void *ctx)
 {
-    return hand_over(ctx, GATHER_BYTES);
+    return hand_over_gathered(ctx);
 }
 
 /* Takes the text's last piece. */
@@ -65,7 +72,7 @@ static enum err end_text(struct search_pass *p, struct slice utf8)
     }
     TRY(search_map_last(p->s, &p->canon, utf8));
     TRY(buf_append_u8(&p->s->mapped, SEARCH_TEXT_END));
-    return hand_over(p, GATHER_BYTES);
+    return hand_over_gathered(p);
 }
 
 /* --- header blocks --- */

@@ -103,7 +103,7 @@ class Lines(hostile.HostileCase):
                 for n in (200, 20000, PARENTHESES):
                     with timing.within(ANSWER_S, head):
                         self.assertEqual(c.ask(head + "(" * n)[0], "BAD", (head, n))
-            self.assertEqual(c.ask("SEARCH " + "NOT " * 10000 + "ALL")[0], "BAD")
+            self.assertEqual(c.ask("SEARCH " + "NOT " * 10000)[0], "BAD")
             self.assertEqual(c.ask("NOOP")[0], "OK")
         self.attack(run, 16 * MIB)
 

@@ -142,6 +142,44 @@ class Races(Habits):
             self.assertEqual(c.must(f"SEARCH {keys}"), [b"* SEARCH" + found], keys)
         self.assertEqual(c.ask("FETCH 2:1000 UID")[0], "BAD")
 
+    def test_a_search_that_fits_the_line_is_answered_however_it_is_nested(self):
+        c = self.wire_imap(self.user)
+        for sender in ("3", "nobody", "1999"):
+            c.append("INBOX", f"From: {sender}@far.test\r\nSubject: {'s' * 20000}\r\n\r\nbody\r\n".encode())
+        c.must("SELECT INBOX")
+        *keys, last = [f"FROM {i}@far.test" for i in range(2500)]
+        senders = "".join(f"OR {key} " for key in keys) + last
+        for name, program, found in (
+                ("nested to the right", senders, b" 1 3"),
+                ("nested to the left", "OR " * len(keys) + " ".join([*keys, last]), b" 1 3"),
+                ("in parentheses", "".join(f"OR ({key}) (" for key in keys) + last + ")" * len(keys), b" 1 3"),
+                ("negated", f"NOT ({senders})", b" 2"),
+                ("after a small key", f"2:* {senders}", b" 3"),
+                ("none of them", " ".join(f"NOT {key}" for key in keys), b" 2"),
+                ("AND and OR in turn", "OR 1 (2:3 " * 1500 + "3" + ")" * 1500, b" 1 3"),
+                ("NOT", "NOT " * 15001 + "1", b" 2 3"),
+                ("parentheses", "(" * 30000 + "2" + ")" * 30000, b" 2"),
+                ("the shortest keys", "1 " * 32000 + "1", b" 1"),
+                ("a long set", "1," * 32000 + "3", b" 1 3"),
+                ("a long string", "SUBJECT " + "s" * 20000, b" 1 2 3"),
+                ("a longer string", "TEXT " + "s" * 60000, b"")):
+            self.assertEqual(c.ask("SEARCH " + program), ("OK", "SEARCH completed", [b"* SEARCH" + found]), name)
+        self.assertEqual(c.must(f"SORT (REVERSE FROM) UTF-8 {senders}"), [b"* SORT 1 3"])
+        self.assertRegex(c.must(f"ESEARCH IN (personal) {senders}")[0], rb" ALL 1,3$")
+        self.assertEqual(c.must(f"SEARCH MODSEQ 1 NOT {senders}")[-1], c.must("SEARCH MODSEQ 1 2")[-1])
+
+    def test_only_the_line_limits_the_lists_of_a_command(self):
+        c = self.filled(1)
+        names = " ".join(f"n{i}" for i in range(5000))
+        self.assertEqual(c.must(f"FETCH 1 ({'BODY.PEEK[TEXT]<0.1> UID ' * 2500}FLAGS)")[0].count(b"BODY[TEXT]<0> "), 2500)
+        self.assertRegex(c.must(f"FETCH 1 BODY.PEEK[HEADER.FIELDS ({names} Subject)]")[0], rb"\}\r\nSubject: ")
+        for command, response in ((f'LIST "" ({names} INBOX)', rb'^\* LIST .*INBOX"?$'),
+                                  (f"ESEARCH IN (mailboxes ({names} INBOX)) ALL", rb" ALL 1$"),
+                                  (f"ESEARCH IN ({'subtree none ' * 500}personal) ALL", rb" ALL 1$"),
+                                  ("ID (%s)" % " ".join(['"a" "b"'] * 100), rb"^\* ID ")):
+            [line] = c.must(command)
+            self.assertRegex(line, response)
+
     def test_fetch_of_what_is_gone_says_no_but_by_uid_it_is_no_error(self):
         b = self.gone(3, "2")
         status, text, untagged = b.ask("FETCH 1:2 BODY.PEEK[]")

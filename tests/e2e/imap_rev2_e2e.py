@@ -255,7 +255,7 @@ class Sessions(case.ServerCase):
         uidvalidity = re.search(r"UIDVALIDITY \d+", texts(c, "STATUS a (UIDVALIDITY)")[0])[0]
         self.assertIn(uidvalidity + ")", texts(c, "ESEARCH IN (mailboxes a) ALL")[0])
         for arguments in ("ALL", "IN (selected personal) ALL", "IN () ALL", "IN (selected-delayed) ALL", "IN (personal (x)) ALL",
-                          "IN (personal) RETURN (SAVE) ALL", "IN (mailboxes (%s)) ALL" % " ".join(["a"] * 1001), "IN (%s) ALL" % " ".join(["personal"] * 101)):
+                          "IN (personal) RETURN (SAVE) ALL"):
             self.refused(c, "ESEARCH " + arguments, "BAD")
         self.refused(c, "ESEARCH IN (personal) CHARSET x-none ALL", "NO", "BADCHARSET")
 

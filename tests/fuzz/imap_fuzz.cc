@@ -4,12 +4,15 @@
 #include <cstdlib>
 #include <string>
 
+#include "tests/unit/frontend/imap/search_model.hh"
+
 extern "C" {
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/append/imap_append_parse.h"
 #include "frontend/imap/append/imap_url.h"
 #include "frontend/imap/mailboxes/imap_list.h"
 #include "frontend/imap/mailboxes/imap_match.h"
+#include "frontend/imap/search/imap_search.h"
 #include "frontend/imap/session/imap_cmd.h"
 #include "frontend/imap_syntax/imap_frame.h"
 #include "frontend/imap_syntax/imap_out.h"
@@ -21,6 +24,17 @@ namespace
 
 const size_t LIMIT = 8192;
 
+/* Split into requests that storage accepts, a program finds what it finds as a whole. */
+void split_search(Pb__SearchKey *key)
+{
+    SearchModel model;
+    uint64_t found;
+    uint64_t modseq;
+    if (model.search(key, &found, &modseq) != OK || found != (SearchModel::evaluate(key) & model.existing)) {
+        abort();
+    }
+}
+
 void parse(struct slice text, imap_state state, unsigned enabled = 0)
 {
     struct arena arena;
@@ -30,6 +44,9 @@ void parse(struct slice text, imap_state state, unsigned enabled = 0)
                                          &imap_limits_default, &arena, &cmd);
     if (got != IMAP_PARSED_OK && cmd.reply.text == nullptr) {
         abort(); /* a refusal has a reason */
+    }
+    if (got == IMAP_PARSED_OK && strcmp(cmd.descriptor->name, "SEARCH") == 0) {
+        split_search(static_cast<imap_search *>(cmd.args)->key);
     }
     arena_fini(&arena);
 }
@@ -168,7 +185,9 @@ void share(const std::string &text)
     imap_list l = {};
     uint64_t steps = 100000;
     l.reference = "";
-    l.patterns[l.n_patterns++] = text.c_str();
+    const char *pattern = text.c_str();
+    l.patterns = &pattern;
+    l.n_patterns = 1;
     if (imap_match(slice_str(l.patterns[0]), slice_str("S/a@b/c"), &steps) &&
         !imap_list_may_match(&l, "S/a@b", IMAP_LIST_SUBTREE)) {
         abort();

@@ -17,9 +17,9 @@ static bool parse_source(struct imap_cursor *c, struct imap_multisearch *a)
     if (f.kind == IMAP_FILTER_SELECTED_DELAYED) {
         return imap_parse_fail(c, "Unknown mailbox filter");
     }
-    a->n_names += f.n_names;
-    if (a->n_filters == IMAP_MULTISEARCH_FILTERS_MAX || a->n_names > IMAP_FILTER_NAMES_MAX) {
-        return imap_parse_fail(c, "Too many mailboxes");
+    a->filters = imap_parse_grow(c, a->filters, a->n_filters, sizeof(*a->filters));
+    if (a->filters == NULL) {
+        return false;
     }
     a->filters[a->n_filters++] = f;
     return true;

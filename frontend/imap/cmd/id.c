@@ -1,8 +1,6 @@
 #include "frontend/imap/session/imap_session.h"
 #include "proto/base/log.h"
 
-#define ID_FIELDS_MAX 30 /* RFC 2971, 3.3 */
-
 struct id_args {
     struct slice name;
     struct slice version;
@@ -46,17 +44,12 @@ static bool id_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (imap_take(c, ')')) {
         return imap_parse_end(c);
     }
-    for (unsigned n = 0;; n++) {
-        if (n == ID_FIELDS_MAX) {
-            return imap_parse_fail(c, "Too many ID fields");
-        }
+    do {
         if (!parse_field(c, a)) {
             return false;
         }
-        if (!imap_take(c, ' ')) {
-            return imap_parse_char(c, ')') && imap_parse_end(c);
-        }
-    }
+    } while (imap_take(c, ' '));
+    return imap_parse_char(c, ')') && imap_parse_end(c);
 }
 
 static enum err id_run(struct imap_session *s, struct imap_command *cmd)

@@ -1,5 +1,7 @@
 #include "frontend/imap/content/imap_fetch_parse.h"
 
+#include "proto/base/assert.h"
+
 const struct imap_fetch_item *imap_fetch_item_find(struct slice name)
 {
     for (size_t i = 0; imap_fetch_table[i] != NULL; i++) {
@@ -10,48 +12,37 @@ const struct imap_fetch_item *imap_fetch_item_find(struct slice name)
     return NULL;
 }
 
-static bool fetch_parse_has(const struct imap_fetch *f, const struct imap_fetch_item *item)
+static uint64_t item_bit(const struct imap_fetch_item *item)
 {
-    for (size_t i = 0; i < f->n; i++) {
-        if (f->args[i].item == item && f->args[i].section == NULL) {
-            return true;
-        }
+    unsigned i = 0;
+    while (imap_fetch_table[i] != item) {
+        i++;
     }
-    return false;
-}
-
-static struct imap_fetch_arg *new_arg(struct imap_cursor *c, struct imap_fetch *f, const struct imap_fetch_item *item)
-{
-    if (f->n == IMAP_FETCH_ARGS_MAX) {
-        (void)imap_parse_fail(c, "Too many FETCH items");
-        return NULL;
-    }
-    struct imap_fetch_arg *arg = &f->args[f->n];
-    *arg = (struct imap_fetch_arg){.item = item, .columns = item->columns};
-    return arg;
-}
-
-/* Keeps the argument that new_arg gave: until then the next new_arg writes over it. */
-static void fetch_parse_take(struct imap_fetch *f, const struct imap_fetch_arg *arg)
-{
-    f->columns |= arg->columns;
-    f->content = f->content || arg->content;
-    f->sets_seen = f->sets_seen || arg->sets_seen;
-    f->may_refuse = f->may_refuse || arg->item->answers != NULL;
-    f->condstore = f->condstore || arg->item->condstore;
-    f->n++;
+    ASSERT(i < 64);
+    return UINT64_C(1) << i;
 }
 
 bool imap_fetch_add(struct imap_cursor *c, struct imap_fetch *f, const struct imap_fetch_item *item)
 {
-    if (fetch_parse_has(f, item)) {
-        return true;
-    }
-    struct imap_fetch_arg *arg = new_arg(c, f, item);
-    if (arg == NULL || (item->parse != NULL && !item->parse(c, arg))) {
+    struct imap_fetch_arg arg = {.item = item, .columns = item->columns};
+    if (item->parse != NULL && !item->parse(c, &arg)) {
         return false;
     }
-    fetch_parse_take(f, arg);
+    const uint64_t bit = arg.section == NULL ? item_bit(item) : 0;
+    if ((f->plain_items & bit) != 0) {
+        return true;
+    }
+    f->args = imap_parse_grow(c, f->args, f->n, sizeof(*f->args));
+    if (f->args == NULL) {
+        return false;
+    }
+    f->args[f->n++] = arg;
+    f->plain_items |= bit;
+    f->columns |= arg.columns;
+    f->content = f->content || arg.content;
+    f->sets_seen = f->sets_seen || arg.sets_seen;
+    f->may_refuse = f->may_refuse || item->answers != NULL;
+    f->condstore = f->condstore || item->condstore;
     return true;
 }
 
@@ -70,14 +61,7 @@ static bool parse_item(struct imap_cursor *c, struct imap_fetch *f)
     if (item == NULL) {
         return imap_parse_fail(c, "Unknown FETCH item");
     }
-    struct imap_fetch_arg *arg = new_arg(c, f, item);
-    if (arg == NULL || (item->parse != NULL && !item->parse(c, arg))) {
-        return false;
-    }
-    if (arg->section != NULL || !fetch_parse_has(f, item)) {
-        fetch_parse_take(f, arg);
-    }
-    return true;
+    return imap_fetch_add(c, f, item);
 }
 
 /* RFC 3501, 6.4.5: macros stand alone, not in a list. */

@@ -4,13 +4,12 @@
 #include "frontend/imap/content/imap_fetch_item.h"
 #include "frontend/imap_syntax/imap_partial.h"
 
-#define IMAP_FETCH_ARGS_MAX 64
-
 struct imap_fetch {
     struct imap_set set;
     struct imap_partial partial;
-    struct imap_fetch_arg args[IMAP_FETCH_ARGS_MAX];
+    struct imap_fetch_arg *args;
     size_t n;
+    uint64_t plain_items; /* a bit for each item of imap_fetch_table that is in `args` without a section */
     uint32_t columns;
     bool content;
     bool sets_seen;
@@ -23,5 +22,5 @@ struct imap_fetch {
 
 /* ("ALL" / "FULL" / "FAST" / fetch-att / "(" fetch-att *(SP fetch-att) ")"). Repeated plain items count once. */
 bool imap_parse_fetch_items(struct imap_cursor *c, struct imap_fetch *f);
-/* Adds an item without arguments unless it is there. */
+/* Parses the item's arguments, if it has any, and adds it. An item without a section is added only once. */
 bool imap_fetch_add(struct imap_cursor *c, struct imap_fetch *f, const struct imap_fetch_item *item);

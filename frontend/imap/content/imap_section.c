@@ -6,8 +6,6 @@
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 
-#define FIELDS_MAX 1000
-
 /* section-part = nz-number *("." nz-number): stops before the text that may follow a last dot. */
 static bool parse_part(struct imap_cursor *c, struct imap_section *sec)
 {
@@ -32,26 +30,12 @@ static bool parse_part(struct imap_cursor *c, struct imap_section *sec)
 /* header-list = "(" header-fld-name *(SP header-fld-name) ")" */
 static bool parse_fields(struct imap_cursor *c, struct imap_section *sec)
 {
-    size_t cap = 0;
     if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
         return false;
     }
     do {
-        if (sec->n_names == FIELDS_MAX) {
-            return imap_parse_fail(c, "Too many header fields");
-        }
-        if (sec->n_names == cap) {
-            cap = size_max(8, 2 * cap);
-            struct slice *names = arena_calloc(c->arena, cap, sizeof(*names));
-            if (names == NULL) {
-                return imap_parse_nomem(c);
-            }
-            if (sec->n_names > 0) {
-                memcpy(names, sec->names, sec->n_names * sizeof(*names));
-            }
-            sec->names = names;
-        }
-        if (!imap_parse_astring(c, &sec->names[sec->n_names])) {
+        sec->names = imap_parse_grow(c, sec->names, sec->n_names, sizeof(*sec->names));
+        if (sec->names == NULL || !imap_parse_astring(c, &sec->names[sec->n_names])) {
             return false;
         }
         sec->n_names++;
@@ -151,7 +135,7 @@ static enum err label_build(struct buf *b, const char *name, const struct imap_s
 
 static bool set_label(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
 {
-    SCOPED_BUF(b, (size_t)128 * 1024);
+    SCOPED_BUF(b, c->arena->limit_bytes);
     if (label_build(&b, name, arg->section) != OK) {
         return imap_parse_nomem(c);
     }

@@ -261,7 +261,12 @@ static enum err pattern_add(struct imap_list_patterns *io, struct slice pattern,
 enum err imap_list_patterns_make(const struct imap_list *l, struct arena *arena, struct imap_list_patterns *out)
 {
     out->n = 0;
+    out->list = arena_calloc(arena, 3 * l->n_patterns, sizeof(*out->list));
+    if (out->list == NULL) {
+        return ERR_LIMIT;
+    }
     for (size_t i = 0; i < l->n_patterns; i++) {
+        fiber_yield();
         char *joined = arena_printf(arena, "%s%s", l->reference, l->patterns[i]);
         if (joined == NULL || pattern_add(out, slice_str(joined), arena) == ERR_NOMEM) {
             return ERR_LIMIT;
@@ -361,6 +366,7 @@ bool imap_list_may_match(const struct imap_list *l, const char *name, enum imap_
         if (pattern_may_match(joined, name, reach)) {
             return true;
         }
+        fiber_yield();
     }
     return false;
 }

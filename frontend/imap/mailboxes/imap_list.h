@@ -4,13 +4,12 @@
 #include "frontend/imap/mailboxes/imap_status.h"
 #include "frontend/imap/session/imap_session.h"
 
-#define IMAP_LIST_PATTERNS_MAX 64
 /* Memory for a list that is needed as a whole: 12,000 names of 1,000 bytes fit. */
 #define IMAP_LIST_BYTES_MAX ((size_t)16 * 1024 * 1024)
 
 struct imap_list {
     const char *reference;
-    const char *patterns[IMAP_LIST_PATTERNS_MAX];
+    const char **patterns;
     size_t n_patterns;
     bool lsub;
     bool extended; /* uses RFC 5258 syntax */
@@ -29,7 +28,7 @@ bool imap_parse_list(struct imap_cursor *c, struct imap_list *l);
 
 /* Each pattern with the reference: as it was given, in NFC and in NFD. */
 struct imap_list_patterns {
-    struct slice list[3 * IMAP_LIST_PATTERNS_MAX];
+    struct slice *list;
     size_t n;
 };
 /* In the arena. ERR_LIMIT. */

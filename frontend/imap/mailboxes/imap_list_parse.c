@@ -69,10 +69,8 @@ static bool parse_return_options(struct imap_cursor *c, struct imap_list *l)
 static bool parse_pattern(struct imap_cursor *c, struct imap_list *l)
 {
     char *pattern;
-    if (l->n_patterns == IMAP_LIST_PATTERNS_MAX) {
-        return imap_parse_fail(c, "Too many patterns");
-    }
-    if (!imap_parse_pattern(c, &pattern)) {
+    l->patterns = imap_parse_grow(c, l->patterns, l->n_patterns, sizeof(*l->patterns));
+    if (l->patterns == NULL || !imap_parse_pattern(c, &pattern)) {
         return false;
     }
     l->patterns[l->n_patterns++] = pattern;

@@ -109,8 +109,9 @@ enum err imap_notify_recall(const struct imap_session *s, struct arena *arena, s
     if (!imap_parse_notify(&c, out)) {
         return ERR_NOMEM; /* the text was right before */
     }
-    if (out->fetch != NULL && imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
-        (void)imap_fetch_add(&c, out->fetch, &imap_fetch_modseq); /* RFC 7162, 3.2.4; unless the list is full */
+    const bool adds_modseq = out->fetch != NULL && imap_enabled(s, IMAP_ENABLED_CONDSTORE); /* RFC 7162, 3.2.4 */
+    if (adds_modseq && !imap_fetch_add(&c, out->fetch, &imap_fetch_modseq)) {
+        return ERR_NOMEM;
     }
     return OK;
 }

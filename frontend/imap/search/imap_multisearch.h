@@ -5,13 +5,10 @@
 #include "frontend/imap/search/imap_search.h"
 #include "frontend/imap_syntax/imap_mailbox_filter.h"
 
-#define IMAP_MULTISEARCH_FILTERS_MAX 100
-
 struct imap_multisearch {
     bool selected;
-    struct imap_mailbox_filter filters[IMAP_MULTISEARCH_FILTERS_MAX]; /* the others */
+    struct imap_mailbox_filter *filters; /* the others */
     size_t n_filters;
-    size_t n_names; /* of all filters */
     struct imap_search search;
 };
 

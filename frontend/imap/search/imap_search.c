@@ -113,14 +113,6 @@ enum err imap_search_resolve(const struct imap_search *search, const struct imap
     return OK;
 }
 
-static bool is_all(const Pb__SearchKey *key)
-{
-    while (key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 1) {
-        key = key->children[0];
-    }
-    return key->op == PB__SEARCH_KEY__OP__ALL;
-}
-
 /* The view takes in new messages first, so that the search covers everything acknowledged before the command. Sequence
  * numbers in the keys are those from before any EXPUNGE response, also in UID SEARCH (RFC 9051, 5.5). */
 enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd, const struct imap_search *search)
@@ -140,7 +132,7 @@ enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd, con
 enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,
                           uint64_t *out_modseq)
 {
-    if (is_all(search->key)) { /* the view is up to date, so it has the answer */
+    if (search->key->op == PB__SEARCH_KEY__OP__ALL) { /* the view is up to date, so it has the answer */
         *out_modseq = 0;
         TRY(uidset_copy(out, &s->view->uids));
         return uidset_subtract(out, &s->view->gone);

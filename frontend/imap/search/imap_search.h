@@ -6,8 +6,6 @@
 #include "frontend/imap/session/imap_session.h"
 #include "frontend/imap_syntax/imap_partial.h"
 
-#define IMAP_SEARCH_KEYS_MAX 1000
-
 enum imap_search_kind {
     IMAP_SEARCH_SEQS,
     IMAP_SEARCH_UIDS,
@@ -44,7 +42,6 @@ struct imap_search {
     bool has_modseq;
     bool needs_view;  /* a key has a set, or is about \Recent */
     bool has_numbers; /* a key has sequence numbers */
-    size_t n_keys;
     struct imap_return returns;
 };
 
@@ -54,8 +51,13 @@ bool imap_parse_search(struct imap_cursor *c, struct imap_search *out);
 bool imap_parse_return(struct imap_cursor *c, struct imap_return *out);
 /* charset SP */
 bool imap_parse_search_charset(struct imap_cursor *c, struct imap_search *s);
-/* The keys, as one (imap_search_keys.c). */
+/* The keys, as one (imap_search_tree.c). The tree may have any depth, so no code may recurse over it. */
 bool imap_parse_search_keys(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out);
+/* One key other than OR, NOT or a list in parentheses (imap_search_keys.c). */
+bool imap_parse_search_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out);
+/* Creates an AND, OR or NOT with a copy of the array. Returns NULL, and fails the cursor, if the arena is full. */
+Pb__SearchKey *imap_search_key_new(struct imap_cursor *c, Pb__SearchKey__Op op, Pb__SearchKey *const *children,
+                                   size_t n);
 
 /* Puts the UIDs and times into the refs. now_s: seconds since the epoch. Yields (fiber.h). */
 MUST_CHECK enum err imap_search_resolve(const struct imap_search *search, const struct imap_view *v, int64_t now_s,

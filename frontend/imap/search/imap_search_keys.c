@@ -2,26 +2,20 @@
 #include "frontend/imap_syntax/imap_date.h"
 #include "frontend/imap_syntax/imap_objectid.h"
 #include "proto/base/calendar.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "proto/message/message.h"
 
 #define TEXT_BYTES_MAX ((size_t)256 * 1024)
 
-static Pb__SearchKey *new_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey__Op op)
+static Pb__SearchKey *new_key(struct imap_cursor *c, Pb__SearchKey__Op op)
 {
     static const Pb__SearchKey init = PB__SEARCH_KEY__INIT;
-    if (s->n_keys == IMAP_SEARCH_KEYS_MAX) {
-        (void)imap_parse_fail(c, "Too many search keys");
-        return NULL;
-    }
     Pb__SearchKey *key = arena_dup(c->arena, &init, sizeof(init));
     if (key == NULL) {
         (void)imap_parse_nomem(c);
         return NULL;
     }
-    s->n_keys++;
     key->op = op;
     return key;
 }
@@ -31,6 +25,16 @@ static bool set_children(struct imap_cursor *c, Pb__SearchKey *key, Pb__SearchKe
     key->children = arena_dup(c->arena, children, n * sizeof(*children));
     key->n_children = n;
     return key->children != NULL || imap_parse_nomem(c);
+}
+
+Pb__SearchKey *imap_search_key_new(struct imap_cursor *c, Pb__SearchKey__Op op, Pb__SearchKey *const *children,
+                                   size_t n)
+{
+    Pb__SearchKey *key = new_key(c, op);
+    if (key == NULL || !set_children(c, key, children, n)) {
+        return NULL;
+    }
+    return key;
 }
 
 enum key_days { DAYS_ON, DAYS_BEFORE, DAYS_SINCE };
@@ -47,8 +51,6 @@ struct key_row {
     char *header;       /* the header field that the key is about */
     bool negate;
 };
-
-static bool parse_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out);
 
 /* A string in the command's charset, as UTF-8. */
 static bool parse_text(struct imap_cursor *c, struct imap_search *s, ProtobufCBinaryData *out)
@@ -185,32 +187,17 @@ static bool key_recent(struct imap_cursor *c, struct imap_search *s, const struc
 /* NEW = RECENT UNSEEN */
 static bool key_new(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
 {
-    Pb__SearchKey *children[2] = {new_key(c, s, PB__SEARCH_KEY__OP__UIDS), NULL};
+    Pb__SearchKey *children[2] = {new_key(c, PB__SEARCH_KEY__OP__UIDS), NULL};
     (void)row;
     if (children[0] == NULL || !add_set(c, s, children[0], IMAP_SEARCH_RECENT)) {
         return false;
     }
-    children[1] = new_key(c, s, PB__SEARCH_KEY__OP__FLAGS);
+    children[1] = new_key(c, PB__SEARCH_KEY__OP__FLAGS);
     if (children[1] == NULL) {
         return false;
     }
     children[1]->flags_clear = FLAG_SEEN;
     return set_children(c, key, children, 2);
-}
-
-static bool key_not(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
-{
-    Pb__SearchKey *child;
-    (void)row;
-    return imap_parse_sp(c) && parse_key(c, s, &child) && set_children(c, key, &child, 1);
-}
-
-static bool key_or(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
-{
-    Pb__SearchKey *children[2];
-    (void)row;
-    return imap_parse_sp(c) && parse_key(c, s, &children[0]) && imap_parse_sp(c) && parse_key(c, s, &children[1]) &&
-           set_children(c, key, children, 2);
 }
 
 /* search-modsequence = "MODSEQ" [SP entry-name SP entry-type-req] SP mod-sequence-valzer (RFC 7162, 3.1.5) */
@@ -274,11 +261,9 @@ static const struct key_row rows[] = {
     {"LARGER", key_number, OP(LARGER)},
     {"MODSEQ", key_modseq, OP(MODSEQ)},
     {"NEW", key_new, OP(AND)},
-    {"NOT", key_not, OP(NOT)},
     {"OLD", key_recent, OP(UIDS), .negate = true},
     {"OLDER", key_age, OP(INTERNAL), .days = DAYS_BEFORE},
     {"ON", key_date, OP(INTERNAL)},
-    {"OR", key_or, OP(OR)},
     {"RECENT", key_recent, OP(UIDS)},
     {"SAVEDATESUPPORTED", key_plain, OP(ALL)},
     {"SAVEDBEFORE", key_date, OP(SAVED), .days = DAYS_BEFORE},
@@ -324,82 +309,26 @@ static bool parse_named(struct imap_cursor *c, struct imap_search *s, Pb__Search
     if (row == NULL) {
         return imap_parse_fail(c, "Unknown search key");
     }
-    Pb__SearchKey *key = new_key(c, s, row->op);
+    Pb__SearchKey *key = new_key(c, row->op);
     if (key == NULL || !row->parse(c, s, row, key)) {
         return false;
     }
-    *out = key;
-    if (!row->negate) {
-        return true;
-    }
-    Pb__SearchKey *not_key = new_key(c, s, OP(NOT));
-    *out = not_key;
-    return not_key != NULL && set_children(c, not_key, &key, 1);
+    *out = row->negate ? imap_search_key_new(c, OP(NOT), &key, 1) : key;
+    return *out != NULL;
 }
 
 static bool parse_seqs(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
 {
-    Pb__SearchKey *key = new_key(c, s, OP(UIDS));
+    Pb__SearchKey *key = new_key(c, OP(UIDS));
     *out = key;
     return key != NULL && add_set(c, s, key, IMAP_SEARCH_SEQS);
 }
 
-/* search-key *(SP search-key), all of which must hold. */
-static bool parse_and(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
+bool imap_parse_search_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
 {
-    size_t n = 0;
-    size_t cap = 0;
-    Pb__SearchKey **children = NULL;
-    do {
-        if (n == cap) {
-            cap = size_max(4, 2 * cap);
-            Pb__SearchKey **grown = arena_calloc(c->arena, cap, sizeof(*grown));
-            if (grown == NULL) {
-                return imap_parse_nomem(c);
-            }
-            if (n > 0) {
-                memcpy(grown, children, n * sizeof(*grown));
-            }
-            children = grown;
-        }
-        if (!parse_key(c, s, &children[n])) {
-            return false;
-        }
-        n++;
-    } while (imap_take(c, ' '));
-    if (n == 1) {
-        *out = children[0];
-        return true;
-    }
-    Pb__SearchKey *key = new_key(c, s, OP(AND));
-    if (key == NULL) {
-        return false;
-    }
-    key->children = children;
-    key->n_children = n;
-    *out = key;
-    return true;
-}
-
-static bool parse_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
-{
-    if (!imap_parse_enter(c)) {
-        return false;
-    }
-    bool ok;
     uint8_t ch = imap_peek(c);
-    if (imap_take(c, '(')) {
-        ok = parse_and(c, s, out) && imap_parse_char(c, ')');
-    } else if (ch == '*' || ch == '$' || imap_is_digit(ch)) {
-        ok = parse_seqs(c, s, out);
-    } else {
-        ok = parse_named(c, s, out);
+    if (ch == '*' || ch == '$' || imap_is_digit(ch)) {
+        return parse_seqs(c, s, out);
     }
-    imap_parse_leave(c);
-    return ok;
-}
-
-bool imap_parse_search_keys(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
-{
-    return parse_and(c, s, out);
+    return parse_named(c, s, out);
 }

@@ -71,7 +71,7 @@ bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, c
     struct imap_out *o = run->out;
     const uint64_t begin = o->total + o->used;
     format_head(o, row->seq);
-    for (size_t i = 0; i < f->n; i++) {
+    for (size_t i = 0; i < f->n && o->err == OK; i++) {
         if (i > 0) {
             imap_out_char(o, ' ');
         }
@@ -111,7 +111,7 @@ struct page_state {
 
 static bool items_answer(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
 {
-    for (size_t i = 0; f->may_refuse && i < f->n; i++) {
+    for (size_t i = 0; f->may_refuse && i < f->n && run->out->err == OK; i++) {
         const struct imap_fetch_arg *arg = &f->args[i];
         if (arg->item->answers != NULL && !arg->item->answers(run, arg, row)) {
             return false;

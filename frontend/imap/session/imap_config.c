@@ -8,8 +8,6 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
     DEFAULT(cfg->limits.line_bytes_max, d->line_bytes_max);
     DEFAULT(cfg->limits.prelogin_bytes_max, d->prelogin_bytes_max);
     DEFAULT(cfg->limits.message_bytes_max, d->message_bytes_max);
-    DEFAULT(cfg->limits.depth_max, d->depth_max);
-    DEFAULT(cfg->limits.set_ranges_max, d->set_ranges_max);
     DEFAULT(cfg->limits.errors_max, d->errors_max);
     DEFAULT(cfg->limits.auth_failures_max, d->auth_failures_max);
     DEFAULT(cfg->limits.search_mailboxes_max, d->search_mailboxes_max);

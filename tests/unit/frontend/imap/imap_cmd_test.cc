@@ -145,20 +145,10 @@ TEST_F(ImapCmd, EnablingCommandsOfCondstoreAreKnown)
     EXPECT_FALSE(cmd.condstore);
 }
 
-TEST_F(ImapCmd, NestingIsBounded)
+TEST_F(ImapCmd, ParenthesesThatAreNeverClosedAreRefused)
 {
-    std::string deep = "a SEARCH ";
-    for (int i = 0; i < 200; i++) {
-        deep += "(";
-    }
-    EXPECT_EQ(IMAP_PARSED_BAD, parse(deep, IMAP_STATE_SELECTED));
-    EXPECT_STREQ("Nested too deeply", cmd.reply.text);
-    deep = "a SEARCH ";
-    for (int i = 0; i < 200; i++) {
-        deep += "NOT ";
-    }
-    EXPECT_EQ(IMAP_PARSED_BAD, parse(deep + "ALL", IMAP_STATE_SELECTED));
-    EXPECT_STREQ("Nested too deeply", cmd.reply.text);
+    EXPECT_EQ(IMAP_PARSED_BAD, parse("a SEARCH " + std::string(60000, '(') + "ALL", IMAP_STATE_SELECTED));
+    EXPECT_STREQ("Expected ')'", cmd.reply.text);
 }
 
 } // namespace

@@ -184,7 +184,7 @@ TEST_F(ImapList, PatternsMadeToBeSlowMeetALimitAndOrdinaryOnesDoNot)
     EXPECT_EQ("ERR_LIMIT", list(" \"\" \"" + slow + "\"", true));
     EXPECT_EQ("", list(" \"\" nosuch*/%b"));
     std::string many;
-    for (int i = 0; i < IMAP_LIST_PATTERNS_MAX - 1; i++) {
+    for (int i = 0; i < 63; i++) {
         many += "*" + std::to_string(1000 + i) + "* ";
     }
     std::string all = list(" \"\" (" + many + "7/*)");

@@ -98,15 +98,6 @@ TEST_F(ImapParse, SequenceSetsKeepTheirRangesInOrder)
     }
 }
 
-TEST_F(ImapParse, ASetOfTooManyRangesIsRefused)
-{
-    std::string text = "1";
-    for (uint32_t i = 0; i < imap_limits_default.set_ranges_max; i++) {
-        text += ",1";
-    }
-    EXPECT_EQ("bad", set(text));
-}
-
 TEST_F(ImapParse, FlagsAreBitsAndKeywordsAreStrings)
 {
     imap_cursor c = cursor("(\\Seen \\deleted $Forwarded work WORK \\Seen)");

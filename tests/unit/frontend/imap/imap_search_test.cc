@@ -1,4 +1,5 @@
 #include "imap_fixture.h"
+#include "search_model.hh"
 
 #include <random>
 
@@ -129,7 +130,7 @@ TEST_F(ImapSearch, KeysThatStandSideBySideAreAnd)
     EXPECT_EQ("AND(FLAGS+8 FLAGS-2)", compile("SEEN UNFLAGGED"));
     EXPECT_EQ("AND(FLAGS+4 FLAGS+8 ALL)", compile("(DELETED (SEEN) ALL)"));
     EXPECT_EQ("OR(FLAGS+4 NOT(FLAGS+8))", compile("or deleted not seen"));
-    EXPECT_EQ("OR(OR(ALL ALL) AND(ALL ALL))", compile("OR OR ALL ALL (ALL ALL)"));
+    EXPECT_EQ("OR(ALL ALL AND(ALL ALL))", compile("OR OR ALL ALL (ALL ALL)"));
 }
 
 TEST_F(ImapSearch, SetsAreResolvedInTheView)
@@ -232,13 +233,114 @@ TEST_F(ImapSearch, BadKeysAreRefused)
     }
 }
 
-TEST_F(ImapSearch, TheNumberOfKeysIsBounded)
+TEST_F(ImapSearch, NestedKeysOfOneKindBecomeOneList)
 {
-    std::string text = "ALL";
-    for (int i = 0; i < IMAP_SEARCH_KEYS_MAX; i++) {
-        text += " ALL";
+    for (const char *text : {"OR 1 OR 2 OR 3 4", "OR OR OR 1 2 3 4", "OR (1) (OR (2) ((OR (3) (4))))"}) {
+        EXPECT_EQ("OR(UIDS=10 UIDS=11 UIDS=12 UIDS=13)", compile(text)) << text;
     }
-    EXPECT_EQ("bad: Too many search keys", compile(text));
+    EXPECT_EQ("AND(UIDS=10 UIDS=11 UIDS=12 UIDS=13)", compile("(1 2) (3 (4))"));
+    EXPECT_EQ("AND(OR(UIDS=10 UIDS=11) OR(UIDS=12 UIDS=13))", compile("(OR 1 2 OR 3 4)"));
+    EXPECT_EQ("NOT(AND(UIDS=10 UIDS=11))", compile("NOT NOT NOT (1 2)"));
+    EXPECT_EQ("UIDS=10", compile(std::string(30000, '(') + "1" + std::string(30000, ')')));
+}
+
+/* A search program, and the messages of SearchModel that match it. */
+struct Program {
+    std::string text;
+    uint64_t matches;
+};
+
+Program random_key(std::mt19937 &rng)
+{
+    const unsigned uid = 1 + static_cast<unsigned>(rng() % 62);
+    return {"(LARGER " + std::to_string(uid - 1) + " SMALLER " + std::to_string(uid + 1) + ")", UINT64_C(1) << uid};
+}
+
+/* Of AND and OR it prefers the one whose result depends on more of both operands. */
+Program random_join(const Program &a, const Program &b, std::mt19937 &rng)
+{
+    const int matches = __builtin_popcountll(a.matches) + __builtin_popcountll(b.matches);
+    Program p = matches < 64 ? Program{"OR " + a.text + " " + b.text, a.matches | b.matches}
+                             : Program{"(" + a.text + " " + b.text + ")", a.matches & b.matches};
+    return rng() % 3 == 0 ? Program{"NOT " + p.text, ~p.matches} : p;
+}
+
+/* With `lopsided`, most operators have a single key as one of their operands. */
+Program random_program(size_t keys, bool lopsided, std::mt19937 &rng)
+{
+    if (keys == 1) {
+        return random_key(rng);
+    }
+    const size_t few = lopsided && rng() % 200 != 0 ? 1 : 1 + rng() % (keys - 1);
+    const Program a = random_program(few, lopsided, rng);
+    const Program b = random_program(keys - few, lopsided, rng);
+    return rng() % 2 == 0 ? random_join(a, b, rng) : random_join(b, a, rng);
+}
+
+TEST_F(ImapSearch, LargeAndDeepProgramsAreSplitIntoRequestsThatStorageAccepts)
+{
+    std::mt19937 rng(135);
+    arena.limit_bytes = IMAP_ARENA_BYTES_MAX;
+    for (int round = 0; round < 60; round++) {
+        const Program p = random_program(1 + rng() % 1500, round % 2 == 0, rng);
+        SearchModel model;
+        uint64_t found = 0;
+        uint64_t modseq = 0;
+        model.existing &= ~(UINT64_C(1) << rng() % 64);
+        search = {};
+        arena_reset(&arena);
+        imap_cursor c = cursor(" " + p.text);
+        ASSERT_TRUE(imap_parse_search(&c, &search)) << c.reason;
+        ASSERT_EQ(OK, model.search(search.key, &found, &modseq)) << round;
+        ASSERT_EQ(p.matches & model.existing, found) << round;
+        EXPECT_EQ(found == 0 ? 0 : 63 - __builtin_clzll(found), static_cast<int>(modseq)) << round;
+    }
+}
+
+TEST_F(ImapSearch, ManyAlternativesCostFewRequests)
+{
+    arena.limit_bytes = IMAP_ARENA_BYTES_MAX;
+    for (const auto &[alternatives, requests] : {std::pair<size_t, size_t>{900, 1}, {5000, 7}}) {
+        std::string text = " ";
+        for (size_t i = 1; i < alternatives; i++) {
+            text += "OR LARGER 70 ";
+        }
+        SearchModel model;
+        uint64_t found = 0;
+        uint64_t modseq = 0;
+        search = {};
+        imap_cursor c = cursor(text + "SMALLER 3");
+        ASSERT_TRUE(imap_parse_search(&c, &search));
+        ASSERT_EQ(OK, model.search(search.key, &found, &modseq));
+        EXPECT_EQ(6u, found);
+        EXPECT_EQ(requests, model.requests);
+        EXPECT_LT(model.keys_sent, alternatives + 5 * requests);
+    }
+}
+
+TEST_F(ImapSearch, ASetThatIsLargerThanARequestIsApplied)
+{
+    Uids odd;
+    for (uint32_t uid = 1; uid < 300000; uid += 2) {
+        ASSERT_EQ(OK, uidset_add(&odd.set, uid));
+    }
+    Pb__SearchKey set = PB__SEARCH_KEY__INIT;
+    Pb__SearchKey negation = PB__SEARCH_KEY__INIT;
+    Pb__SearchKey *children[] = {&set};
+    set.op = PB__SEARCH_KEY__OP__UIDS;
+    ASSERT_EQ(OK, imap_put_uids(&odd.set, &arena, &set.uids));
+    ASSERT_GT(set.uids.len, size_t{RPC_FRAME_BYTES_MAX});
+    negation.op = PB__SEARCH_KEY__OP__NOT;
+    negation.children = children;
+    negation.n_children = 1;
+    SearchModel model;
+    uint64_t found = 0;
+    uint64_t modseq = 0;
+    ASSERT_EQ(OK, model.search(&set, &found, &modseq));
+    EXPECT_EQ(UINT64_C(0xaaaaaaaaaaaaaaaa), found);
+    ASSERT_EQ(OK, model.search(&negation, &found, &modseq));
+    EXPECT_EQ(UINT64_C(0x5555555555555554), found);
+    EXPECT_EQ(62u, modseq);
 }
 
 TEST_F(ImapSearch, PlainResultsListEveryNumber)

@@ -519,11 +519,12 @@ TEST_F(Search, a_thousand_text_keys_share_one_pass)
 
 TEST_F(Search, a_text_is_bounded)
 {
-    add(make_message("", std::string(9000, 'q')));
-    EXPECT_EQ((Uids{1}), hits(text(OP(BODY), std::string(8192, 'Q'))));
-    EXPECT_EQ(ERR_LIMIT, search(text(OP(BODY), std::string(8193, 'q'))).status);
+    add(make_message("", std::string(100000, 'a') + std::string(SEARCH_TEXT_BYTES_MAX, 'q') + "b"));
+    add(make_message("", std::string(SEARCH_TEXT_BYTES_MAX - 1, 'q') + "b"));
+    EXPECT_EQ((Uids{1}), hits(text(OP(BODY), std::string(SEARCH_TEXT_BYTES_MAX, 'Q'))));
+    EXPECT_EQ(ERR_LIMIT, search(text(OP(BODY), std::string(SEARCH_TEXT_BYTES_MAX + 1, 'q'))).status);
     std::string wide; /* U+FDFA is 18 characters when compared */
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < 16000; i++) {
         wide += "\xef\xb7\xba";
     }
     EXPECT_EQ(ERR_LIMIT, search(text(OP(BODY), wide)).status);
