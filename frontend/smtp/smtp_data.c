@@ -320,6 +320,7 @@ enum err smtp_data_chunk(struct smtp_session *s, struct smtp_chunk chunk)
     }
     TRY(smtp_session_enter(s, SMTP_STATE_CHUNKS));
     s->data->dot.chunked = true;
+    s->data->dot.policy = smtp_session_bare_in_chunks(s);
     s->data->chunk = chunk;
     s->take_input = data_take;
     return data_take(s, &more); /* an empty chunk has ended already */

@@ -34,6 +34,7 @@ void smtp_server_config_init(struct smtp_server_config *cfg)
     cfg->data_rate_min = 500;
     cfg->received_max = 50;
     cfg->bare_mx = SMTP_BARE_REJECT;
+    cfg->bare_mx_chunks = SMTP_BARE_NORMALIZE_TEXT;
     cfg->bare_submission = SMTP_BARE_NORMALIZE;
     cfg->bare_lmtp = SMTP_BARE_KEEP;
     cfg->pipelining_strict = true;

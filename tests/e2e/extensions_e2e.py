@@ -153,11 +153,11 @@ class Promises(SendingCase):
             self.assertEqual([part["Content-Transfer-Encoding"] for part in message.walk()], ["8bit", None, "base64"])
             self.assertEqual([part.get_payload(decode=True) for part in message.walk()], [None, b"See this.", OCTETS])
 
-    def test_only_a_binary_part_may_have_a_bare_line_end(self) -> None:
-        user, client = self.new_user("bare"), self.smtp()
-        for text, reply in ((b"one\n.\ntwo" + b"\r\nmore" * 50000, "^550 5.6.0"), (b"one", "^250")):
-            self.assertRegex(chunked(client, "b@forged.test", user, MIXED % (text, HEAD + OCTETS), BINARY), reply)
-        self.stored(user, 1)
+    def test_bare_line_ends_are_repaired_outside_of_binary_parts(self) -> None:
+        user, more = self.new_user("bare"), b"\r\nmore" * 50000
+        self.assertRegex(chunked(self.smtp(), "b@forged.test", user, MIXED % (b"one\n.\ntwo" + more, HEAD + OCTETS), BINARY), "^250")
+        [message] = self.stored(user, 1)
+        self.assertEqual([part.get_payload(decode=True) for part in message.walk()], [None, b"one\r\n.\r\ntwo" + more, OCTETS])
 
     def test_requiretls_holds_for_a_forward_and_for_its_bounce(self) -> None:
         secret = self.alias("secret", "secret@far.test")

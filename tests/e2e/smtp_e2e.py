@@ -3,12 +3,61 @@
 # Covers: frontend/smtp/** frontend/backend proto/base
 
 import base64
+import email
 import smtplib
 import time
 
 import case
 import mail
 from polling import eventually
+
+SCAN = bytes(range(256)) * 20
+INVOICE = mail.crlf(b"""Subject: Your invoice
+Content-Type: multipart/mixed;
+ boundary=b
+
+--b
+
+12 euros
+.
+--b
+Content-Type: application/pdf
+Content-Transfer-Encoding: base64
+
+%s--b--
+""" % base64.encodebytes(SCAN))
+FAULTY_INVOICES = [INVOICE.replace(b"\r\n", end) for end in (b"\n", b"\r\r\n", b"\n\r", b"\r")]
+FAULTY_INVOICES += [INVOICE.replace(b"Your invoice", b"Your%binvoice" % stray) for stray in (b"\n", b"\r")]
+
+
+def send_unchanged(client, verb, sender, recipient, octets):
+    """Sends a message by DATA or BDAT with the line ends that it has, and returns the code of the last reply."""
+    for command in (f"MAIL FROM:<{sender}>", f"RCPT TO:<{recipient}>"):
+        assert client.ask(command)[0] == 250, command
+    if verb == "BDAT":
+        return client.ask(b"BDAT %d LAST\r\n%b" % (len(octets), octets))[0]
+    assert client.ask("DATA")[0] == 354
+    return client.ask(octets.replace(b"\r\n.", b"\r\n..") + b"\r\n.\r\n")[0]
+
+
+class LineEndsCase(case.ServerCase):
+    users = ("alice",)
+
+    def assert_repaired(self, client, verb, sender="scanner@example.org"):
+        user = self.new_user(f"{verb.lower()}{time.monotonic_ns()}")
+        for octets in FAULTY_INVOICES:
+            self.assertEqual(send_unchanged(client, verb, sender, user, octets), 250, octets[:40])
+        reader = self.imap(user, "INBOX")
+        stored = [self.body_of(reader, uid) for uid in self.uids(reader)]
+        self.assertEqual(len(stored), len(FAULTY_INVOICES))
+        for octets in stored:
+            self.assertNotRegex(octets, rb"\r(?!\n)|(?<!\r)\n")
+            message = email.message_from_bytes(octets)
+            self.assertEqual(message["Subject"].split(), ["Your", "invoice"])
+            self.assertEqual([part.get_payload(decode=True) for part in message.walk()], [None, b"12 euros\r\n.", SCAN])
+
+    def assert_refused(self, verb, octets=FAULTY_INVOICES[0]):
+        self.assertEqual(send_unchanged(self.wire_smtp(), verb, "scanner@example.org", self.address("alice"), octets), 550)
 
 
 class Receiving(case.ServerCase):
@@ -184,6 +233,45 @@ class Receiving(case.ServerCase):
         self.assertEqual(replies(40, full, other), [452, 250, 354, 250])
         self.assertEqual(replies(40, other, full), [250, 452, 354, 250])
         self.assertEqual([self.count("brimful"), self.count("roomy")], [0, 2])
+
+
+class LineEnds(LineEndsCase):
+    def test_bdat_is_repaired_and_data_is_refused(self):
+        self.assert_repaired(self.wire_smtp(), "BDAT")
+        self.assert_refused("DATA")
+
+    def test_binary_data_that_was_not_declared_is_refused_and_not_damaged(self):
+        self.assert_refused("BDAT", b"Content-Transfer-Encoding: binary\r\n\r\n" + SCAN)
+
+    def test_commands_in_a_chunk_are_content_and_those_between_chunks_need_crlf(self):
+        user, client = self.new_user("chunks"), self.wire_smtp()
+        inner = b"\n.\nMAIL FROM:<evil@example.org>\r\nRCPT TO:<%b>\r\nDATA\r\nSubject: smuggled\r\n.\r\n" % user.encode()
+        self.assertEqual(send_unchanged(client, "BDAT", "a@example.org", user, b"Subject: outer\r\n\r\nbody" + inner), 250)
+        for command in ("MAIL FROM:<a@example.org>", f"RCPT TO:<{user}>", "BDAT 0"):
+            self.assertEqual(client.ask(command)[0], 250)
+        self.assertEqual(client.ask(b"BDAT 0 LAST\n")[0], 500)
+        self.assertEqual(self.uids(self.imap(user, "INBOX")), [1])
+
+    def test_mail_from_users_is_repaired(self):
+        client, user = self.wire_smtp("submission"), self.address("alice")
+        self.assertEqual(client.ask("AUTH PLAIN " + base64.b64encode(f"\0{user}\0{self.password(user)}".encode()).decode())[0], 235)
+        self.assert_repaired(client, "DATA", user)
+
+
+class LineEndsRejected(LineEndsCase):
+    settings = {"smtp.bare_line_ends": "reject"}
+
+    def test_data_and_bdat_are_refused(self):
+        self.assert_refused("DATA")
+        self.assert_refused("BDAT")
+
+
+class LineEndsNormalized(LineEndsCase):
+    settings = {"smtp.bare_line_ends": "normalize"}
+
+    def test_data_and_bdat_are_repaired(self):
+        self.assert_repaired(self.wire_smtp(), "DATA")
+        self.assert_repaired(self.wire_smtp(), "BDAT")
 
 
 class Submission(case.ServerCase):

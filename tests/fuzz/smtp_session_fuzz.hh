@@ -68,6 +68,42 @@ inline void fuzz_dot(slice in, size_t piece)
     must(ended ? got == want : want.compare(0, got.size(), got) == 0 && want.size() - got.size() <= 2);
 }
 
+inline std::string normalize_chunks(slice in, size_t piece)
+{
+    smtp_dot d = {};
+    d.policy = SMTP_BARE_NORMALIZE;
+    d.chunked = true;
+    std::string got;
+    for (size_t at = 0; !smtp_dot_ended(&d); at += piece) {
+        buf out;
+        size_t used = 0;
+        const slice some = slice_sub(in, at, at + piece);
+        buf_init(&out, SMTP_DOT_OUT_BYTES(some.n > 0 ? some.n : 2));
+        must((some.n > 0 ? smtp_dot_feed(&d, some, &out, &used) : smtp_dot_finish(&d, &out)) == OK);
+        got += text_of(buf_slice(&out));
+        buf_fini(&out);
+    }
+    return got;
+}
+
+/* The repair changes only line ends and spaces, leaves nothing to repair, and does not depend on the split. */
+inline void fuzz_line_ends(slice in, size_t piece)
+{
+    const auto visible = [](const std::string &text) {
+        std::string kept;
+        for (char c : text) {
+            if (c != '\r' && c != '\n' && c != ' ') {
+                kept += c;
+            }
+        }
+        return kept;
+    };
+    const std::string lines = normalize_chunks(in, piece);
+    must(lines == normalize_chunks(in, 65536));
+    must(lines == normalize_chunks(slice_make(lines.data(), lines.size()), piece));
+    must(visible(lines) == visible(text_of(in)));
+}
+
 /* Empty: it is refused. */
 inline std::string convert_binary(slice in, size_t piece, smtp_bare policy)
 {
@@ -193,6 +229,7 @@ inline void fuzz_parsers(uint8_t how, slice in)
 {
     size_t piece = 1 + (how >> 1) % 16;
     fuzz_dot(in, piece);
+    fuzz_line_ends(in, piece);
     fuzz_binary(in, piece);
     fuzz_head(in, piece);
     fuzz_path(in, (how & 1) != 0);

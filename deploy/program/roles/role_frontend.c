@@ -240,12 +240,14 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
 
 /* --- protocols --- */
 
-static enum smtp_bare bare_policy(const char *text)
+/* The value normalize_bdat keeps the server's defaults. */
+static void bare_policy_set(struct smtp_server_config *smtp, const char *value)
 {
-    if (strcmp(text, "normalize") == 0) {
-        return SMTP_BARE_NORMALIZE;
+    if (strcmp(value, "normalize") == 0) {
+        smtp->bare_mx = smtp->bare_mx_chunks = SMTP_BARE_NORMALIZE;
+    } else if (strcmp(value, "reject") == 0) {
+        smtp->bare_mx = smtp->bare_mx_chunks = SMTP_BARE_REJECT;
     }
-    return SMTP_BARE_REJECT;
 }
 
 static struct submit_config submit_config_of(const struct frontend *f)
@@ -305,7 +307,7 @@ static void smtp_make(struct frontend *f)
     f->smtp.data_deadline_ms = c->smtp_data_ms;
     f->smtp.data_rate_min = (uint32_t)c->smtp_data_rate_min;
     f->smtp.received_max = (uint32_t)c->smtp_received_max;
-    f->smtp.bare_mx = bare_policy(c->smtp_bare_line_ends);
+    bare_policy_set(&f->smtp, c->smtp_bare_line_ends);
     f->smtp.postmaster = c->smtp_postmaster;
     f->smtp.detail_folders = c->smtp_detail_folders;
     f->smtp.quota_permanent = c->smtp_quota_permanent;

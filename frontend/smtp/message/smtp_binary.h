@@ -1,6 +1,6 @@
 /* Makes a message of lines out of one that was declared BODY=BINARYMIME (RFC 3030), since IMAP, POP3 and DATA cannot
  * carry every octet. Binary parts become base64 (proto/message/binary.h). In all the rest a CR or LF that stands alone
- * meets the port's policy, as it does in DATA. Pure, and resumable at every byte. */
+ * meets the port's policy for BDAT. Pure, and resumable at every byte. */
 #pragma once
 
 #include "frontend/smtp/syntax/smtp_dot.h"

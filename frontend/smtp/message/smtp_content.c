@@ -141,7 +141,7 @@ void smtp_content_begin(struct smtp_content *c)
         refuse_on_error(c, prepare_submission(c));
     }
     if (s->envelope.options.binary && !smtp_content_refused(c)) {
-        refuse_on_error(c, smtp_binary_init(&c->binary, smtp_session_bare(s)));
+        refuse_on_error(c, smtp_binary_init(&c->binary, smtp_session_bare_in_chunks(s)));
     }
 }
 

@@ -45,9 +45,10 @@ struct smtp_server_config {
     uint32_t data_rate_min;     /* bytes a second */
     uint32_t received_max;      /* Received: fields, loop detection */
     enum smtp_bare bare_mx, bare_submission, bare_lmtp;
-    bool pipelining_strict; /* input after a command that must end a group is 554 and the end */
-    bool detail_folders;    /* a detail goes to the folder of that name when there is one */
-    bool quota_permanent;   /* over quota is 552 5.2.2 instead of 452 4.2.2 */
+    enum smtp_bare bare_mx_chunks; /* replaces bare_mx for the content of BDAT */
+    bool pipelining_strict;        /* input after a command that must end a group is 554 and the end */
+    bool detail_folders;           /* a detail goes to the folder of that name when there is one */
+    bool quota_permanent;          /* over quota is 552 5.2.2 instead of 452 4.2.2 */
 
     const struct script_config *scripts;  /* NULL: no Sieve script is run */
     const struct networks *lmtp_networks; /* who may use LMTP; NULL: everybody */

@@ -80,3 +80,11 @@ enum smtp_bare smtp_session_bare(const struct smtp_session *s)
     }
     UNREACHABLE();
 }
+
+enum smtp_bare smtp_session_bare_in_chunks(const struct smtp_session *s)
+{
+    if (s->role == SMTP_ROLE_MX) {
+        return s->cfg->bare_mx_chunks;
+    }
+    return smtp_session_bare(s);
+}

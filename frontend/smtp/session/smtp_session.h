@@ -115,7 +115,9 @@ int64_t smtp_session_wall_s(const struct smtp_session *s);
 uint64_t smtp_session_mono_ms(const struct smtp_session *s);
 void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES]);
 const char *smtp_role_name(enum smtp_role r);
+/* The policy for bare line ends in commands and in DATA, and that for the content of BDAT. */
 enum smtp_bare smtp_session_bare(const struct smtp_session *s);
+enum smtp_bare smtp_session_bare_in_chunks(const struct smtp_session *s);
 
 /* --- metrics by role (smtp_metrics.c) --- */
 enum smtp_metric {

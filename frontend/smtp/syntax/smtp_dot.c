@@ -1,5 +1,7 @@
 #include "frontend/smtp/syntax/smtp_dot.h"
 
+#include "proto/base/scope.h"
+
 /* Output of one feed; room was reserved for the worst case. */
 struct writer {
     uint8_t *p;
@@ -11,6 +13,11 @@ static void dot_put(struct writer *w, uint8_t c)
     w->p[w->n++] = c;
 }
 
+static bool dot_normalizes(const struct smtp_dot *d)
+{
+    return d->policy == SMTP_BARE_NORMALIZE || d->policy == SMTP_BARE_NORMALIZE_TEXT;
+}
+
 static void next_line_begin(struct smtp_dot *d)
 {
     d->state = d->binary && !d->in_line ? SMTP_DOT_OCTETS : SMTP_DOT_LINE_START;
@@ -20,7 +27,7 @@ static void next_line_begin(struct smtp_dot *d)
 static void put_bare_lf(struct smtp_dot *d, struct writer *w)
 {
     d->bare = true;
-    if (d->policy != SMTP_BARE_REJECT) {
+    if (d->policy == SMTP_BARE_KEEP) {
         dot_put(w, '\r');
     }
     dot_put(w, '\n');
@@ -35,8 +42,8 @@ static void put_bare_lf(struct smtp_dot *d, struct writer *w)
 static void put_bare_cr(struct smtp_dot *d, struct writer *w)
 {
     d->bare = true;
-    d->in_line = true;
-    dot_put(w, d->policy == SMTP_BARE_NORMALIZE ? ' ' : '\r');
+    d->in_line = d->in_line || !dot_normalizes(d); /* a line of CRs is repaired to an empty one */
+    dot_put(w, '\r');
 }
 
 static void text_byte(struct smtp_dot *d, struct writer *w, uint8_t c)
@@ -144,18 +151,13 @@ static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
     }
 }
 
-enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, size_t *out_consumed)
+/* Stops at the end of the data, and at the beginning of a binary body. */
+static enum err lines_feed(struct smtp_dot *d, struct slice in, struct buf *out, size_t *out_consumed)
 {
     struct writer w = {NULL, 0};
-    TRY(buf_reserve(out, SMTP_DOT_OUT_BYTES(in.n), &w.p));
+    TRY(buf_reserve(out, 2 * in.n + 2, &w.p));
     size_t at = 0;
-    while (at < in.n && d->state != SMTP_DOT_END) {
-        if (d->state == SMTP_DOT_OCTETS) {
-            memcpy(w.p + w.n, in.p + at, in.n - at);
-            w.n += in.n - at;
-            at = in.n;
-            break;
-        }
+    while (at < in.n && d->state != SMTP_DOT_END && d->state != SMTP_DOT_OCTETS) {
         if (d->state == SMTP_DOT_TEXT && !d->binary) { /* which has to see the header's end */
             at += copy_plain_lines(&w, slice_sub(in, at, in.n));
         }
@@ -172,6 +174,43 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
     return OK;
 }
 
+/* Repairs the line ends in `out` from an offset on. Nothing is copied until the message has had a faulty one. */
+static enum err lines_normalize(struct smtp_dot *d, struct buf *out, size_t from)
+{
+    const struct slice lines = slice_sub(buf_slice(out), from, out->len);
+    if (d->policy == SMTP_BARE_NORMALIZE_TEXT && slice_find(lines, 0) < lines.n) {
+        d->has_nul = true;
+    }
+    if (!d->bare) {
+        smtp_line_ends_skip(&d->line_ends, lines);
+        return OK;
+    }
+    SCOPED_BUF(faulty, lines.n);
+    TRY(buf_append_slice(&faulty, lines));
+    buf_truncate(out, from);
+    TRY(smtp_line_ends_feed(&d->line_ends, buf_slice(&faulty), out));
+    if (smtp_dot_ended(d)) {
+        return smtp_line_ends_finish(&d->line_ends, out);
+    }
+    return OK;
+}
+
+enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, size_t *out_consumed)
+{
+    const size_t before = out->len;
+    size_t used = 0;
+    TRY(lines_feed(d, in, out, &used));
+    if (dot_normalizes(d)) {
+        TRY(lines_normalize(d, out, before));
+    }
+    if (d->state == SMTP_DOT_OCTETS) {
+        TRY(buf_append_slice(out, slice_sub(in, used, in.n)));
+        used = in.n;
+    }
+    *out_consumed = used;
+    return OK;
+}
+
 enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out)
 {
     size_t used = 0;
@@ -179,5 +218,8 @@ enum err smtp_dot_finish(struct smtp_dot *d, struct buf *out)
         TRY(smtp_dot_feed(d, slice_str("\r\n"), out, &used));
     }
     d->state = SMTP_DOT_END;
+    if (d->bare && dot_normalizes(d)) {
+        return smtp_line_ends_finish(&d->line_ends, out);
+    }
     return OK;
 }

@@ -104,13 +104,55 @@ TEST(SmtpDot, BareLineEndsAreRepairedReportedOrNormalized)
     const std::string in = "a\nb\rc\r\r\nd\r\n\n\r\n.\r\n";
     expect_at_every_split(in, SMTP_BARE_KEEP, {"a\r\nb\rc\r\r\nd\r\n\r\n\r\n", "", true, true});
     expect_at_every_split(in, SMTP_BARE_REJECT, {"a\nb\rc\r\r\nd\r\n\n\r\n", "", true, true});
-    expect_at_every_split(in, SMTP_BARE_NORMALIZE, {"a\r\nb c \r\nd\r\n\r\n\r\n", "", true, true});
+    expect_at_every_split(in, SMTP_BARE_NORMALIZE, {"a\r\n b c\r\nd\r\n\r\n\r\n", "", true, true});
+}
+
+TEST(SmtpDot, EveryStyleOfLineEndGivesTheSameMessage)
+{
+    for (const std::string &text : {std::string("x"), std::string(3000, 'x')}) {
+        const std::string lines[] = {"Subject: a", "To: " + text, " folded", "", "--b", "A: b", "", text, "", "--b--"};
+        for (const char *end : {"\n", "\r\r\n", "\r\r\r\n", "\n\r", "\r"}) {
+            std::string in = "Received: first hop\r\n";
+            std::string want = in;
+            for (const std::string &line : lines) {
+                in += line + end;
+                want += line + "\r\n";
+            }
+            in += "last\r\n.\r\n";
+            want += "last\r\n";
+            for (size_t cut = 0; cut < in.size(); cut += 1 + in.size() / 200) {
+                ASSERT_EQ(feed(in, cut, cut + 1, SMTP_BARE_NORMALIZE), (Result{want, "", true, true}))
+                    << testing::PrintToString(end) << " cut at " << cut;
+            }
+        }
+    }
+}
+
+TEST(SmtpDot, AStrayLineEndInAFieldDoesNotEndTheHeader)
+{
+    const std::pair<std::string, std::string> cases[] = {
+        {"S: a\rBcc: b\r\n", "S: a Bcc: b\r\n"},     {"S: a\r\rb\r\n", "S: a  b\r\n"},
+        {"S: a\nb c: d\r\n", "S: a\r\n b c: d\r\n"}, {"S: a\nb\nc: d\r\n", "S: a\r\n b\r\n c: d\r\n"},
+        {"S: a\nTo : b\r\n", "S: a\r\nTo : b\r\n"},  {"S: a\n\tb\r\n", "S: a\r\n\tb\r\n"},
+    };
+    for (const auto &[in, want] : cases) {
+        expect_at_every_split(in + "T: x\r\n\r\nb\nc\r\n.\r\n", SMTP_BARE_NORMALIZE,
+                              {want + "T: x\r\n\r\nb\r\nc\r\n", "", true, true});
+    }
+}
+
+TEST(SmtpDot, ABodyWithoutAnEmptyLineBeforeItIsNotFoldedIntoTheHeader)
+{
+    for (const char *in : {"S: a\nb\nc\r\n.\r\n", "S: a\r\nb\nc\r\n.\r\n"}) {
+        expect_at_every_split(in, SMTP_BARE_NORMALIZE, {"S: a\r\nb\r\nc\r\n", "", true, true});
+    }
+    expect_at_every_split("S: a\nb\n\r\n.\r\n", SMTP_BARE_NORMALIZE, {"S: a\r\nb\r\n\r\n", "", true, true});
 }
 
 TEST(SmtpDot, DotsBehindABareLineEndAreContent)
 {
     expect_at_every_split("a\n..b\r\n.\r\n", SMTP_BARE_KEEP, {"a\r\n..b\r\n", "", true, true});
-    expect_at_every_split("a\n.\r\nb\r\n.\r\n", SMTP_BARE_NORMALIZE, {"a\r\n.\r\nb\r\n", "", true, true});
+    expect_at_every_split("\r\na\n.\r\nb\r\n.\r\n", SMTP_BARE_NORMALIZE, {"\r\na\r\n.\r\nb\r\n", "", true, true});
     expect_at_every_split(".\ra\r\n.\r\n", SMTP_BARE_KEEP, {"\ra\r\n", "", true, true});
 }
 
@@ -128,10 +170,9 @@ TEST(SmtpDot, LongInputGivesWhatSingleBytesGive)
         buf_fini(&out);
         return r;
     };
-    const smtp_dot machines[] = {{SMTP_DOT_LINE_START, SMTP_BARE_REJECT, false, false, false, false},
-                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, false, false, false, false},
-                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, true, false, false, false},
-                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, true, true, false, false}};
+    smtp_dot machines[4] = {};
+    machines[1].policy = machines[2].policy = machines[3].policy = SMTP_BARE_NORMALIZE;
+    machines[2].chunked = machines[3].chunked = machines[3].binary = true;
     for (unsigned code = 0; code < 1024; code++) { /* all words of five of these bytes */
         std::string word;
         for (unsigned i = 0; i < 5; i++) {

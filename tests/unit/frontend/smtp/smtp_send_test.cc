@@ -442,6 +442,7 @@ TEST_F(SmtpServers, NothingInAChunkEndsTheMessageAndNothingButItsDotEndsData)
                         {"\r.\r\n", "\r.\r\n", "\r.\r\n"},    {"\r\n.\r", "\r\n\r", "\r\n.\r"}};
     const string front = "A: b\r\n\r\nc", back = "RSET\r\n";
     cfg.error_delay_ms = 0;
+    cfg.bare_mx_chunks = SMTP_BARE_REJECT;
     for (const struct conn_proto *proto : {&smtp_proto, &lmtp_proto}) {
         const bool mx = proto == &smtp_proto;
         connect(*proto);
@@ -460,10 +461,21 @@ TEST_F(SmtpServers, NothingInAChunkEndsTheMessageAndNothingButItsDotEndsData)
     }
 }
 
+TEST_F(SmtpServers, TheMxRepairsBareLineEndsInChunksByDefault)
+{
+    const string binary = "<> BODY=BINARYMIME";
+    connect(smtp_proto);
+    expect_at_every_split("<>", chunks("A: b\r\n\r\nc\n.\nRSET\r\n", 10), "250 250 ", "A: b\r\n\r\nc\r\n.\r\nRSET\r\n");
+    expect_at_every_split("<>", chunks("A: b\r\n\r\nc\r.\rRSET\r\n", 10), "250 250 ", "A: b\r\n\r\nc . RSET\r\n");
+    expect_at_every_split(binary, chunks("A: b\nC: d\r\n\r\ne\r\n", 5), "250 250 ", "A: b\r\nC: d\r\n\r\ne\r\n");
+    expect_at_every_split(binary, chunks("A: b\r\n\r\nopen\r", 7), "250 250 ", "A: b\r\n\r\nopen\r\n");
+}
+
 TEST_F(SmtpServers, ABinaryMessageNeedsBdatAndIsStoredAsLines)
 {
     const string from = "<> BODY=BINARYMIME", field = "Content-Transfer-Encoding: ";
     cfg.error_delay_ms = 0;
+    cfg.bare_mx_chunks = SMTP_BARE_REJECT;
     connect(smtp_proto);
     begin({"away@example.test"}, from);
     EXPECT_EQ(ask("DATA"), "503 5.5.1");
