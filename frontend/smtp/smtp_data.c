@@ -5,6 +5,7 @@
 #include "frontend/net/fiber.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sieve.h"
+#include "frontend/smtp/message/smtp_waiting.h"
 #include "frontend/smtp/session/smtp_log.h"
 #include "frontend/smtp/smtp_state.h"
 #include "proto/base/minmax.h"
@@ -12,7 +13,8 @@
 
 #define PIECE_BYTES (16 * 1024)
 #define SILENCE_MS_SHORT 60000 /* enough for a client when others need the memory */
-#define REPLY_TEXT_BYTES 500   /* RFC 5321, 4.5.3.1.5: a reply line has 512 */
+#define WAITS_TEXT " but a copy waits for room in a full mailbox"
+#define REPLY_TEXT_BYTES 500 /* RFC 5321, 4.5.3.1.5: a reply line has 512 */
 
 static enum err data_begin(struct smtp_session *s)
 {
@@ -125,9 +127,9 @@ static void record_outcome(struct smtp_data *d, const struct smtp_rcpt *r, const
 
 /* An LMTP reply speaks of one recipient's mailboxes, so it says "stored" only if they are known to have their copies.
  */
-static void stored_text(const struct smtp_envelope *e, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
+static void stored_text(const struct smtp_envelope *e, const struct smtp_rcpt *r, bool waits,
+                        char out[REPLY_TEXT_BYTES])
 {
-    bool waits = false;
     bool on_its_way = false;
     for (uint32_t i = 0; r != NULL && i < r->n; i++) {
         const struct smtp_target *t = &e->targets[r->targets[i]];
@@ -135,16 +137,18 @@ static void stored_text(const struct smtp_envelope *e, const struct smtp_rcpt *r
         on_its_way = on_its_way || t->handed_off || t->queued;
     }
     (void)snprintf(out, REPLY_TEXT_BYTES, "%s, id %s%s", waits || on_its_way ? "accepted" : "stored", e->id,
-                   waits ? " but a copy waits for room in a full mailbox" : "");
+                   waits ? WAITS_TEXT : "");
 }
 
 /* Only a user hears what the queue does with the message. */
-static void accepted_text(const struct smtp_envelope *e, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
+static void accepted_text(const struct smtp_session *s, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
 {
+    const struct smtp_envelope *e = &s->envelope;
+    const bool waits = smtp_waiting_any(s);
     if (e->user == NULL || (e->n_remotes == 0 && e->options.release_ms == 0)) {
-        stored_text(e, r, out);
+        stored_text(e, r, waits, out);
     } else if (e->held == NULL) {
-        (void)snprintf(out, REPLY_TEXT_BYTES, "queued, id %s", e->id);
+        (void)snprintf(out, REPLY_TEXT_BYTES, "queued, id %s%s", e->id, waits ? WAITS_TEXT : "");
     } else {
         (void)snprintf(out, REPLY_TEXT_BYTES, "queued, id %s but held: %s", e->id, e->held);
     }
@@ -160,7 +164,7 @@ static enum err reply_one(struct smtp_data *d, const struct smtp_rcpt *r, struct
     char text[REPLY_TEXT_BYTES];
     record_outcome(d, r, &st);
     if (st.code == 250) {
-        accepted_text(&d->s->envelope, r, text);
+        accepted_text(d->s, r, text);
         st.text = text;
     }
     return smtp_reply_status(d->s, st);

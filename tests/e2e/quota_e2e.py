@@ -205,6 +205,28 @@ class Configured(QuotaCase):
         self.assertEqual(len(self.warnings(user)), 1)
         self.assertEqual(self.mails(user)[1].get_content().strip(), f"Grüße an {user}, 100%{{")
 
+    def test_a_full_mailbox_does_not_stop_a_submission_and_its_writer_is_told(self) -> None:
+        near, far = self.user(5000, 5000), self.user(5000, 5000)
+        writer, other = self.user(), self.user()
+        self.assertEqual([self.shard_of(user) == self.shard_of(writer) for user in (near, far, other)], [True, False, False])
+        client = self.submission(writer)
+        orders = [[other, near], [other, far], [near, other], [near, far, other, "client@far.test"]]
+        for number, to in enumerate(orders, 1):
+            self.assertRegex(transact(client, writer, to, make_message(100, writer)), "^250 .* waits for room in a full mailbox$")
+            notices = self.mails(writer)
+            self.assertEqual([mail["Subject"] for mail in notices], ["Your message is delayed"] * number)
+            self.assertEqual(re.findall(r"\S+@\S+", notices[-1].get_content()), [user for user in to if user in (near, far)])
+        self.assertEqual([client.mail(writer)[0], client.rcpt(other)[0], client.rcpt(near, ["NOTIFY=FAILURE"])[0]], [250] * 3)
+        self.assertEqual(client.data(make_message(100, writer))[0], 250)
+        self.assertEqual(len(self.mails(writer)), len(orders))
+        self.remote.wait_messages(to="client@far.test")
+        eventually(lambda: self.count(other) == 5, "the copies for the mailbox that has room")
+        self.assertEqual([self.count(near), self.count(far)], [0, 0])
+        for user in near, far:
+            self.server.ctl("user", "quota", user, "0")
+        eventually(lambda: [self.count(near), self.count(far)] == [4, 2], "the copies that have waited")
+        self.wait_queued([])
+
     def test_the_warning_of_a_delay_promises_no_retry_of_held_mail(self) -> None:
         user = self.user()
         self.server.ctl("queue", "stop")

@@ -172,7 +172,8 @@ class Page(SitesCase):
         first.submit("scheduled", address("carol"), options=["HOLDFOR=3600"])
         first.submit("waiting", address("bob"), address("carol"), before_data=lambda: first.ctl("user", "quota", address("bob"), "1"))
         eventually(lambda: first.subjects("carol") == ["due-at-both", "waiting"], "the scheduled message")
-        self.assertEqual((first.subjects("bob"), self.device(first)), (["saved"], ["large", "late", "saved"]))
+        # "Your" begins the subject of the notice that tells alice of bob's full mailbox.
+        self.assertEqual((first.subjects("bob"), self.device(first)), (["saved"], ["Your", "large", "late", "saved"]))
         with first.imap("alice") as c:
             c.must("CREATE New")
             c.append("New", b"Subject: filed\r\n\r\nHello.\r\n", "(\\Seen $Work) ")
@@ -212,7 +213,7 @@ class Page(SitesCase):
             c.login(address("alice"), "pw-alice")
             c.install("discard;")
         said = second.says(*command, status=1)
-        self.assertRegex(said, r"account 4\tdave@\S+\t1 left\t.*\n3 of 3 shards read: 4 stored, 1 held in the queue, 1 scheduled, 0 already there, 1 left")
+        self.assertRegex(said, r"account 4\tdave@\S+\t1 left\t.*\n3 of 3 shards read: 5 stored, 1 held in the queue, 1 scheduled, 0 already there, 1 left")
         self.assertEqual([second.subjects(user) for user in ("bob", "carol", "dave", "erin")], [["saved", "waiting"], ["due-at-both", "waiting"], [], []])
         self.assertEqual((second.queue()["late@remote.test"], len(second.queue())), ("held", 2))
         with second.imap("alice") as c:
@@ -221,9 +222,9 @@ class Page(SitesCase):
             c.must("STORE 1 +FLAGS (\\Deleted)")
             c.must("EXPUNGE")
         second.ctl("account", "move", address("alice"), "--to-shard", "1")
-        self.assertIn("0 stored, 0 held in the queue, 0 scheduled, 6 already there", second.says(*command, status=1))
+        self.assertIn("0 stored, 0 held in the queue, 0 scheduled, 7 already there", second.says(*command, status=1))
         second.says(*self.page("cluster late-mail"))
-        self.assertEqual((second.subjects("dave"), second.subjects("alice")), (["late"], ["large", "late", "new", "saved"]))
+        self.assertEqual((second.subjects("dave"), second.subjects("alice")), (["late"], ["Your", "large", "late", "new", "saved"]))
 
     def the_way_back_has_a_drill(self):
         self.second.says("backup", "rotate", self.url)

@@ -26,10 +26,17 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
     return OK;
 }
 
+/* A mail program has no queue, and sends to nobody if one recipient is refused. So a submission accepts a full mailbox,
+ * and sets *out_full. Storage lets that copy wait, or refuses the data if nobody else gets the message. */
 static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_options *options,
-                              const Pb__ReadResolveResult *r, enum resolve_mode mode, struct arena *arena)
+                              const Pb__ReadResolveResult *r, enum resolve_mode mode, struct arena *arena,
+                              bool *out_full)
 {
-    TRY(smtp_quota_check(s, options, r, mode, arena));
+    enum err err = smtp_quota_check(s, options, r, mode, arena);
+    *out_full = err == ERR_QUOTA && s->role == SMTP_ROLE_SUBMISSION && s->envelope.copies_wait;
+    if (!*out_full) {
+        TRY(err);
+    }
     return find_folders(s, r, arena);
 }
 
@@ -77,7 +84,8 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (st.code != 250) {
         return st;
     }
-    enum err err = check_targets(s, options, r, mode, arena);
+    bool full = false;
+    enum err err = check_targets(s, options, r, mode, arena, &full);
     *out_gone = err == ERR_NOTFOUND;
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
@@ -89,6 +97,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (err != OK) {
         return too_many; /* also when the arena is full: the transaction is as large as it may be */
     }
+    s->envelope.rcpts[s->envelope.n_rcpts - 1].full = full;
     if (smtp_lookup_is_relayed(r)) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_RELAYED, 1);
     }

@@ -103,6 +103,7 @@ struct smtp_rcpt {
     uint32_t n_remotes;
     struct smtp_missed *missed;
     uint32_t n_missed;
+    bool full; /* a submission has accepted it although all its mailboxes were full */
 };
 
 struct smtp_commit_shard {

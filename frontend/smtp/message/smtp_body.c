@@ -8,6 +8,7 @@
 #include "frontend/smtp/message/smtp_sent.h"
 #include "frontend/smtp/checks/smtp_notify.h"
 #include "frontend/smtp/message/smtp_sieve.h"
+#include "frontend/smtp/message/smtp_waiting.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
@@ -223,6 +224,7 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
     }
     smtp_sieve_end(b->session);
     smtp_sent_store_with_bcc(b->session, &b->spool);
+    smtp_waiting_notify(b->session);
     smtp_quota_remember(&b->session->envelope);
 }
 

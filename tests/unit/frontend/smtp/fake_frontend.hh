@@ -283,6 +283,10 @@ err settings_get_of_user(backend *b, Pb__SettingKind kind, const char *name, acc
 {
     return settings_get(b, kind, name, a, out);
 }
+const Pb__Brand *settings_brand(backend *, const char *, arena *)
+{
+    return nullptr;
+}
 err settings_set(backend *, const Pb__OpSettingSet *)
 {
     return ERR_UNAVAILABLE;
