@@ -125,6 +125,11 @@ MUST_CHECK enum err import_row_reject(struct import_set *s, const struct import_
 MUST_CHECK enum err import_staff_row_add(struct import_set *s, struct import_row *io);
 /* After the last row: reports the rows that have no address. */
 MUST_CHECK enum err import_staff_finish(struct import_set *s);
+
+/* --- staff_placeholder.c --- */
+
+/* Whether the text consists of dashes, dots and the like, or is what a spreadsheet shows after a failed lookup. */
+bool import_staff_is_placeholder(struct slice text);
 /* Whether the text stands for a missing address or password, as "-", "n/a" and "none" do. */
 bool import_staff_says_none(struct slice text);
 

@@ -1,7 +1,5 @@
 /* The cells of a staff list, as offices keep it and as Microsoft 365 and Google Workspace export it. */
 #include "deploy/admin/account_files/reader.h"
-#include "proto/base/minmax.h"
-#include "proto/message/utf8.h"
 
 #define ADDRESSLESS_NOTES_MAX 100
 /* Letters beyond ASCII are not compared: "gelöscht" is "gelscht". */
@@ -56,27 +54,6 @@ static enum err name_compose(struct import_set *s, struct import_row *io)
 
 /* --- cells that stand for nothing --- */
 
-/* Dashes, dots and the like, or what a spreadsheet shows when a lookup has found nothing. */
-static bool is_placeholder(struct slice text)
-{
-    if (slice_iamong(text, "n/a n.a. k.a. #N/A #NV ") || slice_ieq_str(text, "k. A.")) {
-        return true;
-    }
-    while (text.n > 0) {
-        const struct slice character = slice_sub(text, 0, size_max(utf8_character_bytes(text), 1));
-        if (!slice_iamong(character, "- _ . / ? \xe2\x80\x93 \xe2\x80\x94 \xe2\x80\xa2 \xe2\x80\xa6 ")) {
-            return false;
-        }
-        text = slice_sub(text, character.n, text.n);
-    }
-    return true;
-}
-
-bool import_staff_says_none(struct slice text)
-{
-    return is_placeholder(text) || slice_iamong(text, "0 none no unknown tbd kein keine keins nein unbekannt ");
-}
-
 static bool consists_of(struct slice text, uint8_t letter)
 {
     size_t n = 0;
@@ -110,7 +87,7 @@ static enum err placeholders_clear(struct import_set *s, struct import_row *io)
         struct slice *cell = &io->cells[field];
         if (import_is_password(field)) {
             TRY(password_placeholder_clear(s, io->line, cell));
-        } else if (is_placeholder(*cell) || (holds_addresses(field) && import_staff_says_none(*cell))) {
+        } else if (import_staff_is_placeholder(*cell) || (holds_addresses(field) && import_staff_says_none(*cell))) {
             cell->n = 0;
         }
     }

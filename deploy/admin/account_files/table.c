@@ -1,20 +1,12 @@
 /* Reads the rows of CSV and TSV. */
 #include "deploy/admin/account_files/table.h"
 
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 /* After a record with a wrong quote, reading resumes at its second line. So text can be read repeatedly, and this
  * limits how often on average. */
 #define SCANS_MAX 8
 #define SCAN_BYTES_MIN ((size_t)1024 * 1024)
-
-enum err table_record_take(struct import_set *s, struct table *t, struct import_lines *lines, struct csv_record *out)
-{
-    TRY(csv_take(lines, t->separator, &s->scratch, out));
-    t->scan_bytes_left -= size_min(t->scan_bytes_left, out->scanned_bytes);
-    return OK;
-}
 
 /* The console's export keeps a spreadsheet from reading the names 007 and 1e5 as numbers. */
 static bool is_guarded_number(struct slice text)

@@ -1,8 +1,9 @@
-/* The state of reading one CSV or TSV file, which the table*.c files share. ERR_INVAL means that a message was added.
- */
+/* The state of reading one CSV or TSV file. The table*.c files share it. Where they return ERR_INVAL, they have added
+ * a message to the set. */
 #pragma once
 
 #include "deploy/admin/account_files/csv.h"
+#include "proto/base/minmax.h"
 
 struct table {
     bool staff;
@@ -19,11 +20,14 @@ struct table {
     size_t scan_bytes_left; /* for the title and the rows */
 };
 
-/* --- table.c --- */
-
 /* Takes the next record off the lines, into the scratch arena, and subtracts what was read from t->scan_bytes_left. */
-MUST_CHECK enum err table_record_take(struct import_set *s, struct table *t, struct import_lines *lines,
-                                      struct csv_record *out);
+MUST_CHECK static inline enum err table_record_take(struct import_set *s, struct table *t, struct import_lines *lines,
+                                                    struct csv_record *out)
+{
+    TRY(csv_take(lines, t->separator, &s->scratch, out));
+    t->scan_bytes_left -= size_min(t->scan_bytes_left, out->scanned_bytes);
+    return OK;
+}
 
 /* --- table_header.c --- */
 
