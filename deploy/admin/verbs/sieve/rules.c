@@ -98,11 +98,7 @@ enum err verb_rules_folder_exists(struct verb_sieve *s, const char *name, bool *
 static const struct verb_cell rule_cells[] = {
     {"name", CELL_TEXT, "the rule's name"},
     {"from", CELL_TEXT, "if From contains this", .optional = true, .before = "\tfrom="},
-    {"from_is", CELL_TEXT, "if the address in From is this one, or is in this @domain", .optional = true,
-     .before = "\tfrom_is="},
     {"to", CELL_TEXT, "if To or Cc contains this", .optional = true, .before = "\tto="},
-    {"to_is", CELL_TEXT, "if an address in To or Cc is this one, or is in this @domain", .optional = true,
-     .before = "\tto_is="},
     {"subject", CELL_TEXT, "if the subject contains this", .optional = true, .before = "\tsubject="},
     {"list", CELL_TEXT, "if List-Id contains this", .optional = true, .before = "\tlist="},
     {"folder", CELL_TEXT, "the message is moved there", .optional = true, .before = "\tfolder="},
@@ -114,6 +110,10 @@ static const struct verb_cell rule_cells[] = {
     {"enabled", CELL_BOOL, "whether the rule is on", .before = "\tenabled="},
     {"folder_missing", CELL_BOOL, "the folder was renamed or deleted, so mail stays in the inbox",
      .before = "\tfolder_missing="},
+    {"from_is", CELL_TEXT, "if the address in From is this one, or is in this @domain", .optional = true,
+     .before = "\tfrom_is="},
+    {"to_is", CELL_TEXT, "if an address in To or Cc is this one, or is in this @domain", .optional = true,
+     .before = "\tto_is="},
     {NULL},
 };
 
@@ -125,21 +125,32 @@ const struct verb_cell verb_rules_fields[] = {
     {NULL},
 };
 
+static struct verb_value rule_value_of(const struct rule *rule, enum rule_part part)
+{
+    if (rule_part_is_bool(part)) {
+        return (struct verb_value){rule_part_names[part], .flag = rule->parts[part] != NULL};
+    }
+    return (struct verb_value){rule_part_names[part], .text = rule->parts[part]};
+}
+
+/* The exact conditions come last, so that the other columns keep the positions that earlier releases gave them. */
 static enum err rule_give(struct verb_sieve *s, const struct rule *rule)
 {
     struct verb_value row[RULE_PARTS + 1];
+    size_t n = 0;
     bool exists = true;
     for (enum rule_part part = 0; part < RULE_PARTS; part++) {
-        row[part] = (struct verb_value){rule_part_names[part], .text = rule->parts[part]};
-        if (rule_part_is_bool(part)) {
-            row[part] = (struct verb_value){rule_part_names[part], .flag = rule->parts[part] != NULL};
+        if (part != RULE_FROM_IS && part != RULE_TO_IS) {
+            row[n++] = rule_value_of(rule, part);
         }
     }
     if (rule->parts[RULE_FOLDER] != NULL) {
         TRY(verb_rules_folder_exists(s, rule->parts[RULE_FOLDER], &exists));
     }
-    row[RULE_PARTS] = (struct verb_value){"folder_missing", .flag = !exists};
-    verb_row(s->verb, row, RULE_PARTS + 1);
+    row[n++] = (struct verb_value){"folder_missing", .flag = !exists};
+    row[n++] = rule_value_of(rule, RULE_FROM_IS);
+    row[n++] = rule_value_of(rule, RULE_TO_IS);
+    verb_row(s->verb, row, n);
     return OK;
 }
 
