@@ -11,8 +11,10 @@
 
 #define NOTE_NAME "running.yaml"
 #define NOTE_BYTES_MAX (1024 * 1024)
-/* The last release's ctl rejects a file with these keys, and would then miss all others, such as backup.key_file. */
-#define KEYS_SINCE_LAST_RELEASE "backup.read_back bucket.proxy_url cluster.copy "
+/* The last release's ctl does not know these keys, or their default values. It rejects a file that has one, and would
+ * then miss all other keys, such as backup.key_file. */
+#define KEYS_SINCE_LAST_RELEASE                                                                                        \
+    "backup.read_back bucket.proxy_url cluster.copy imap.idle_keepalive smtp.bare_line_ends "
 
 void server_config_level_set(const struct config *c)
 {
