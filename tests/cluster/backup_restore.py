@@ -155,12 +155,18 @@ class Test:
             assert sender.wait(60) == 0 and r.returncode == 0, r.stdout
         assert re.search(r" 0 damaged$", self.ctl("backup", "verify", to).strip())
 
+    def saves_what_node_2_leads(self):
+        """A new cluster is still balancing its leaders, so the node may lead no shard yet, or get another one meanwhile."""
+        to = os.path.join(self.folder, "led")
+        shutil.rmtree(to, ignore_errors=True)
+        led = [n["leads"] for n in self.cluster.status()["nodes"] if n["id"] == 2][0]
+        return led > 0 and self.cluster.run("ctl", "--", "backup", to, "--node-id", "2", check=False).stdout.startswith(f"{led} bases")
+
     def parts(self):
         """One shard; what one node leads."""
         one = os.path.join(self.folder, "one")
         assert self.cluster.ctl("backup", one, "--shard", "3").startswith("1 bases")
-        led = [n["leads"] for n in self.cluster.status()["nodes"] if n["id"] == 2][0]
-        assert self.cluster.ctl("backup", os.path.join(self.folder, "led"), "--node-id", "2").startswith(f"{led} bases")
+        eventually(self.saves_what_node_2_leads, "a backup of the shards that node 2 leads", pause_s=1)
         out = self.ctl("restore", "--from", one, data=os.path.join(self.folder, "part"), status=1)
         assert "shard 0: the backup has nothing of it" in out, out
 
