@@ -205,7 +205,7 @@ static enum err script_make(struct verb_sieve *s, const struct rules *rules, str
 /* A program of the previous release would take a script of format 2 for one that was edited. */
 static enum err script_format_choose(struct verb *v, struct rules *io)
 {
-    const enum err e = verb_require(v, FEATURE_SERVICES);
+    const enum err e = verb_require(v, FEATURE_EXACT_RULES);
     io->format_1_only = e == ERR_UNSUPPORTED;
     if (io->format_1_only) {
         return OK;
