@@ -54,6 +54,7 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_SRS_SENDER, LEVEL_SRS_SENDERS, DIR_SETTING_WORD, 1024, 500000},
     {PB__SETTING_KIND__SETTING_LOGIN_NAMES, LEVEL_LOGIN_NAMES, DIR_SETTING_USER, 2048, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_IMPORT_ID, LEVEL_PRUNE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_LEAVER, LEVEL_LEAVER_FORWARD, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_FORMER_HOLDER, LEVEL_PRUNE, DIR_SETTING_WORD, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_TOTP, LEVEL_TOKENS, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_DISPLAY_NAME, LEVEL_DISPLAY_NAME, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
@@ -170,7 +171,9 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
     if (n->kind->id == PB__SETTING_KIND__SETTING_BRAND) {
         return brand_check_owner(s, n->text);
     }
-    if (n->form == DIR_SETTING_USER) {
+    if (n->kind->id == PB__SETTING_KIND__SETTING_LEAVER) {
+        TRY(dir_name_taken(s, &n->owner, &exists));
+    } else if (n->form == DIR_SETTING_USER) {
         return dir_account_get(s, &n->owner, &account);
     }
     if (n->form == DIR_SETTING_DOMAIN || n->form == DIR_SETTING_BUCKET) {

@@ -174,7 +174,7 @@ class Leave(Case):
 
 
 class Interrupted(Case):
-    WRITES = 28  # more than a run makes
+    WRITES = 30  # more than a run makes
 
     def at_each_write(self, attempt):
         """`attempt` gets the number of a write and a leaver of its own, and says whether the run came that far."""

@@ -5,6 +5,7 @@
  * ERR_LIMIT, ERR_QUOTA. */
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/alias_origin.h"
+#include "storage/directory/personal_forward.h"
 
 struct alias_set_plan {
     struct dir_name name;
@@ -154,9 +155,10 @@ static enum err alias_set_commit(struct op_context *ox, const void *request, voi
     TRY(dir_ledger_store(&p->ledger));
     TRY(dir_alias_del(&ox->store, &p->name));
     if (req->remove) {
-        return OK;
+        return dir_personal_forward_update(&ox->store, &p->name);
     }
     TRY(dir_alias_put(&ox->store, &p->name, &p->targets));
+    TRY(dir_personal_forward_update(&ox->store, &p->name));
     return dir_alias_origin_put(&ox->store, &p->name, p->origin);
 }
 

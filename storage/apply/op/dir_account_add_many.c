@@ -1,6 +1,7 @@
 /* OpDirAccountAddMany: up to 500 names; those that exist are reported as they are, aliases among them are refused
  * (ERR_EXISTS) unless they are to be replaced. ERR_QUOTA refuses them all, and so does ERR_LIMIT (an id). */
 #include "storage/apply/directory/dir_op.h"
+#include "storage/directory/personal_forward.h"
 #include "storage/directory/settings.h"
 
 #define NAMES_MAX 500
@@ -98,6 +99,7 @@ static enum err add_one(struct op_context *ox, const Pb__OpDirAccountAddMany *re
     }
     if (replaces_aliases(ox, req)) {
         TRY(dir_alias_del(&ox->store, n));
+        TRY(dir_personal_forward_update(&ox->store, n));
     }
     TRY(dir_op_assign(ox, &p->assigner, n, out));
     return dir_ledger_reserve(&p->ledger, n, quota_asked(req, i));

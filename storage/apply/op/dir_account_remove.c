@@ -3,12 +3,14 @@
  * ERR_QUOTA. */
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/departures.h"
+#include "storage/directory/settings.h"
 
 struct dir_account_remove_plan {
     struct dir_name name;
     struct dir_account account;
     struct dir_counts counts;
     struct dir_ledger ledger;
+    Pb__Setting *leaver;        /* The mark that the alias inherits, or NULL. */
     struct dir_targets forward; /* that stays as an alias */
 };
 
@@ -18,6 +20,9 @@ static enum err forward_keep(struct op_context *ox, struct dir_account_remove_pl
     if (p->forward.n == 0) {
         return OK;
     }
+    const char *address = dir_name_text(ox->arena, &p->name);
+    TRY_ALLOC(address);
+    TRY(store_optional(dir_setting_get(&ox->store, PB__SETTING_KIND__SETTING_LEAVER, address, ox->arena, &p->leaver)));
     TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_alias()));
     return dir_ledger_check(&p->ledger);
 }
@@ -52,6 +57,9 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     TRY(dir_op_name_del(ox, &p->name, &p->account, &p->counts));
     if (p->forward.n > 0) {
         TRY(dir_alias_put(&ox->store, &p->name, &p->forward));
+    }
+    if (p->leaver != NULL) {
+        TRY(dir_setting_put(&ox->store, p->leaver));
     }
     TRY(dir_ledger_store(&p->ledger));
     return dir_counts_put(&ox->store, &p->counts);

@@ -108,6 +108,8 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
 
 static enum err move_settings(struct op_context *ox, const struct dir_account_rename_plan *p)
 {
+    /* The alias that the new name replaces may have been a leaver's forward. */
+    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_LEAVER, slice_str(p->to_text)));
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
         Pb__Setting *setting = NULL;
         if ((k->forms & DIR_SETTING_USER) != 0) {

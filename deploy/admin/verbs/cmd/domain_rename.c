@@ -17,6 +17,7 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/rename.h"
 #include "deploy/admin/verbs/verb.h"
@@ -485,6 +486,7 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
         return ERR_EXISTS;
     }
     TRY(alias_copy(v, r, item, &t));
+    TRY(verb_leaver_mark_copy(v, item->name, t.name));
     r->aliases++;
     if (mail_address_is_whole_domain(item->name)) {
         return OK;

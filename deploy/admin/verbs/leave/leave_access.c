@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "frontend/http/http_json.h"
 #include "storage/mailbox/key.h"
 
@@ -64,6 +65,10 @@ enum err verb_leave_settings_check(struct verb *v, const struct verb_leave *l)
 static enum err settings_put(struct verb *v, struct verb_secure *s)
 {
     const struct verb_nested nested = {.subject = s->user.name, .name = v->name};
+    const enum err e = verb_leaver_mark(v, s->user.name);
+    if (e != ERR_UNSUPPORTED) {
+        TRY(e);
+    }
     TRY(forward_put(v, nested));
     if (verb_given(v, "reply")) {
         return reply_put(v, nested);

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "frontend/auth/auth.h"
 
 enum err verb_user_row_find(struct verb *v, const char *address, struct verb_user_row *out)
@@ -63,6 +64,8 @@ enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, b
     struct verb_targets forward = {.n = 0};
     if (disabled) {
         TRY(verb_alias_get(v, u->name, &forward));
+    } else {
+        TRY(verb_leaver_return(v, u->name));
     }
     TRY(verb_user_disabled_write(v, u, disabled));
     forward_warn(v, u->name, &forward);

@@ -20,7 +20,7 @@ MUST_CHECK enum err verb_user_credentials_set(struct verb *v, const struct verb_
 MUST_CHECK enum err verb_user_credentials_replace(struct verb *v, const struct verb_user_row *u, uint64_t version,
                                                   Pb__Credentials *made);
 MUST_CHECK enum err verb_user_disabled_write(struct verb *v, const struct verb_user_row *u, bool disabled);
-/* The same, and it warns of a forward that goes on. */
+/* Calls verb_user_disabled_write, and warns of a forward that continues. Enabling a leaver records the return. */
 MUST_CHECK enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled);
 /* Writes nothing if the user has this quota. Reports a limit of the tenant. */
 MUST_CHECK enum err verb_user_quota_set(struct verb *v, const struct verb_user_row *u, struct verb_quota quota);

@@ -1,0 +1,73 @@
+#include "deploy/admin/verbs/users/leaver.h"
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "proto/message/mail_address.h"
+#include "storage/mailbox/key.h"
+
+#define KIND PB__SETTING_KIND__SETTING_LEAVER
+
+/* `value` is the new Pb__Leaver, or NULL to remove the mark. */
+static enum err leaver_mark_edit(struct verb *v, Pb__OpSettingSet *op, void *value)
+{
+    static const char *const words[] = {"left=no", "left=yes"};
+    Pb__Leaver *mark = value;
+    const bool has_left = mark != NULL && !mark->returned;
+    op->setting->leaver = mark;
+    op->remove = mark == NULL;
+    verb_audit(v, op->setting->name, words[!has_left], words[has_left]);
+    return OK;
+}
+
+enum err verb_leaver_mark(struct verb *v, const char *user)
+{
+    Pb__Leaver mark = PB__LEAVER__INIT;
+    Pb__Setting *stored;
+    TRY(verb_require(v, FEATURE_LEAVER_FORWARD));
+    TRY(verb_setting_get(v, KIND, user, &stored));
+    if (stored != NULL && !stored->leaver->returned) {
+        return OK;
+    }
+    return verb_setting_change(v, KIND, user, leaver_mark_edit, &mark);
+}
+
+enum err verb_leaver_is_marked(struct verb *v, const char *address, bool *out)
+{
+    Pb__Setting *stored;
+    TRY(verb_setting_get(v, KIND, address, &stored));
+    *out = stored != NULL;
+    return OK;
+}
+
+/* An outdated staff list can enable a leaver by mistake, which must not send the lists' mail to that person's home. */
+enum err verb_leaver_return(struct verb *v, const char *user)
+{
+    Pb__Leaver mark = PB__LEAVER__INIT;
+    Pb__Setting *stored;
+    struct verb_targets forward;
+    TRY(verb_setting_get(v, KIND, user, &stored));
+    if (stored == NULL || stored->leaver->returned) {
+        return OK;
+    }
+    TRY(verb_alias_get(v, user, &forward));
+    if (forward.n == 0) {
+        return store_optional(verb_setting_change(v, KIND, user, leaver_mark_edit, NULL));
+    }
+    verb_warn_on(v, user, "this person had left, and their personal mail is still forwarded to %s",
+                 verb_safe(&v->arena, forward.list[0]));
+    mark.returned = true;
+    return verb_setting_change(v, KIND, user, leaver_mark_edit, &mark);
+}
+
+enum err verb_leaver_mark_copy(struct verb *v, const char *from, const char *to)
+{
+    Pb__Setting *stored = NULL;
+    if (!mail_address_is_whole_domain(from)) {
+        TRY(verb_setting_get(v, KIND, from, &stored));
+    }
+    if (stored == NULL) {
+        return OK;
+    }
+    return verb_setting_copy(v, stored, to);
+}
