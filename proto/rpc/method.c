@@ -23,6 +23,7 @@
 #include "proto/schema/queue.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/recovery.pb-c.h"
 #include "proto/schema/replica.pb-c.h"
 #include "proto/schema/report.pb-c.h"
 #include "proto/schema/restore.pb-c.h"

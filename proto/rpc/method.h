@@ -110,6 +110,7 @@
     X(MAIL_COUNTS_CLOSE, mail_counts_close, 93, OpMailCountsClose, NONE)                                               \
     X(MAIL_COUNTS_ADD, mail_counts_add, 94, OpMailCountsAdd, NONE)                                                     \
     X(USAGE_MEASURE, usage_measure, 95, OpUsageMeasure, NONE)                                                          \
+    X(INVITATION_FAIL, invitation_fail, 91, OpInvitationFail, NONE)                                                    \
     X(DMARC_COUNT, dmarc_count, 118, OpDmarcCount, NONE)                                                               \
     X(REPORT_DONE, report_done, 119, OpReportDone, NONE)                                                               \
     X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)                                                      \

@@ -225,6 +225,9 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
         (setting->source->login_format[0] != '\0' || setting->source->token_url[0] != '\0')) {
         return LEVEL_SOURCE_LOGINS; /* an older frontend would send the secret as a master's password */
     }
+    if (setting != NULL && setting->recovery != NULL && setting->recovery->invitation != NULL) {
+        return LEVEL_INVITATIONS;
+    }
     if (setting != NULL && setting->totp != NULL && setting->totp->n_recovery_codes > 0) {
         return LEVEL_SECOND_FACTOR;
     }

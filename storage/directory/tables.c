@@ -94,7 +94,8 @@ bool dir_tables_may_change(unsigned method)
         [METHOD_DIR_ACCOUNT_RESTORE] = true, [METHOD_DMARC_COUNT] = true,          [METHOD_REPORT_DONE] = true,
         [METHOD_TRACE_ADD] = true,           [METHOD_TRACE_DROP] = true,           [METHOD_AUDIT_ADD] = true,
         [METHOD_AUDIT_DROP] = true,          [METHOD_WEBHOOK_SET] = true,          [METHOD_WEBHOOK_ADD] = true,
-        [METHOD_WEBHOOK_REPORT] = true,      [METHOD_WEBHOOK_SEND] = true,         [METHOD_PURGE] = true};
+        [METHOD_WEBHOOK_REPORT] = true,      [METHOD_WEBHOOK_SEND] = true,         [METHOD_PURGE] = true,
+        [METHOD_INVITATION_FAIL] = true};
     return method > METHOD_WRITE_MAX || !cannot[method];
 }
 

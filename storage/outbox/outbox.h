@@ -11,7 +11,7 @@
 #define OUTBOX_BATCH_ROWS_MAX 200 /* that one entry stores in the directory, or drops from an outbox */
 
 /* The numbers are in the log (OpAuditDrop.kind). Add at the end. */
-enum outbox_kind { OUTBOX_AUDIT, OUTBOX_EVENTS, OUTBOX_MAIL_COUNTS, OUTBOX_KINDS };
+enum outbox_kind { OUTBOX_AUDIT, OUTBOX_EVENTS, OUTBOX_MAIL_COUNTS, OUTBOX_INVITATIONS, OUTBOX_KINDS };
 
 struct outbox_def {
     uint8_t letter; /* behind SHARD_AUDIT; none of enum audit_table */
@@ -20,7 +20,7 @@ struct outbox_def {
     enum method add;                   /* the directory's operation. Its field 1 is the repeated row */
 
     /* The directory's rows: how long they are kept, the time of the oldest (ERR_NOTFOUND: there is none), and one
-     * bounded step that drops older ones. */
+     * bounded step that drops older ones. All three are zero for a kind that adds no rows to the directory. */
     uint64_t keep_ms;
     enum err (*oldest_ms)(const struct store *s, uint64_t *out_ms);
     enum err (*drop)(const struct store *s, uint64_t before_ms);

@@ -13,10 +13,12 @@ static enum err audit_drop_commit(struct op_context *ox, const void *request, vo
     (void)plan;
     (void)result;
     ox->unrecorded = true; /* a repeated step drops only what is due as well */
-    if (kind >= OUTBOX_KINDS) {
+    if (kind >= OUTBOX_KINDS || (kind == OUTBOX_INVITATIONS && ox->head.level < LEVEL_INVITATIONS)) {
         return ERR_INVAL;
     }
-    TRY(outbox_defs[kind].drop(&ox->store, req->before_ms));
+    if (outbox_defs[kind].drop != NULL) {
+        TRY(outbox_defs[kind].drop(&ox->store, req->before_ms));
+    }
     return outbox_drop(&ox->store, (enum outbox_kind)kind, req->before_position);
 }
 

@@ -4,6 +4,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/context/event_log.h"
 #include "storage/queue/queue_index.h"
+#include "storage/apply/queue/queue_invitation.h"
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/queue/source_turn.h"
 
@@ -136,6 +137,7 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
         event.accounts = &m->account.v; /* the mail has come for this account */
         event.n_accounts = 1;
     }
+    TRY(queue_invitation_report(m->q->ox, &event));
     return trace_append(m->q->store, &m->q->ox->trace_end, &event);
 }
 
