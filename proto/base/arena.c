@@ -44,6 +44,18 @@ void arena_fini(struct arena *a)
     arena_reset(a);
 }
 
+void arena_adopt(struct arena *a, struct arena *other)
+{
+    struct arena_block **end = &other->head;
+    while (*end != NULL) {
+        end = &(*end)->next;
+    }
+    *end = a->head;
+    a->head = other->head;
+    a->used_bytes += other->used_bytes;
+    arena_init(other, other->limit_bytes);
+}
+
 /* Blocks double up to a maximum; what is larger than a block gets one of its own size. */
 static size_t block_size(const struct arena *a, size_t need)
 {

@@ -19,6 +19,8 @@ void arena_init(struct arena *a, size_t limit_bytes);
 /* Frees everything; the arena can be used again. */
 void arena_reset(struct arena *a);
 void arena_fini(struct arena *a);
+/* Moves all allocations of `other` into `a`, and leaves `other` empty. */
+void arena_adopt(struct arena *a, struct arena *other);
 
 /* Aligned to 16 bytes, NULL past the limit or out of memory. */
 void *arena_alloc(struct arena *a, size_t size);

@@ -70,6 +70,7 @@
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
     X(ACCOUNT_FORWARD, account_forward, 69, OpAccountForward, NONE)                                                    \
+    X(ALIAS_STAGE, alias_stage, 71, OpAliasStage, RESULT(alias_stage))                                                 \
     X(REFERRERS_INDEX, referrers_index, 70, OpReferrersIndex, NONE)                                                    \
     X(CROSS_COPY_OPEN, cross_copy_open, 72, OpCrossCopyOpen, NONE)                                                     \
     X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end))                                      \
@@ -134,6 +135,7 @@
     X(GUARD_RECALL, guard_recall, 137, ReadGuardRecall, ReadGuardRecallResult)                                         \
     X(RIGHTS, rights, 138, ReadRights, ReadRightsResult)                                                               \
     X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult)                                 \
+    X(MEMBERS, members, 167, ReadMembers, ReadMembersResult)                                                           \
     X(LOCATE, locate, 140, ReadLocate, ReadLocateResult)                                                               \
     X(IMPORT_FOLDERS, import_folders, 141, ReadImportFolders, ReadImportFoldersResult)                                 \
     X(USAGE_RECORDS, usage_records, 190, ReadUsageRecords, ReadUsageRecordsResult)                                     \

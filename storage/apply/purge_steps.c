@@ -13,6 +13,7 @@
 #include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/moving.h"
+#include "storage/directory/alias_parts.h"
 
 /* --- a mailbox --- */
 
@@ -509,6 +510,7 @@ enum err purge_shard(struct op_context *ox)
     TRY(kill_staged(ox, 0, &killed));
     TRY(end_copy(ox));
     TRY(pending_expire(ox));
+    TRY(dir_alias_parts_expire(&ox->store, ox->head.entry_ms));
     shard->dirty = shard->dirty || dedupe_expiry_due(&shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, shard->id, &shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX);
 }

@@ -5,7 +5,9 @@
 #include "storage/directory/alias_origin.h"
 #include "storage/directory/renamed.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/directory/alias_parts.h"
 
+#define LIST_ARENA_BYTES (8 * 1024 * 1024)
 #define NAME_ARENA_BYTES (64 * 1024)
 
 enum err check_restorable(struct check_account *a, const struct key *row_key)
@@ -117,7 +119,7 @@ static enum err origin_verify(struct check_run *r, struct slice rest)
     struct dir_targets targets;
     Pb__AliasOrigin origin;
     uint8_t seq;
-    SCOPED_ARENA(arena, 2 * NAME_ARENA_BYTES);
+    SCOPED_ARENA(arena, LIST_ARENA_BYTES);
     TRY(dir_key_split(DIRECTORY_ALIAS_ORIGINS, rest, &name, &seq));
     if (name.local.n > DIR_LOCAL_BYTES_MAX || name.domain.n > DIR_DOMAIN_BYTES_MAX) {
         return ERR_HERE(ERR_CORRUPT);
@@ -138,6 +140,22 @@ static enum err origin_row(void *ctx, const struct key *prefix, struct slice res
     return OK;
 }
 
+static enum err alias_part_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    struct dir_targets targets;
+    bool readable = rest.n == 10;
+    SCOPED_ARENA(arena, LIST_ARENA_BYTES);
+    (void)value;
+    if (readable && get_be16(rest.p + 8) == 0) {
+        TRY(check_found(dir_alias_part_get(&r->store, get_be64(rest.p), &arena, &targets), &readable));
+    }
+    if (!readable) {
+        check_problem_row(r, prefix, rest, "a staged part of a list that cannot be read");
+    }
+    return OK;
+}
+
 enum err check_names(struct check_run *r)
 {
     struct key prefix;
@@ -149,6 +167,8 @@ enum err check_names(struct check_run *r)
     TRY(check_walk(r, &prefix, r, removed_name_row));
     dir_key(&prefix, &r->store, DIRECTORY_ALIAS_ORIGINS);
     TRY(check_walk(r, &prefix, r, origin_row));
+    dir_key(&prefix, &r->store, DIRECTORY_ALIAS_PARTS);
+    TRY(check_walk(r, &prefix, r, alias_part_row));
     dir_key(&prefix, &r->store, DIRECTORY_RENAMED);
     return check_walk(r, &prefix, r, renamed_row);
 }

@@ -11,6 +11,7 @@
 #include "storage/directory/nodes.h"
 #include "storage/directory/plans.h"
 #include "storage/mailbox/moving.h"
+#include "storage/directory/alias_rows.h"
 
 /* --- handoffs --- */
 
@@ -283,13 +284,23 @@ static enum err name_row(void *ctx, const struct key *prefix, struct slice rest,
     return OK;
 }
 
+static bool alias_value_is_valid(uint8_t seq, struct slice value)
+{
+    bool valid = value.n > 0 && value.p[value.n - 1] != 0;
+    while (valid && value.n > 0) {
+        const struct slice target = dir_alias_row_next(&value);
+        valid = target.n > 0 && target.n <= DIR_ADDRESS_BYTES_MAX && (value.n == 0 || seq >= DIR_ALIAS_PACKED);
+    }
+    return valid;
+}
+
 static enum err alias_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct directory_walk *d = ctx;
     struct dir_name name;
     uint8_t seq;
     bool exists = false;
-    if (dir_key_split(DIRECTORY_ALIASES, rest, &name, &seq) != OK || value.n == 0) {
+    if (dir_key_split(DIRECTORY_ALIASES, rest, &name, &seq) != OK || !alias_value_is_valid(seq, value)) {
         check_problem_row(d->run, prefix, rest, "an alias that cannot be read");
         return OK;
     }

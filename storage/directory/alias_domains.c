@@ -8,11 +8,14 @@ static enum err target_add(const struct store *s, struct arena *a, struct slice 
 {
     struct dir_targets targets = {.n = 0};
     struct dir_spellings ours = {.n = 0};
-    TRY(store_optional(dir_alias_get(s, &(struct dir_name){.domain = domain}, a, &targets)));
+    enum err e = dir_alias_get_within(s, &(struct dir_name){.domain = domain}, a, 1, &targets);
+    if (e != ERR_LIMIT) {
+        TRY(store_optional(e));
+    }
     if (targets.n != 1 || !slice_istarts_with(targets.list[0], "@")) {
         return OK;
     }
-    enum err e = dir_domain_find(s, a, slice_sub(targets.list[0], 1, targets.list[0].n), &ours);
+    e = dir_domain_find(s, a, slice_sub(targets.list[0], 1, targets.list[0].n), &ours);
     if (e == ERR_INVAL) {
         return OK;
     }

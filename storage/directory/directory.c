@@ -1,6 +1,6 @@
 #include "storage/directory/directory.h"
 
-#include "proto/base/scope.h"
+#include "storage/directory/alias_rows.h"
 
 #define ACCOUNT_VALUE_BYTES 12
 
@@ -28,7 +28,7 @@ void dir_key_name(struct key *k, const struct store *s, enum directory_table tab
 
 enum err dir_key_split(enum directory_table table, struct slice rest, struct dir_name *out, uint8_t *out_seq)
 {
-    size_t tail = table == DIRECTORY_ALIASES ? 2 : 0;
+    size_t tail = table == DIRECTORY_ALIASES ? 1 + dir_alias_seq_bytes(rest) : 0;
     size_t zero = slice_find(rest, 0);
     if (zero == 0 || zero == rest.n || rest.n - zero - 1 < tail) {
         return ERR_HERE(ERR_CORRUPT);
@@ -112,36 +112,6 @@ enum err dir_account_del(const struct store *s, const struct dir_name *n)
 }
 
 /* --- aliases --- */
-
-static enum err load_targets(struct scan *sc, struct arena *a, struct dir_targets *out)
-{
-    struct slice rest;
-    struct slice value;
-    enum err e;
-    out->n = 0;
-    while ((e = scan_next(sc, &rest, &value)) == OK) {
-        if (out->n == DIR_TARGETS_MAX) {
-            return ERR_HERE(ERR_CORRUPT);
-        }
-        uint8_t *copy = arena_dup(a, value.p, value.n);
-        TRY_ALLOC(copy);
-        out->list[out->n++] = slice_make(copy, value.n);
-    }
-    TRY(store_optional(e));
-    if (out->n == 0) {
-        return ERR_NOTFOUND;
-    }
-    return OK;
-}
-
-enum err dir_alias_get(const struct store *s, const struct dir_name *n, struct arena *a, struct dir_targets *out)
-{
-    struct key k;
-    SCOPED(scan_close) struct scan sc = {.c = NULL};
-    dir_key_name(&k, s, DIRECTORY_ALIASES, n);
-    TRY(scan_open(&sc, s, &k));
-    return load_targets(&sc, a, out);
-}
 
 enum err dir_name_taken(const struct store *s, const struct dir_name *n, bool *out)
 {

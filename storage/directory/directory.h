@@ -10,7 +10,8 @@
 #define DIR_DOMAIN_BYTES_MAX 253
 #define DIR_LOCAL_BYTES_MAX 128
 #define DIR_ADDRESS_BYTES_MAX 320
-#define DIR_TARGETS_MAX 100
+#define DIR_TARGETS_MAX 100 /* of a user's forward, and of any alias below LEVEL_LARGE_LISTS */
+#define DIR_LIST_MEMBERS_MAX 10000
 
 enum directory_table {
     DIRECTORY_CONFIG = 'c',
@@ -25,6 +26,7 @@ enum directory_table {
     DIRECTORY_TENANT_SERIALS = 'G',
     DIRECTORY_WEBHOOKS = 'h',
     DIRECTORY_ALIAS_ORIGINS = 'i',
+    DIRECTORY_ALIAS_PARTS = 'J',
     DIRECTORY_REFERRERS = 'f',
     DIRECTORY_ALIASES = 'l',
     DIRECTORY_LOGIN_NAMES = 'L',
@@ -91,12 +93,15 @@ MUST_CHECK enum err dir_account_del(const struct store *s, const struct dir_name
 MUST_CHECK enum err dir_name_taken(const struct store *s, const struct dir_name *n, bool *out);
 
 struct dir_targets {
-    struct slice list[DIR_TARGETS_MAX]; /* in the arena */
+    struct slice *list; /* in the arena */
     size_t n;
 };
-/* ERR_NOTFOUND. */
+/* A NUL follows each target. ERR_NOTFOUND. */
 MUST_CHECK enum err dir_alias_get(const struct store *s, const struct dir_name *n, struct arena *a,
                                   struct dir_targets *out);
+/* Like dir_alias_get, but returns ERR_LIMIT for more than `max` targets. It reads at most max + 1 rows. */
+MUST_CHECK enum err dir_alias_get_within(const struct store *s, const struct dir_name *n, struct arena *a, size_t max,
+                                         struct dir_targets *out);
 MUST_CHECK enum err dir_alias_put(const struct store *s, const struct dir_name *n, const struct dir_targets *t);
 /* Nothing happens when there is none. */
 MUST_CHECK enum err dir_alias_del(const struct store *s, const struct dir_name *n);
@@ -104,7 +109,8 @@ MUST_CHECK enum err dir_alias_del(const struct store *s, const struct dir_name *
 /* Key builders for walks. */
 void dir_key(struct key *k, const struct store *s, enum directory_table table);
 void dir_key_name(struct key *k, const struct store *s, enum directory_table table, const struct dir_name *n);
-/* Takes a key's rest of DIRECTORY_NAMES or DIRECTORY_ALIASES apart; seq is 0 for names. Views. */
+/* Takes a key's rest of DIRECTORY_NAMES or DIRECTORY_ALIASES apart; seq is 0 for names and
+ * for an alias's first row. Views. */
 MUST_CHECK enum err dir_key_split(enum directory_table table, struct slice rest, struct dir_name *out,
                                   uint8_t *out_seq);
 MUST_CHECK enum err dir_account_decode(struct slice value, struct dir_account *out);

@@ -44,7 +44,7 @@ enum err referrers_address_visit(struct referrer_rows *r, enum dir_referrer_kind
     return r->visit(r->store, &k, r->ctx);
 }
 
-static enum err alias_visit(struct referrer_rows *r, const struct dir_name *n, const struct dir_targets *t)
+enum err referrers_alias_visit(struct referrer_rows *r, const struct dir_name *n, const struct dir_targets *t)
 {
     struct key table;
     struct key alias;
@@ -100,7 +100,7 @@ enum err dir_referrers_put_alias(const struct store *s, const struct dir_name *n
     if (e != OK) {
         return store_optional(e);
     }
-    return alias_visit(&(struct referrer_rows){.store = s, .visit = referrers_row_put}, n, t);
+    return referrers_alias_visit(&(struct referrer_rows){.store = s, .visit = referrers_row_put}, n, t);
 }
 
 enum err dir_referrers_del_alias(const struct store *s, const struct dir_name *n)
@@ -114,7 +114,7 @@ enum err dir_referrers_del_alias(const struct store *s, const struct dir_name *n
     if (e != OK) {
         return store_optional(e);
     }
-    return alias_visit(&(struct referrer_rows){.store = s, .visit = row_del}, n, &targets);
+    return referrers_alias_visit(&(struct referrer_rows){.store = s, .visit = row_del}, n, &targets);
 }
 
 enum err dir_referrers_put_grants(const struct store *s, const Pb__Setting *setting)

@@ -26,6 +26,10 @@ MUST_CHECK enum err dir_referrers_del_alias(const struct store *s, const struct 
 MUST_CHECK enum err dir_referrers_put_grants(const struct store *s, const Pb__Setting *setting);
 MUST_CHECK enum err dir_referrers_del_grants(const struct store *s, const Pb__Setting *setting);
 
+/* Writes only the rows in which two lists of targets differ. The index must be whole. */
+MUST_CHECK enum err dir_referrers_change_alias(const struct store *s, const struct dir_name *n,
+                                               const struct dir_targets *old, const struct dir_targets *made);
+
 enum dir_referrers_state { DIR_REFERRERS_NONE, DIR_REFERRERS_FILLING, DIR_REFERRERS_WHOLE };
 /* ERR_CORRUPT. */
 MUST_CHECK enum err dir_referrers_state_get(const struct store *s, enum dir_referrers_state *out);

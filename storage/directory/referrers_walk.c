@@ -3,6 +3,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/alias_rows.h"
 
 /* The first byte of the state's row is the kind that is being indexed, or this. */
 #define PHASE_WHOLE 'w'
@@ -13,7 +14,7 @@
 struct place {
     uint8_t phase; /* 0: the index has not begun */
     size_t last_bytes;
-    char last[DIR_REFERRER_BYTES_MAX + 2]; /* the rest of an alias's key, or a user's name; a 0 follows */
+    char last[DIR_REFERRER_BYTES_MAX + 3]; /* the rest of an alias's key, or a user's name; a 0 follows */
 };
 
 static enum err place_set(struct place *p, uint8_t phase, struct slice last)
@@ -65,7 +66,7 @@ enum err dir_referrers_state_get(const struct store *s, enum dir_referrers_state
 
 /* --- filling --- */
 
-/* Moves the place to the next row of an alias, and copies that row's target. ERR_NOTFOUND. */
+/* Moves the place to the next row of an alias, and copies that row's targets. ERR_NOTFOUND. */
 static enum err target_next(const struct store *s, struct place *io, struct buf *out)
 {
     struct key k;
@@ -88,7 +89,12 @@ static enum err alias_step(struct referrer_rows *r, struct place *io)
         return place_set(io, DIR_REFERRER_GRANTS, slice_str(""));
     }
     TRY(e);
-    return referrers_address_visit(r, DIR_REFERRER_ALIAS, slice_make(io->last, io->last_bytes - 1), buf_slice(&target));
+    const struct slice key = slice_make(io->last, io->last_bytes);
+    const struct slice alias = slice_sub(key, 0, key.n - dir_alias_seq_bytes(key));
+    for (struct slice value = buf_slice(&target); value.n > 0;) {
+        TRY(referrers_address_visit(r, DIR_REFERRER_ALIAS, alias, dir_alias_row_next(&value)));
+    }
+    return OK;
 }
 
 static enum err grants_step(struct referrer_rows *r, struct place *io)

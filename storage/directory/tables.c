@@ -95,7 +95,7 @@ bool dir_tables_may_change(unsigned method)
         [METHOD_TRACE_ADD] = true,           [METHOD_TRACE_DROP] = true,           [METHOD_AUDIT_ADD] = true,
         [METHOD_AUDIT_DROP] = true,          [METHOD_WEBHOOK_SET] = true,          [METHOD_WEBHOOK_ADD] = true,
         [METHOD_WEBHOOK_REPORT] = true,      [METHOD_WEBHOOK_SEND] = true,         [METHOD_PURGE] = true,
-        [METHOD_INVITATION_FAIL] = true};
+        [METHOD_INVITATION_FAIL] = true,     [METHOD_ALIAS_STAGE] = true};
     return method > METHOD_WRITE_MAX || !cannot[method];
 }
 

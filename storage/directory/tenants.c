@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/directory/pending.h"
+#include "storage/directory/alias_rows.h"
 
 /* Rows are le64 numbers, one after the other. A tenant's name, a NUL and its external id follow them. */
 #define TENANT_NUMBERS (3 + DIR_LIMITS + DIR_MEASURES)
@@ -341,11 +342,11 @@ static enum err reservation_count(struct slice value, struct dir_usage *io)
     return OK;
 }
 
-/* rest: the local part, a NUL, and the number of the target. */
+/* rest: the local part, a NUL, and the number of the row. */
 static enum err alias_count(const struct store *s, struct slice domain, struct slice rest, struct dir_usage *io)
 {
     struct dir_account user;
-    if (rest.n < 2 || rest.n > DIR_LOCAL_BYTES_MAX + 2) {
+    if (rest.n < 2 || rest.n > DIR_LOCAL_BYTES_MAX + 1 + dir_alias_seq_bytes(rest)) {
         return ERR_HERE(ERR_CORRUPT);
     }
     if (rest.p[rest.n - 1] != 0) {

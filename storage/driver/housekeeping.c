@@ -12,6 +12,7 @@
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/directory/alias_parts.h"
 
 /* Rows of each kind that one call looks at. */
 #define LOOK_MAX 256
@@ -244,6 +245,7 @@ enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint6
     pb__op_purge__init(&out->op);
     out->op.idle = out->idle;
     TRY(pending_expiry_due(&d.store, wall_ms, &out->due)); /* a step for the shard itself */
+    TRY(dir_alias_parts_expiry_due(&d.store, wall_ms, &out->due));
     TRY(check_table(&d, SHARD_PURGE, check_queue));
     TRY(check_table(&d, SHARD_STAGED, check_staged));
     TRY(check_table(&d, SHARD_COPIES, check_copy));

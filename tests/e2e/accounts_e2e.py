@@ -410,7 +410,7 @@ class Defaults(Accounts):
                          f"list@example.test: these targets were replaced: {targets[0]}\n")
         self.assertIn("alias was removed", self.ctl("alias", "remove-target", "list@example.test", targets[1]))
         self.assertIn("no such alias", self.fails(1, "alias", "remove-target", "list@example.test", targets[1]))
-        self.assertIn("100 targets at most", self.fails(1, "alias", "add-target", "list@example.test", *(f"{i}@far.test" for i in range(101))))
+        self.assertIn("10000 targets at most", self.fails(1, "alias", "add-target", "list@example.test", *(f"{i}@far.test" for i in range(10001))))
         self.assertIn("--forward", self.fails(1, "alias", "add-target", self.new_user("owner"), targets[0]))
 
 

@@ -206,7 +206,7 @@ class Users(TenantCase):
         self.assertEqual(self.writes(lambda: self.a.put(path, {"targets": ["x@y.test"]}, 200)), [])
         self.a.post(path + "/targets", {"targets": ["y@y.test"]})
         self.a.delete(path + "/targets/x@y.test")
-        for targets in [], ["no address"], ["@b.test"], [f"u{n}@y.test" for n in range(101)]:
+        for targets in [], ["no address"], ["@b.test"], [f"u{n}@y.test" for n in range(10001)]:
             self.a.put(path, {"targets": targets}, (409, 422))
         self.assertEqual(self.a.get(path), {"alias": "@z.test", "targets": ["y@y.test"]})
         self.a.delete(path)

@@ -6,7 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define CELLS_BYTES_MAX (1024 * 1024)
+#define CELLS_BYTES_MAX (8 * 1024 * 1024) /* The targets of the largest list have 3.2 MB. */
 
 bool export_has_users(enum import_format format)
 {

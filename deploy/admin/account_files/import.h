@@ -99,6 +99,7 @@ struct import_set {
     struct arena arena;
     struct arena scratch; /* of one row */
     struct hmap entries_by_address, domains_by_name, entries_by_login, ignored;
+    struct hmap list_targets;              /* the targets of entries that have many */
     struct buf entries, domains, messages; /* arrays of pointers */
     size_t n_entries, n_domains, n_messages, n_bad;
     struct import_list columns; /* A table's header. The name is empty for a column that has no meaning here. */

@@ -85,6 +85,9 @@ MUST_CHECK enum err import_entry_get(struct import_set *s, const char *address, 
                                      struct import_entry **out);
 /* Gives the entry a login name that is valid, and that no entry has. */
 MUST_CHECK enum err import_login_add(struct import_set *s, const char *name, struct import_entry *e);
+/* Whether the entry has the target, in any case. */
+bool import_target_exists(const struct import_set *s, const struct import_entry *e, const char *target);
+MUST_CHECK enum err import_target_append(struct import_set *s, struct import_entry *e, const char *target);
 /* Appends a copy of the text to an array that grows in the set's arena. */
 MUST_CHECK enum err import_text_append(struct import_set *s, const char *text, char ***io_texts, size_t *io_n);
 /* Notes, once for each name, that a column, key or field has no meaning here. */

@@ -112,18 +112,17 @@ static enum err value_take(struct import_set *s, const struct import_row *r, con
 static enum err target_add(struct import_set *s, uint32_t line, struct import_entry *e, const char *target)
 {
     size_t n = e->n_targets;
-    for (size_t i = 0; i < n; i++) {
-        if (slice_ieq_str(slice_str(e->targets[i]), target)) {
-            return OK;
-        }
+    if (import_target_exists(s, e, target)) {
+        return OK;
     }
-    if (n == DIR_TARGETS_MAX) {
-        return import_bad(s, line, "%s has more than %d targets", e->address, DIR_TARGETS_MAX);
+    if (n == DIR_LIST_MEMBERS_MAX) {
+        e->bad = true; /* The line may be that of a member, and the list must not be imported without it. */
+        return import_bad(s, line, "%s has more than %d targets", e->address, DIR_LIST_MEMBERS_MAX);
     }
     if (n > 0 && (mail_address_is_whole_domain(target) || mail_address_is_whole_domain(e->targets[0]))) {
         return import_bad(s, line, "%s has a whole domain among its targets, which must be the only one", e->address);
     }
-    return import_text_append(s, target, &e->targets, &e->n_targets);
+    return import_target_append(s, e, target);
 }
 
 /* PostfixAdmin hands mail to its vacation program by the target "user#domain@some.domain". The address has the same

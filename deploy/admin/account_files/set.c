@@ -13,6 +13,8 @@
 #define ARENA_BYTES (4 * IMPORT_FILE_BYTES_MAX)
 #define SCRATCH_BYTES IMPORT_FILE_BYTES_MAX
 #define MESSAGE_BYTES_MAX 1024
+#define TARGETS_SCANNED 8 /* Further targets of an entry are found by their hash. */
+#define TARGET_KEY_BYTES 1024
 #define IGNORED_MAX 256
 
 /* How entries, domains and ignored names begin. */
@@ -38,6 +40,7 @@ void import_set_init(struct import_set *s, const struct import_options *options)
     hmap_init(&s->domains_by_name);
     hmap_init(&s->entries_by_login);
     hmap_init(&s->ignored);
+    hmap_init(&s->list_targets);
     buf_init(&s->entries, IMPORT_FILE_BYTES_MAX);
     buf_init(&s->domains, IMPORT_FILE_BYTES_MAX);
     buf_init(&s->messages, IMPORT_FILE_BYTES_MAX);
@@ -48,6 +51,7 @@ void import_set_fini(struct import_set *s)
     buf_fini(&s->messages);
     buf_fini(&s->domains);
     buf_fini(&s->entries);
+    hmap_fini(&s->list_targets);
     hmap_fini(&s->ignored);
     hmap_fini(&s->entries_by_login);
     hmap_fini(&s->domains_by_name);
@@ -167,6 +171,36 @@ enum err import_login_add(struct import_set *s, const char *name, struct import_
     TRY_ALLOC(added);
     added->entry = e;
     return import_text_append(s, name, &e->values[PROPERTY_LOGIN_NAMES].texts, &e->values[PROPERTY_LOGIN_NAMES].n);
+}
+
+static const char *target_key(const struct import_entry *e, const char *target, char out[TARGET_KEY_BYTES])
+{
+    snprintf(out, TARGET_KEY_BYTES, "%zu %s", e->index, target);
+    for (char *c = out; *c != '\0'; c++) {
+        *c = (char)ascii_lower((uint8_t)*c);
+    }
+    return out;
+}
+
+bool import_target_exists(const struct import_set *s, const struct import_entry *e, const char *target)
+{
+    char key[TARGET_KEY_BYTES];
+    for (size_t i = 0; i < e->n_targets && i < TARGETS_SCANNED; i++) {
+        if (slice_ieq_str(slice_str(e->targets[i]), target)) {
+            return true;
+        }
+    }
+    return e->n_targets > TARGETS_SCANNED && named_find(&s->list_targets, target_key(e, target, key)) != NULL;
+}
+
+enum err import_target_append(struct import_set *s, struct import_entry *e, const char *target)
+{
+    char key[TARGET_KEY_BYTES];
+    if (e->n_targets >= TARGETS_SCANNED &&
+        named_add(s, &s->list_targets, target_key(e, target, key), sizeof(struct named)) == NULL) {
+        return ERR_NOMEM;
+    }
+    return import_text_append(s, target, &e->targets, &e->n_targets);
 }
 
 static enum err domain_get(struct import_set *s, const char *name, uint32_t line, struct import_domain **out)

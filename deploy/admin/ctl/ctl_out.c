@@ -12,7 +12,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
-#define CELL_BYTES_MAX (1024 * 1024)
+#define CELL_BYTES_MAX (16 * 1024 * 1024) /* enough for the targets of the largest list, even if all are escaped */
 
 /* A list or an object that has been begun. */
 struct part {

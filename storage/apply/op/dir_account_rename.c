@@ -128,7 +128,8 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
 {
     const Pb__OpDirAccountRename *req = request;
     const struct dir_account_rename_plan *p = plan;
-    struct dir_targets pointer = {.list = {slice_str(p->to_text)}, .n = 1};
+    struct slice new_name = slice_str(p->to_text);
+    struct dir_targets pointer = {.list = &new_name, .n = 1};
     (void)result;
     ox->changed = true;
     if (ox->head.level >= LEVEL_PRUNE) {

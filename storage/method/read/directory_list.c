@@ -1,5 +1,6 @@
 /* ReadDirectoryList: domains, accounts or aliases in the order of their keys (domain, then local part), paged: `after`
  * is the last name of the page before. A search reads a bounded number of rows for each page. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/scope.h"
@@ -8,6 +9,7 @@
 #include "storage/directory/settings.h"
 #include "storage/mailbox/name.h"
 #include "storage/method/read.h"
+#include "storage/directory/alias_rows.h"
 
 #define LIST_MAX 1000
 #define SEARCH_ROWS_MAX 20000
@@ -106,21 +108,36 @@ static enum err take_name(struct lister *l, const struct dir_name *name)
     return add_item(l, "");
 }
 
-/* The targets of one alias lie in rows of their own, which come one after another. */
-static enum err add_alias_target(struct lister *l, Pb__DirectoryItem *item, struct slice target)
+/* Adds the targets from `from` on, as far as they fit into the reply. */
+static enum err targets_fill(struct lister *l, const struct dir_targets *all, size_t from, Pb__DirectoryItem *item)
 {
-    if (item->targets == NULL) {
-        item->targets = arena_calloc(l->rc->arena, DIR_TARGETS_MAX, sizeof(*item->targets));
+    item->targets = arena_calloc(l->rc->arena, all->n, sizeof(*item->targets));
+    TRY_ALLOC(item->targets);
+    for (size_t i = from; i < all->n && l->bytes + all->list[i].n + 4 <= REPLY_BYTES_MAX; i++) {
+        item->targets[item->n_targets++] = (char *)(uintptr_t)all->list[i].p;
+        l->bytes += all->list[i].n + 4;
     }
-    char *text = arena_slice_str(l->rc->arena, target);
-    if (item->targets == NULL || text == NULL) {
-        return ERR_NOMEM;
+    return OK;
+}
+
+/* An alias that does not fit is left to the next page. If it exceeds a whole page, it is returned in parts. ERR_LIMIT:
+ * the page is full. */
+static enum err add_alias_targets(struct lister *l, const struct dir_name *name, Pb__DirectoryItem *item)
+{
+    struct dir_targets all;
+    TRY(store_required(dir_alias_get(l->store, name, l->rc->arena, &all)));
+    TRY(targets_fill(l, &all, l->n == 1 ? l->req->targets_from : 0, item));
+    if (item->n_targets == all.n) {
+        return OK;
     }
-    if (item->n_targets == DIR_TARGETS_MAX) {
-        return ERR_HERE(ERR_CORRUPT);
+    if (l->n > 1) {
+        l->n--;
+        snprintf(l->last, sizeof(l->last), "%s", l->items[l->n - 1]->name);
+        return ERR_LIMIT;
     }
-    item->targets[item->n_targets++] = text;
-    l->bytes += target.n + 4;
+    item->targets_total = (uint32_t)all.n;
+    item->targets_digest = dir_targets_digest(&all);
+    l->max = l->n;
     return OK;
 }
 
@@ -163,6 +180,12 @@ static enum err add_forwarder(const struct lister *l, const struct dir_name *nam
     return dir_alias_origin_get(l->store, name, &item->origin);
 }
 
+static enum err add_alias(struct lister *l, const struct dir_name *name, Pb__DirectoryItem *item)
+{
+    TRY(add_forwarder(l, name, item));
+    return l->req->no_targets ? OK : add_alias_targets(l, name, item);
+}
+
 static enum err add_import_id(struct lister *l, Pb__DirectoryItem *item)
 {
     Pb__Setting *setting = NULL;
@@ -200,10 +223,7 @@ static enum err take_row(struct lister *l, struct slice rest, struct slice value
         return add_other_spelling(l, name.domain, item);
     }
     if (l->table == DIRECTORY_ALIASES) {
-        if (seq == 0) {
-            TRY(add_forwarder(l, &name, item));
-        }
-        return add_alias_target(l, item, value);
+        return seq == 0 ? add_alias(l, &name, item) : OK;
     }
     TRY(dir_account_decode(value, &account));
     item->account = account.account.v;
@@ -359,6 +379,18 @@ static enum err list_page(struct lister *l)
     return OK;
 }
 
+/* An older caller would take a part of the targets for all of them. A caller that looks for a missing alias does not
+ * need the large one that follows it. */
+static enum err partial_alias_check(struct lister *l)
+{
+    const Pb__ReadDirectoryList *req = l->req;
+    if (req->limit == 1 && req->alias[0] != '\0' && strcmp(req->alias, l->items[0]->name) != 0) {
+        l->n = 0;
+        return OK;
+    }
+    return req->partial_targets ? OK : ERR_LIMIT;
+}
+
 static enum err directory_list_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                                    struct buf *attach)
 {
@@ -383,6 +415,9 @@ static enum err directory_list_run(struct read_context *rc, const ProtobufCMessa
     enum err e = list_page(&l);
     if (e != ERR_LIMIT) {
         TRY(e);
+    }
+    if (l.n > 0 && l.items[0]->targets_total > 0) {
+        TRY(partial_alias_check(&l));
     }
     answer.items = l.items;
     answer.n_items = l.n;

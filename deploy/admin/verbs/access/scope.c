@@ -16,7 +16,8 @@
 #define NAME_BYTES 512
 #define USER_NAMES_BYTES_MAX ((size_t)1 << 30)
 #define DOMAINS_AT_ONCE 500
-#define PAGE_CALLS_MAX 10 /* for a page of the API */
+#define LARGE_LIST_CALLS 3 /* A list can have 3 MB, so a page of the API takes only a few. */
+#define PAGE_CALLS_MAX 10  /* for a page of the API */
 
 enum err verb_in_view(struct verb *v, const char *name, bool *out)
 {
@@ -110,7 +111,7 @@ static enum err walk_next(struct verb *v, struct name_walk *w, size_t limit, con
 {
     static const Pb__ReadDirectoryListResult none = PB__READ_DIRECTORY_LIST_RESULT__INIT;
     Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
-    ProtobufCMessage *reply = NULL;
+    Pb__ReadDirectoryListResult *page;
     const char *next_domains = "";
     *out = &none;
     req.what = w->what;
@@ -126,9 +127,9 @@ static enum err walk_next(struct verb *v, struct name_walk *w, size_t limit, con
         TRY(walk_domains_read(v, w, &req, &next_domains));
     }
     if (w->tenant == 0 || req.n_domains > 0) {
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
-        walk_advance(w, (Pb__ReadDirectoryListResult *)(void *)reply);
-        *out = (const Pb__ReadDirectoryListResult *)(const void *)reply;
+        TRY(verb_list_read(v, req, &v->arena, &page));
+        walk_advance(w, page);
+        *out = page;
     }
     if (!(*out)->more) {
         snprintf(w->domains_after, sizeof(w->domains_after), "%s", next_domains);
@@ -302,6 +303,9 @@ static enum err walk_page(struct verb *v, struct name_walk w, verb_items_give gi
         TRY(give(v, r->items, r->n_items));
         left -= size_min(left, r->n_items);
         calls += r->more != 0; /* only those leave a cursor that lies further on */
+        if (r->n_items > 0 && r->items[0]->targets_total > 0) {
+            calls += LARGE_LIST_CALLS;
+        }
         if (!w.ended) {
             TRY(verb_flush(v));
         }

@@ -2,30 +2,30 @@
 
 #include <string.h>
 
-#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias_store.h"
 #include "deploy/admin/verbs/directory/limits.h"
-#include "proto/base/scope.h"
+#include "deploy/admin/verbs/directory/list.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
+#include "proto/base/minmax.h"
 
-#define CHANGE_TRIES 50
+#define CHANGE_TRIES 200
 #define OLD_NODE_PAGE 100
 
-enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets *out)
+enum err verb_alias_read(struct verb *v, const char *address, struct arena *arena, struct verb_targets *out)
 {
     struct dir_name name;
     Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
-    TRY(dir_name_parse_alias(&v->arena, slice_str(address), &name));
+    TRY(dir_name_parse_alias(arena, slice_str(address), &name));
     req.what = PB__READ_DIRECTORY_LIST__WHAT__ALIASES;
-    req.alias = dir_name_text(&v->arena, &name);
+    req.alias = dir_name_text(arena, &name);
     TRY_ALLOC(req.alias);
     req.domain = (char *)(uintptr_t)mail_address_domain(req.alias);
     *out = (struct verb_targets){.n = 0};
     /* An older node begins at the domain's first alias, and is asked until its list has passed the address. */
     for (req.limit = 1;; req.limit = OLD_NODE_PAGE) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
-        const Pb__ReadDirectoryListResult *r = (const Pb__ReadDirectoryListResult *)(const void *)reply;
+        Pb__ReadDirectoryListResult *r;
+        TRY(verb_list_read(v, req, arena, &r));
         for (size_t i = 0; i < r->n_items; i++) {
             req.after = r->items[i]->name;
             int order = slice_cmp(mail_address_split_str(req.after).local, name.local);
@@ -42,6 +42,11 @@ enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets
     }
 }
 
+enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets *out)
+{
+    return verb_alias_read(v, address, &v->arena, out);
+}
+
 enum err verb_alias_get_domain(struct verb *v, const char *domain, struct verb_targets *out)
 {
     const char *address = arena_printf(&v->arena, "@%s", domain);
@@ -49,83 +54,50 @@ enum err verb_alias_get_domain(struct verb *v, const char *domain, struct verb_t
     return verb_alias_get(v, address, out);
 }
 
-const char *verb_targets_domain(const struct verb_targets *t)
+static bool targets_equal(const struct verb_targets *a, const struct verb_targets *b)
 {
-    if (t->n == 0 || !mail_address_is_whole_domain(t->list[0])) {
-        return NULL;
+    bool equal = a->n == b->n;
+    for (size_t i = 0; i < a->n && equal; i++) {
+        equal = strcmp(a->list[i], b->list[i]) == 0;
     }
-    return t->list[0] + 1;
+    return equal;
 }
 
-size_t verb_targets_find(struct verb *v, const struct verb_targets *t, const char *address)
+/* Sets *out_overtaken if another change came between the read and the write. */
+static enum err alias_change_try(struct verb *v, Pb__OpAliasSet op, verb_alias_edit edit, void *user,
+                                 bool *out_overtaken)
 {
-    size_t i = 0;
-    while (i < t->n && !mail_address_same(&v->arena, slice_str(t->list[i]), slice_str(address))) {
-        i++;
-    }
-    return i;
-}
-
-enum err verb_targets_add(struct verb *v, struct verb_targets *t, const char *address)
-{
-    if (verb_targets_find(v, t, address) < t->n) {
+    struct verb_targets old;
+    struct verb_targets made = {.n = 0};
+    TRY(verb_alias_get(v, op.address, &old));
+    TRY(edit(v, &old, &made, user));
+    if (targets_equal(&old, &made)) {
         return OK;
     }
-    if (t->n == DIR_TARGETS_MAX) {
-        return ERR_LIMIT;
-    }
-    if (t->n == 0) {
-        t->list = arena_calloc(&v->arena, DIR_TARGETS_MAX, sizeof(*t->list));
-    }
-    TRY_ALLOC(t->list);
-    t->list[t->n++] = (char *)(uintptr_t)address;
-    return OK;
+    const enum err e = verb_alias_store(v, op, &old, &made);
+    *out_overtaken = e == ERR_STALE;
+    return verb_tenant_refusal(v, e, op.address, (struct verb_growth){.aliases = 1});
 }
 
-const char *verb_targets_text(struct verb *v, const struct verb_targets *t)
+static enum err alias_change(struct verb *v, const char *address, Pb__OpAliasSet *op, verb_alias_edit edit, void *user)
 {
-    SCOPED_BUF(text, SIZE_MAX / 2);
-    for (size_t i = 0; i < t->n; i++) {
-        if (buf_printf(&text, " %s", t->list[i]) != OK) {
-            return NULL;
+    op->address = (char *)(uintptr_t)address;
+    op->compare = true;
+    for (int i = 0; i < CHANGE_TRIES; i++) {
+        /* An attempt at a large list takes megabytes, so each has an arena that is kept only if it is the last. */
+        const struct arena earlier = v->arena;
+        bool overtaken = false;
+        arena_init(&v->arena, u64_minus(earlier.limit_bytes, earlier.used_bytes));
+        const enum err e = alias_change_try(v, *op, edit, user, &overtaken);
+        struct arena attempt = v->arena;
+        v->arena = earlier;
+        if (!overtaken) {
+            arena_adopt(&v->arena, &attempt);
+            return e;
         }
+        arena_fini(&attempt);
     }
-    return arena_slice_str(&v->arena, slice_sub(buf_slice(&text), 1, text.len));
-}
-
-/* op: with all but the targets. */
-static enum err alias_write(struct verb *v, const char *address, Pb__OpAliasSet op, const struct verb_targets *old,
-                            const struct verb_targets *made)
-{
-    const char *before = verb_targets_text(v, old);
-    const char *after = verb_targets_text(v, made);
-    if (before != NULL && after != NULL && strcmp(before, after) == 0) {
-        return OK;
-    }
-    op.address = (char *)(uintptr_t)address;
-    op.targets = made->list;
-    op.n_targets = made->n;
-    op.remove = made->n == 0;
-    op.compare = true;
-    op.expected = old->list;
-    op.n_expected = old->n;
-    verb_audit(v, address, before, after);
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
-    return verb_tenant_refusal(v, e, address, (struct verb_growth){.aliases = 1});
-}
-
-static enum err alias_change(struct verb *v, const char *address, const Pb__OpAliasSet *op, verb_alias_edit edit,
-                             void *user)
-{
-    enum err e = ERR_STALE;
-    for (int i = 0; i < CHANGE_TRIES && e == ERR_STALE; i++) {
-        struct verb_targets old;
-        struct verb_targets made = {.n = 0};
-        TRY(verb_alias_get(v, address, &old));
-        TRY(edit(v, &old, &made, user));
-        e = alias_write(v, address, *op, &old, &made);
-    }
-    return e;
+    return ERR_STALE;
 }
 
 enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit, void *user)

@@ -3,31 +3,20 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/aliases/targets.h"
 
 #define VERB_NO_ALIAS "there is no such alias (see `pillarbox ctl alias list`)"
 
-/* Without targets there is no alias. */
-struct verb_targets {
-    char **list;
-    size_t n;
-};
-
 /* The alias of exactly this address. */
 MUST_CHECK enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets *out);
+/* Like verb_alias_get, with the result in another arena. */
+MUST_CHECK enum err verb_alias_read(struct verb *v, const char *address, struct arena *arena, struct verb_targets *out);
 /* The alias "@domain": its catch-all, or what makes it an alias domain. */
 MUST_CHECK enum err verb_alias_get_domain(struct verb *v, const char *domain, struct verb_targets *out);
-/* The domain to which an alias domain with these targets leads; NULL: they are addresses. */
-const char *verb_targets_domain(const struct verb_targets *t);
-/* The place of an address among them, in either spelling of its domain; t->n if it is not there. */
-size_t verb_targets_find(struct verb *v, const struct verb_targets *t, const char *address);
-/* Appends an address that is not there yet. ERR_LIMIT. */
-MUST_CHECK enum err verb_targets_add(struct verb *v, struct verb_targets *t, const char *address);
-/* With spaces between them; NULL without memory. */
-const char *verb_targets_text(struct verb *v, const struct verb_targets *t);
 
 /* Reads the alias, lets `edit` fill `made`, which is empty at first, and stores that with its audit line. Begins again
  * if somebody else has changed the alias meanwhile. Nothing is written after an error of `edit`, or if nothing changes.
- * ERR_NOTFOUND: no such domain. */
+ * What `edit` allocates in the verb's arena is freed if it is called again. ERR_NOTFOUND: no such domain. */
 typedef enum err (*verb_alias_edit)(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
                                     void *user);
 MUST_CHECK enum err verb_alias_change(struct verb *v, const char *address, verb_alias_edit edit, void *user);

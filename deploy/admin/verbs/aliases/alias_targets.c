@@ -6,7 +6,12 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "frontend/smtp/syntax/smtp_path.h"
 #include "proto/message/mail_address.h"
-#include "storage/directory/resolve.h"
+#include "storage/directory/directory.h"
+#include "deploy/admin/verbs/aliases/list_limit.h"
+#include "deploy/admin/verbs/aliases/members.h"
+
+#define SMALL_RESOLVER_ADDRESSES 400 /* The resolver gives up there below FEATURE_LARGE_LISTS. */
+#define WARNINGS_MAX 20              /* about the targets of a large list */
 
 const struct verb_param verb_alias_targets_params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
@@ -129,6 +134,58 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     return OK;
 }
 
+/* Whether the batched lookup leaves nothing to say about a target. */
+static bool is_deliverable(const char *target, Pb__Member__Kind kind)
+{
+    static const Pb__ReadResolveResult elsewhere = PB__READ_RESOLVE_RESULT__INIT;
+    return kind == PB__MEMBER__KIND__MAILBOX ||
+           (kind == PB__MEMBER__KIND__REMOTE && target_problem(target, &elsewhere) == NULL);
+}
+
+/* Only new targets are checked. An invalid one is always refused, but warnings are limited to the first few. */
+static enum err large_list_look_at(struct verb *v, struct change *ch, const struct verb_targets *added)
+{
+    const Pb__Member **members;
+    size_t unknown = 0;
+    size_t aliases = 0;
+    TRY(verb_members_read(v, added, &v->arena, &members));
+    ch->anybody = added->n < ch->made.n;
+    for (size_t i = 0; i < added->n; i++) {
+        char *target = added->list[i];
+        const Pb__Member__Kind kind =
+            verb_member_is_visible(v, target, members[i]) ? members[i]->kind : PB__MEMBER__KIND__REMOTE;
+        if (is_deliverable(target, kind) || (kind == PB__MEMBER__KIND__ALIAS && ++aliases > WARNINGS_MAX)) {
+            ch->anybody = true;
+        } else if (kind != PB__MEMBER__KIND__NOBODY || ++unknown <= WARNINGS_MAX ||
+                   !mail_address_valid(slice_str(target), MAIL_ADDRESS_HOSTED)) {
+            TRY(look_at(v, ch, target));
+        }
+    }
+    if (unknown > WARNINGS_MAX) {
+        verb_warn(v, "%zu more targets are nobody's addresses yet", unknown - WARNINGS_MAX);
+    }
+    return OK;
+}
+
+static enum err targets_check(struct verb *v, struct change *ch)
+{
+    struct verb_targets added;
+    TRY(verb_targets_minus(v, &ch->made, &ch->old, &added));
+    struct verb_list_change list = {
+        .name = ch->address, .targets = ch->made, .is_forward = ch->account != 0, .grows = added.n > 0};
+    TRY(verb_list_limits_check(v, &list, 1));
+    if (list.refusal != NULL) {
+        return verb_fail_on(v, ERR_LIMIT, "target", verb_text(v, "address"), "%s", list.refusal);
+    }
+    if (ch->made.n > DIR_TARGETS_MAX) {
+        return large_list_look_at(v, ch, &added);
+    }
+    for (size_t i = 0; i < ch->made.n; i++) {
+        TRY(look_at(v, ch, ch->made.list[i]));
+    }
+    return OK;
+}
+
 static enum err change_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
     struct change *ch = user;
@@ -143,9 +200,7 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
     TRY(verb_precondition(v, old->n > 0, verb_version_of_texts(0, old->list, old->n)));
     TRY(ch->edit(v, old, &ch->given, made));
     ch->made = *made;
-    for (size_t i = 0; i < made->n; i++) {
-        TRY(look_at(v, ch, made->list[i]));
-    }
+    TRY(targets_check(v, ch));
     if (ch->loop && !ch->anybody) {
         return verb_fail_on(v, ERR_INVAL, "target", ch->address, "nobody would get its mail");
     }
@@ -154,9 +209,6 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
 
 static enum err change_make(struct verb *v, const char *address, struct change *ch)
 {
-    if (ch->given.n > DIR_TARGETS_MAX) {
-        return ERR_LIMIT;
-    }
     TRY(verb_name(v, address, &ch->address));
     TRY(find_owner(v, ch));
     if (ch->account != 0 && !verb_given(v, "forward")) {
@@ -178,8 +230,9 @@ static bool is_too_large(const Pb__ReadResolveResult *r)
 static void size_warn(struct verb *v, const struct change *ch)
 {
     const Pb__ReadResolveResult *r;
-    if (ch->nested && verb_resolve(v, ch->address, &r) == OK && (is_too_large(r) || is_too_large(r->forwarded))) {
-        verb_warn(v, "%s leads to %d addresses or more: its mail is %s", ch->address, DIR_WORK_MAX,
+    if (ch->nested && verb_require(v, FEATURE_LARGE_LISTS) == ERR_UNSUPPORTED &&
+        verb_resolve(v, ch->address, &r) == OK && (is_too_large(r) || is_too_large(r->forwarded))) {
+        verb_warn(v, "%s leads to %d addresses or more: its mail is %s", ch->address, SMALL_RESOLVER_ADDRESSES,
                   is_too_large(r) ? "deferred" : "not forwarded");
     }
 }
@@ -198,8 +251,8 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
         return verb_fail(v, e, "address",
                          "%s is a user, and users can forward only when all storage nodes have been upgraded", address);
     }
-    if (e == ERR_LIMIT) {
-        return verb_fail_on(v, e, "target", address, "an alias has %d targets at most", DIR_TARGETS_MAX);
+    if (e == ERR_LIMIT) { /* A user has got the address since the limits were checked. */
+        return verb_fail_on(v, e, "target", address, "a forward has %d targets at most", DIR_TARGETS_MAX);
     }
     TRY(e);
     size_warn(v, &ch);

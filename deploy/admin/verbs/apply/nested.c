@@ -7,7 +7,7 @@
 #include "deploy/admin/verbs/json/writer.h"
 #include "proto/base/scope.h"
 
-#define ARGUMENTS_BYTES_MAX (4 * 1024 * 1024)
+#define ARGUMENTS_BYTES_MAX (8 * 1024 * 1024)
 #define UNWANTED_RESULT_BYTES_MAX (1024 * 1024)
 
 struct nested_call {

@@ -126,6 +126,9 @@ static bool is_settled_before(struct verb *v, const struct verb_plan *p, const s
     if (s->kind == STATE_IDENTITY) {
         return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
     }
+    if (s->kind == STATE_ALIAS && e == ERR_LIMIT) { /* verb_plan_check_lists checks that */
+        return true;
+    }
     return s->kind == STATE_ALIAS && e == ERR_EXISTS && !verb_plan_leaves(p, STATE_USER, s->name);
 }
 
@@ -201,5 +204,6 @@ enum err verb_plan_make(struct verb *v, struct verb_plan *p)
     enum err e = verb_parallel(v, VERB_CALLERS, p->n_steps, step_check, p);
     verb_progress_end(&p->progress);
     TRY(e);
+    TRY(verb_plan_check_lists(v, p));
     return verb_plan_check_limits(v, p);
 }

@@ -52,6 +52,8 @@ enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, 
 /* For a thread whose step has failed. Only the first failure of a plan is reported and returned. */
 enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
                           const struct verb_nested_end *end);
-/* What no single verb can tell: whether the entries fit each other, and then the tenant's limits. */
+/* What no single verb can tell: whether the entries fit each other, the sizes of nested lists, and
+ * the tenant's limits. */
 MUST_CHECK enum err verb_plan_check_names(struct verb *v, const struct verb_plan *p);
+MUST_CHECK enum err verb_plan_check_lists(struct verb *v, const struct verb_plan *p);
 MUST_CHECK enum err verb_plan_check_limits(struct verb *v, const struct verb_plan *p);

@@ -1,11 +1,14 @@
 #include "deploy/admin/verbs/aliases/alias_targets.h"
 #include "deploy/admin/verbs/verb.h"
+#include "storage/directory/directory.h"
 
 static enum err alias_add_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
                                struct verb_targets *made)
 {
-    (void)v;
     (void)old;
+    if (given->n > DIR_TARGETS_MAX) { /* Repeated addresses must not count towards the limit. */
+        return verb_targets_add_all(v, made, given);
+    }
     *made = *given;
     return OK;
 }

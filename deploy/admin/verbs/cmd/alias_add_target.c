@@ -4,13 +4,8 @@
 static enum err add_target_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
                                 struct verb_targets *made)
 {
-    for (size_t i = 0; i < old->n; i++) {
-        TRY(verb_targets_add(v, made, old->list[i]));
-    }
-    for (size_t i = 0; i < given->n; i++) {
-        TRY(verb_targets_add(v, made, given->list[i]));
-    }
-    return OK;
+    TRY(verb_targets_add_all(v, made, old));
+    return verb_targets_add_all(v, made, given);
 }
 
 static enum err alias_add_target_run(struct verb *v)

@@ -20,18 +20,14 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
     const struct verb_texts texts = verb_texts(v, "target");
     const struct verb_targets given = {texts.list, texts.n};
     size_t *out_left = user;
+    struct verb_targets unknown;
     TRY(verb_alias_removable(v, old));
-    for (size_t i = 0; i < given.n; i++) {
-        if (verb_targets_find(v, old, given.list[i]) == old->n) {
-            return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
-                                given.list[i]);
-        }
+    TRY(verb_targets_minus(v, &given, old, &unknown));
+    if (unknown.n > 0) {
+        return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
+                            unknown.list[0]);
     }
-    for (size_t i = 0; i < old->n; i++) {
-        if (verb_targets_find(v, &given, old->list[i]) == given.n) {
-            TRY(verb_targets_add(v, made, old->list[i]));
-        }
-    }
+    TRY(verb_targets_minus(v, old, &given, made));
     *out_left = made->n;
     return OK;
 }

@@ -24,6 +24,7 @@
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
+#include "deploy/admin/verbs/aliases/alias_store.h"
 
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
@@ -456,12 +457,9 @@ static enum err alias_copy(struct verb *v, const struct renaming *r, const Pb__D
         return verb_alias_replace(v, t->name, &targets, NULL);
     }
     op.address = (char *)(uintptr_t)t->name;
-    op.targets = item->targets;
-    op.n_targets = item->n_targets;
     op.compare = true;
     op.replaces = true;
-    verb_audit(v, t->name, "", verb_targets_text(v, &targets));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    return verb_alias_store(v, op, &t->alias, &targets);
 }
 
 /* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its

@@ -103,10 +103,10 @@ static enum err alias_replace(struct verb *v, char *team, struct verb_texts memb
     if (a.targets.n == 0) {
         return OK;
     }
-    for (size_t i = 0; i < a.targets.n; i++) {
-        if (verb_targets_find(v, &named, a.targets.list[i]) == named.n) {
-            return ERR_EXISTS;
-        }
+    struct verb_targets others;
+    TRY(verb_targets_minus(v, &a.targets, &named, &others));
+    if (others.n > 0) {
+        return ERR_EXISTS;
     }
     TRY(verb_quota_default(v, mail_address_domain(team), &a.quota));
     const struct verb_batch_maker maker = {.threads = 1,

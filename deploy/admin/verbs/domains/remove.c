@@ -35,6 +35,7 @@ static enum err first_page_read(struct verb *v, const Pb__HostedDomain *domain, 
     req.what = what;
     req.domain = domain->name;
     req.limit = REMOVAL_PAGE;
+    req.no_targets = true;
     arena_reset(&v->arena);
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
     TRY(verb_domain_owner(v, domain->name, &now));

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/accounts/quota.h"
 #include "deploy/admin/account_files/import.h"
 #include "frontend/auth/credentials_digest.h"
+#include "deploy/admin/verbs/aliases/targets.h"
 
 enum verb_import_change {
     CHANGE_USER_NEW = 1 << 0,
@@ -41,14 +42,15 @@ struct verb_import_found {
     bool is_user;              /* and the account was made too */
     bool is_alias;
     bool is_alias_domain;
-    unsigned changes;        /* that would make it what the entry says */
-    unsigned stored;         /* sets of properties: the entry's settings that the user has too, */
-    unsigned lacking;        /* its other ones, and those that are merged, */
-    unsigned differ;         /* and what only `update` replaces */
-    const char *old_targets; /* with CHANGE_TARGETS */
-    bool unreachable;        /* a target is elsewhere, and SMTP cannot name it */
-    const char *nobody;      /* a target that no one has */
-    uint64_t version;        /* of the credentials that were compared */
+    unsigned changes;                /* that would make it what the entry says */
+    unsigned stored;                 /* sets of properties: the entry's settings that the user has too, */
+    unsigned lacking;                /* its other ones, and those that are merged, */
+    unsigned differ;                 /* and what only `update` replaces */
+    struct verb_targets old_targets; /* with CHANGE_TARGETS */
+    bool only_shrinks;               /* the stored alias has all targets of the entry */
+    bool unreachable;                /* a target is elsewhere, and SMTP cannot name it */
+    const char *nobody;              /* a target that no one has */
+    uint64_t version;                /* of the credentials that were compared */
     bool has_source;
     bool lacks_source; /* the run has one that the user has not had */
     bool has_mail;     /* so it cannot get that */
@@ -258,6 +260,8 @@ MUST_CHECK enum err verb_import_rename(struct verb *v, struct verb_import *job, 
 
 /* Finds each entry's alias or forward, and those that are to be removed. It comes after verb_import_users_find. */
 MUST_CHECK enum err verb_import_aliases_find(struct verb *v, struct verb_import *job);
+/* Makes the entries bad with which a list would be too large. It comes after the entries' changes are decided. */
+MUST_CHECK enum err verb_import_lists_check(struct verb *v, struct verb_import *job);
 MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_import *job);
 /* After the writes, also if they have failed: warns of the removed aliases whose mail goes to shorter names. */
 void verb_import_removals_warn(struct verb *v, const struct verb_import *job);

@@ -10,6 +10,8 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
+#include "deploy/admin/verbs/aliases/list_limit.h"
+#include "proto/base/scope.h"
 
 struct removal {
     char *name;
@@ -34,17 +36,16 @@ static bool targets_have(char *const *targets, size_t n, const char *address)
     return false;
 }
 
-/* In any order. */
-static bool targets_same(const struct import_entry *e, const Pb__DirectoryItem *item)
+static enum err targets_keep(struct verb_import *job, const Pb__DirectoryItem *item, struct verb_targets *out)
 {
-    bool same = true;
-    for (size_t i = 0; i < item->n_targets && same; i++) {
-        same = targets_have(e->targets, e->n_targets, item->targets[i]);
+    char **list = arena_calloc(&job->set.arena, item->n_targets, sizeof(*list));
+    TRY_ALLOC(list);
+    for (size_t i = 0; i < item->n_targets; i++) {
+        list[i] = arena_strdup(&job->set.arena, item->targets[i]);
+        TRY_ALLOC(list[i]);
     }
-    for (size_t i = 0; i < e->n_targets && same; i++) {
-        same = targets_have(item->targets, item->n_targets, e->targets[i]);
-    }
-    return same;
+    *out = (struct verb_targets){list, item->n_targets};
+    return OK;
 }
 
 static bool last_target_is_cut(const struct import_entry *e, const Pb__DirectoryItem *item)
@@ -78,7 +79,13 @@ static enum err targets_compare(struct verb *v, struct verb_import *job, const s
     if (job->prunes_aliases && e->n_targets == 1 && verb_import_names_itself(v, e) && is_own_forward(v, e, item)) {
         return OK;
     }
-    if (targets_same(e, item)) {
+    const struct verb_targets wanted = {e->targets, e->n_targets};
+    const struct verb_targets stored = {item->targets, item->n_targets};
+    struct verb_targets added;
+    struct verb_targets removed;
+    TRY(verb_targets_minus(v, &wanted, &stored, &added));
+    TRY(verb_targets_minus(v, &stored, &wanted, &removed));
+    if (added.n + removed.n == 0) {
         if (job->follows && job->has_ids && item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT) {
             found->changes |= CHANGE_ORIGIN;
         }
@@ -86,8 +93,8 @@ static enum err targets_compare(struct verb *v, struct verb_import *job, const s
     }
     found->cut = found->cut || last_target_is_cut(e, item);
     found->changes |= CHANGE_TARGETS;
-    found->old_targets = targets_text(v, job, item);
-    return found->old_targets == NULL ? ERR_NOMEM : OK;
+    found->only_shrinks = added.n == 0;
+    return targets_keep(job, item, &found->old_targets);
 }
 
 /* --- one for which it has a user --- */
@@ -235,6 +242,61 @@ enum err verb_import_aliases_find(struct verb *v, struct verb_import *job)
     }
     return OK;
 }
+
+/* --- the sizes of lists --- */
+
+static enum err list_changes_collect(const struct verb_import *job, struct buf *out)
+{
+    for (size_t at = 0; at < job->removals.len; at += sizeof(struct removal)) {
+        struct removal r;
+        memcpy(&r, job->removals.base + at, sizeof(r));
+        const struct verb_list_change change = {.name = r.name};
+        TRY(buf_append(out, &change, sizeof(change)));
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        const struct verb_list_change change = {.name = e->address,
+                                                .targets = {e->targets, e->n_targets},
+                                                .is_forward = job->found[i].is_user || e->password != NULL,
+                                                .grows = !job->found[i].only_shrinks,
+                                                .index = i};
+        if ((verb_import_changes(job, i) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0) {
+            TRY(buf_append(out, &change, sizeof(change)));
+        }
+    }
+    return OK;
+}
+
+/* Sets *out_again if a refused list keeps stored targets, which were not counted. */
+static enum err lists_check_once(struct verb *v, struct verb_import *job, bool *out_again)
+{
+    SCOPED_BUF(array, SIZE_MAX / 2);
+    arena_reset(&v->arena);
+    TRY(list_changes_collect(job, &array));
+    struct verb_list_change *changes = (struct verb_list_change *)(void *)array.base;
+    const size_t n = array.len / sizeof(*changes);
+    TRY(verb_list_limits_check(v, changes, n));
+    *out_again = false;
+    for (size_t i = 0; i < n; i++) {
+        if (changes[i].refusal != NULL) {
+            struct import_entry *e = import_entry_at(&job->set, changes[i].index);
+            e->bad = true;
+            *out_again = *out_again || job->found[e->index].is_alias;
+            TRY(import_go_on(import_bad(&job->set, e->line, "%s: %s", e->address, changes[i].refusal)));
+        }
+    }
+    return OK;
+}
+
+enum err verb_import_lists_check(struct verb *v, struct verb_import *job)
+{
+    for (bool again = true; again;) { /* Each repetition has fewer entries. */
+        TRY(lists_check_once(v, job, &again));
+    }
+    return OK;
+}
+
+/* --- removals --- */
 
 /* It stays if somebody has changed it meanwhile. */
 static enum err alias_remove(struct verb *v, size_t i, void *user)

@@ -24,6 +24,7 @@
 #include "deploy/admin/verbs/tenants/add_pending.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/users/properties.h"
+#include "deploy/admin/verbs/aliases/alias_store.h"
 
 #define CHANGES_OF_PASSWORD (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)
 
@@ -470,14 +471,9 @@ static enum err alias_write(struct verb *v, struct verb_import *job, const struc
         TRY(verb_require(v, FEATURE_RECIPIENTS));
     }
     op.address = name;
-    op.targets = e->targets;
-    op.n_targets = e->n_targets;
     op.origin = PB__ALIAS_ORIGIN__ORIGIN_IMPORT;
-    if ((found->changes & CHANGE_ORIGIN) == 0) {
-        verb_audit(v, name, found->old_targets == NULL ? "" : found->old_targets,
-                   verb_targets_text(v, &(struct verb_targets){e->targets, e->n_targets}));
-    }
-    enum err written = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    const struct verb_targets *old = (found->changes & CHANGE_ORIGIN) == 0 ? &found->old_targets : NULL;
+    enum err written = verb_alias_store(v, op, old, &(struct verb_targets){e->targets, e->n_targets});
     return verb_tenant_refusal(v, written, name, (struct verb_growth){.aliases = 1});
 }
 

@@ -8,6 +8,8 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
+#include "deploy/admin/verbs/aliases/members.h"
+#include "storage/directory/directory.h"
 
 uint32_t verb_import_threads(const struct verb_import *job)
 {
@@ -158,13 +160,48 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
     return OK;
 }
 
+/* A batched lookup settles most targets of a large list. Only one target that nobody has is reported. */
+static enum err large_list_look_up(struct verb *v, const struct verb_import *job, const struct import_entry *e,
+                                   struct verb_import_found *found)
+{
+    const Pb__Member **members;
+    struct detail_delimiters delimiters;
+    const enum err read = verb_members_read(v, &(struct verb_targets){e->targets, e->n_targets}, &v->arena, &members);
+    if (read != OK) {
+        return read == ERR_UNSUPPORTED ? OK : read; /* verb_import_lists_check then refuses the list */
+    }
+    TRY(verb_delimiters(v, &delimiters));
+    for (size_t k = 0; k < e->n_targets && !found->unreachable; k++) {
+        const struct slice local = mail_address_split_str(e->targets[k]).local;
+        const bool exists =
+            members[k]->kind == PB__MEMBER__KIND__MAILBOX || members[k]->kind == PB__MEMBER__KIND__ALIAS;
+        if ((!exists && found->nobody == NULL && detail_find_first(&delimiters, local) == local.n) ||
+            !mail_address_valid(slice_str(e->targets[k]), MAIL_ADDRESS_REMOTE)) {
+            TRY(import_go_on(target_look_up(v, job, e->targets[k], found)));
+        }
+    }
+    return OK;
+}
+
+static enum err entry_targets_look_up(struct verb *v, const struct verb_import *job, const struct import_entry *e,
+                                      struct verb_import_found *found)
+{
+    if (e->n_targets > DIR_TARGETS_MAX) {
+        return large_list_look_up(v, job, e, found);
+    }
+    for (size_t k = 0; k < e->n_targets; k++) {
+        TRY(import_go_on(target_look_up(v, job, e->targets[k], found)));
+    }
+    return OK;
+}
+
 static enum err targets_look_up(struct verb *v, size_t i, void *user)
 {
     struct verb_import *job = user;
     const struct import_entry *e = import_entry_at(&job->set, i);
     struct verb_import_found *found = &job->found[i];
-    for (size_t k = 0; k < e->n_targets && !e->bad && (!found->is_alias || found->old_targets != NULL); k++) {
-        TRY(import_go_on(target_look_up(v, job, e->targets[k], found)));
+    if (!e->bad && (!found->is_alias || found->old_targets.n > 0)) {
+        TRY(entry_targets_look_up(v, job, e, found));
     }
     verb_progress_add(&job->progress, !found->is_user);
     return OK;
@@ -406,6 +443,7 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     verb_progress_end(&job->progress);
     TRY(e);
     TRY(entries_decide(v, job));
+    TRY(verb_import_lists_check(v, job));
     return verb_import_holders_decide(job);
 }
 

@@ -16,13 +16,14 @@
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "proto/message/mail_address.h"
+#include "proto/base/scope.h"
 
 /* --- names --- */
 
-static enum err name_fold(struct verb *v, const char *address, char out[DIR_ADDRESS_BYTES_MAX + 1])
+static enum err name_fold(struct arena *a, const char *address, char out[DIR_ADDRESS_BYTES_MAX + 1])
 {
     struct dir_name n;
-    TRY(dir_name_parse_alias(&v->arena, slice_str(address), &n));
+    TRY(dir_name_parse_alias(a, slice_str(address), &n));
     int bytes = snprintf(out, DIR_ADDRESS_BYTES_MAX + 1, "%.*s@%.*s", (int)n.local.n, (const char *)n.local.p,
                          (int)n.domain.n, (const char *)n.domain.p);
     if (bytes > DIR_ADDRESS_BYTES_MAX) {
@@ -33,17 +34,18 @@ static enum err name_fold(struct verb *v, const char *address, char out[DIR_ADDR
 
 enum err verb_rename_init(struct verb *v, const char *from, const char *to, struct verb_rename *io)
 {
-    TRY(name_fold(v, from, io->from));
-    return name_fold(v, to, io->to);
+    TRY(name_fold(&v->arena, from, io->from));
+    return name_fold(&v->arena, to, io->to);
 }
 
 /* Whether the first `local` bytes of the address, at its domain, are the old name. */
 static bool is_old_name(struct verb *v, const struct verb_rename *r, const char *address, size_t local)
 {
     char folded[DIR_ADDRESS_BYTES_MAX + 1];
-    const char *name = arena_printf(&v->arena, "%.*s@%s", (int)local, address, mail_address_domain(address));
-    return name != NULL && name_fold(v, name, folded) == OK &&
-           mail_address_same(&v->arena, slice_str(folded), slice_str(r->from));
+    SCOPED_ARENA(scratch, v->arena.limit_bytes); /* This runs for each target of a list. */
+    const char *name = arena_printf(&scratch, "%.*s@%s", (int)local, address, mail_address_domain(address));
+    return name != NULL && name_fold(&scratch, name, folded) == OK &&
+           mail_address_same(&scratch, slice_str(folded), slice_str(r->from));
 }
 
 /* The user or alias that takes an address's mail first; "" if there is none. */

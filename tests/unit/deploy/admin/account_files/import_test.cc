@@ -413,10 +413,10 @@ TEST(ImportRows, RowsOfOneAddressAreMergedUnlessTheyDisagree)
     EXPECT_EQ(entries_of("alias,targets\nx@a.test,al@a.test"), "x@a.test >al@a.test\n");
     expect_refused(head + "al@a.test,*\nAL@a.test," + hash, 3, "another password in line 2");
     std::string many = head;
-    for (int i = 0; i <= 100; i++) {
+    for (int i = 0; i <= 10000; i++) {
         many += "all@a.test,,,u" + std::to_string(i) + "@a.test\n";
     }
-    expect_refused(many, 102, "more than 100 targets");
+    expect_refused(many, 10002, "more than 10000 targets");
 }
 
 TEST(ImportJson, KeysAreColumnsAndTypesAreChecked)
