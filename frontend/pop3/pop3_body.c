@@ -24,7 +24,8 @@ struct sender {
     uint32_t octets; /* the size that LIST tells */
     uint32_t offset;
     uint32_t size;
-    bool started; /* +OK is out: from here on an error can only cut the connection */
+    uint64_t email; /* Storage finds the content by this number if the message is moved meanwhile. */
+    bool started;   /* +OK is out: from here on an error can only cut the connection */
 };
 
 static bool is_top(const struct sender *t)
@@ -73,6 +74,7 @@ static enum err use_reply(struct sender *t, const struct backend_reply *reply)
         return ERR_HERE(ERR_CORRUPT);
     }
     t->size = r->size;
+    t->email = r->email;
     const bool first = t->offset == 0;
     t->offset += (uint32_t)reply->attach.n;
     if (first && is_top(t)) { /* +OK waits, since only this piece tells whether an archived part is needed */
@@ -104,6 +106,8 @@ static enum err send_next(struct sender *t, uint32_t bytes)
     req.account = s->account.id.v;
     req.mailbox = s->drop.mailbox;
     req.uid = t->uid;
+    req.email = t->email;
+    req.size = t->size;
     req.offset = t->offset;
     req.length = bytes;
     if (!is_top(t) && t->octets > bytes && !backend_is_in_process(s->cfg->backend) && conn_reserve_large(s->conn)) {

@@ -43,12 +43,22 @@ static void out_literal_header(struct imap_fetch_run *run, const struct imap_fet
     imap_out_str(run->out, "}\r\n");
 }
 
-static enum err body_call(struct imap_fetch_run *run, const Pb__ReadBody *req, struct arena *arena,
-                          struct backend_reply *out)
+static enum err body_call(struct imap_fetch_run *run, Pb__ReadBody *req, struct arena *arena, struct backend_reply *out)
 {
     const struct loop *loop = conn_loop(run->s->conn);
     const uint64_t began_ms = loop_mono_ms(loop);
+    if (run->last_read.mailbox == req->mailbox && run->last_read.uid == req->uid) {
+        req->email = run->last_read.email;
+        req->size = run->last_read.size;
+    }
     const enum err e = imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req->base, arena, out);
+    if (e == OK && out->message != NULL) {
+        const Pb__ReadBodyResult *r = (const Pb__ReadBodyResult *)out->message;
+        run->last_read.mailbox = req->mailbox;
+        run->last_read.uid = req->uid;
+        run->last_read.email = r->email;
+        run->last_read.size = r->size;
+    }
     if (e != OK && e != ERR_EXPUNGED) {
         run->failed_ms += loop_mono_ms(loop) - began_ms;
     }

@@ -56,6 +56,11 @@ struct imap_fetch_run {
     bool unreadable;            /* the item in hand could not be read, and has written nothing */
     enum err failed;            /* the first other reason why something is missing */
     uint64_t failed_ms;         /* spent on reads that failed */
+    /* The message whose body was read last. Storage finds its content by these values if it is moved meanwhile. */
+    struct {
+        uint64_t mailbox, email;
+        uint32_t uid, size;
+    } last_read;
 };
 
 struct imap_fetch_item {

@@ -67,29 +67,48 @@ static enum err range_read(const struct read_context *rc, const struct store *s,
     return e;
 }
 
-static enum err body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
+static enum err email_of_uid(const struct store *s, const Pb__ReadBody *req, struct email_row *out)
 {
-    const Pb__ReadBody *req = (const Pb__ReadBody *)request;
-    struct store s = method_store(rc);
-    struct account_id a = {req->account};
-    struct account_row acct;
+    const struct account_id a = {req->account};
     struct mailbox_row mailbox;
     struct message_row row;
-    struct email_row email;
-    Pb__ReadBodyResult answer = PB__READ_BODY_RESULT__INIT;
-    rc->is_large = rc->carries_large && req->large;
-    TRY(method_mailbox(&s, req->account, req->mailbox, &acct, &mailbox));
-    enum err e = message_get(&s, a, (uint32_t)req->mailbox, req->uid, &row);
+    TRY(mailbox_get_live(s, a, req->mailbox, &mailbox));
+    const enum err e = message_get(s, a, (uint32_t)req->mailbox, req->uid, &row);
     if (e == ERR_NOTFOUND) {
         return ERR_EXPUNGED;
     }
     TRY(e);
-    TRY(email_get(&s, a, row.email, &email));
+    return email_get(s, a, row.email, out);
+}
+
+/* A download that has begun names the email too, which outlives a move of its message. */
+static enum err requested_email_find(const struct store *s, const Pb__ReadBody *req, struct email_row *out)
+{
+    const struct account_id a = {req->account};
+    struct account_row account;
+    TRY(account_get_live(s, a, &account));
+    const enum err e = email_of_uid(s, req, out);
+    if (req->email == 0 || (e != ERR_EXPUNGED && e != ERR_NOTFOUND)) {
+        return e;
+    }
+    TRY(email_find(s, a, req->email, out));
+    return out->body_bytes == req->size ? OK : e;
+}
+
+static enum err body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
+{
+    const Pb__ReadBody *req = (const Pb__ReadBody *)request;
+    struct store s = method_store(rc);
+    struct email_row email;
+    Pb__ReadBodyResult answer = PB__READ_BODY_RESULT__INIT;
+    rc->is_large = rc->carries_large && req->large;
+    TRY(requested_email_find(&s, req, &email));
     TRY(range_read(rc, &s, &email, req, attach));
     if (req->offset + attach->len < email.body_bytes) {
         TRY(known_damage_check(rc, &s, email_body(&email)));
     }
     answer.size = email.body_bytes;
+    answer.email = email.number;
     return pb_pack(&answer.base, meta);
 }
 
