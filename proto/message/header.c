@@ -1,12 +1,9 @@
 #include "proto/message/field.h"
+#include "proto/message/field_names.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 
-#include <stdlib.h>
-
 #include "proto/base/mem.h"
-
-#define NAMES_FEW 32 /* comparing the lengths of so many is cheaper than sorting them for each message */
 
 /* End of the field that starts at p: after the line end that no white space follows. */
 static const uint8_t *field_end(const uint8_t *p, const uint8_t *end)
@@ -101,43 +98,14 @@ void msg_fields_read(struct msg_fields *f, struct slice block)
     }
 }
 
-static int name_cmp(const void *a, const void *b)
-{
-    const struct slice *x = a;
-    const struct slice *y = b;
-    if (x->n != y->n) {
-        return (x->n > y->n) - (x->n < y->n);
-    }
-    for (size_t i = 0; i < x->n; i++) {
-        int d = ascii_lower(x->p[i]) - ascii_lower(y->p[i]);
-        if (d != 0) {
-            return d;
-        }
-    }
-    return 0;
-}
-
-static bool is_listed(struct slice name, const struct slice *names, size_t n)
-{
-    if (n > NAMES_FEW) {
-        return bsearch(&name, names, n, sizeof(*names), name_cmp) != NULL;
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (names[i].n == name.n && (memcmp(names[i].p, name.p, name.n) == 0 || slice_ieq(names[i], name))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* More than NAMES_FEW names are in the order of name_cmp. */
+/* The names are prepared for msg_field_names_contain. */
 static enum err select_fields(struct slice block, const struct slice *names, size_t n, bool not_listed, struct buf *out)
 {
     struct slice name;
     struct slice value;
     struct slice line;
     while (msg_header_next(&block, &name, &value, &line)) {
-        bool listed = name.n > 0 && is_listed(name, names, n);
+        bool listed = name.n > 0 && msg_field_names_contain(names, n, name);
         if (listed == not_listed) {
             continue;
         }
@@ -155,10 +123,10 @@ enum err msg_headers_select(struct slice header_block, const struct slice *names
 {
     size_t before = out->len;
     struct slice *sorted = NULL;
-    if (n > NAMES_FEW) {
+    if (n > MSG_FIELD_NAMES_FEW) {
         sorted = mem_dup(names, n * sizeof(*sorted));
         TRY_ALLOC(sorted);
-        qsort(sorted, n, sizeof(*sorted), name_cmp);
+        n = msg_field_names_prepare(sorted, n);
     }
     enum err e = select_fields(header_block, sorted != NULL ? sorted : names, n, not_listed, out);
     if (e != OK) {

@@ -128,7 +128,8 @@ bool msg_headers_cached(const struct msg_record *r, const struct slice *names, s
  * unchanged, and a final CRLF empty line. RFC 3501, 6.4.5 HEADER.FIELDS. */
 MUST_CHECK enum err msg_headers_select(struct slice header_block, const struct slice *names, size_t n, bool not_listed,
                                        struct buf *out);
-/* The same for a block of any length that comes in pieces. The picked fields go to `put`. */
+/* The same for a block of any length that comes in pieces. The picked fields go to `put`. The names must have
+ * passed msg_field_names_prepare. */
 struct msg_pick {
     const struct slice *names;
     size_t n_names;

@@ -1,16 +1,7 @@
 /* HEADER.FIELDS of a header block that comes in pieces. */
+#include "proto/message/field_names.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
-
-static bool pick_is_listed(const struct msg_pick *p, struct slice name)
-{
-    for (size_t i = 0; i < p->n_names; i++) {
-        if (slice_ieq(name, p->names[i])) {
-            return true;
-        }
-    }
-    return false;
-}
 
 void msg_pick_init(struct msg_pick *p, const struct slice *names, size_t n, bool not_listed)
 {
@@ -41,7 +32,7 @@ static void decide(struct msg_pick *p, struct slice head)
     for (size_t i = 0; i < name.n; i++) {
         field = field && name.p[i] > ' ' && name.p[i] != 127;
     }
-    p->take = (field && pick_is_listed(p, name)) != p->not_listed;
+    p->take = (field && msg_field_names_contain(p->names, p->n_names, name)) != p->not_listed;
 }
 
 static enum err line_begin(struct msg_pick *p, const uint8_t **io_at, const uint8_t *end, msg_pick_fn put, void *ctx)

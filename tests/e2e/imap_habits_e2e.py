@@ -314,6 +314,17 @@ class Fetch(Habits):
                 elif want is not None:
                     self.assertTrue(row.endswith(b"] {%d}\r\n%s)" % (len(want), want)), row)
 
+    def test_a_long_list_of_field_names_may_have_any_order_case_and_repeats(self):
+        c = self.wire_imap(self.user)
+        fields = [b"X-%d: text\r\n" % n for n in range(600)]
+        self.append(c, b"".join(fields) + b"\r\nText\r\n")
+        c.must("SELECT INBOX")
+        names = " ".join(f"x-{n} X-{n}" for n in range(998, -1, -2))
+        for section, wanted in ((f"HEADER.FIELDS ({names})", fields[::2]), (f"HEADER.FIELDS.NOT ({names})", fields[1::2]),
+                                (f"HEADER.FIELDS ({'x-7 ' * 99}X-3)", [fields[3], fields[7]])):
+            text = b"".join(wanted) + b"\r\n"
+            self.assertEqual(c.must(f"FETCH 1 BODY.PEEK[{section}]"), [b"* 1 FETCH (BODY[%s] {%d}\r\n%s)" % (section.encode(), len(text), text)])
+
     def test_header_fields_are_the_same_whatever_the_records_keep_of_them(self):
         c = self.append_kinds()
         for item in ("HEADER.FIELDS (SUBJECT TO)", "HEADER.FIELDS (to)", "HEADER.FIELDS (SUBJECT X-Own)",

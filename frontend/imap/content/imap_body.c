@@ -16,10 +16,8 @@
 /* Picked header fields are kept in memory up to this size. If there are more, the header block is read a second
  * time. */
 #define PICKED_BYTES_MAX ((size_t)256 * 1024)
-/* Bytes of a header block that are handled between two yields. Each line is compared with all names, so the step is
- * shorter if there are more than PICK_STEP_NAMES of them. */
+/* Bytes of a header block that are handled between two yields. */
 #define PICK_STEP_BYTES ((size_t)4 * 1024)
-#define PICK_STEP_NAMES 1024
 /* After failed reads of this long, a command reads only from the archive's cache, or each message would wait. */
 #define FAILED_MS_MAX 1000
 
@@ -211,9 +209,8 @@ struct picking {
 static enum err pick_chunk(void *user, struct slice bytes)
 {
     struct picking *p = user;
-    const size_t step = size_max(1, PICK_STEP_BYTES / (1 + p->pick.n_names / PICK_STEP_NAMES));
-    for (size_t at = 0; at < bytes.n; at += step) {
-        TRY(msg_pick_feed(&p->pick, slice_sub(bytes, at, at + step), p->put, p));
+    for (size_t at = 0; at < bytes.n; at += PICK_STEP_BYTES) {
+        TRY(msg_pick_feed(&p->pick, slice_sub(bytes, at, at + PICK_STEP_BYTES), p->put, p));
         fiber_yield();
     }
     return OK;

@@ -5,6 +5,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "proto/message/field_names.h"
 
 /* section-part = nz-number *("." nz-number): stops before the text that may follow a last dot. */
 static bool parse_part(struct imap_cursor *c, struct imap_section *sec)
@@ -139,6 +140,8 @@ static bool set_label(struct imap_cursor *c, struct imap_fetch_arg *arg, const c
     if (label_build(&b, name, arg->section) != OK) {
         return imap_parse_nomem(c);
     }
+    /* The label repeats the names as the client wrote them, so they can be sorted only now. */
+    arg->section->n_names = msg_field_names_prepare(arg->section->names, arg->section->n_names);
     uint8_t *copy = arena_dup(c->arena, buf_slice(&b).p, b.len);
     arg->label = slice_make(copy, b.len);
     return copy != NULL || imap_parse_nomem(c);
