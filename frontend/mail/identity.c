@@ -2,6 +2,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/delimiters.h"
+#include "frontend/backend/main_address.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/scope.h"
@@ -63,11 +64,9 @@ static enum err grants_apply(const Pb__Identities *identities, const struct clai
 }
 
 /* Nobody here knows the names of another site, so our delimiters do not count there. r: the address, resolved. */
-static enum err claim_make(struct backend *b, const struct account_ref *a, const char *address,
-                           const Pb__ReadResolveResult *r, struct arena *arena, struct claim *out)
+static enum err claim_make(struct backend *b, const char *address, const Pb__ReadResolveResult *r, struct claim *out)
 {
     struct claim c = {.local = mail_address_split_str(address).local, .delimiters = detail_delimiters_usual()};
-    TRY(backend_resolved_for(b, a->name, arena, &r));
     if (r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         TRY(backend_delimiters(b, c.local, &c.delimiters));
         c.name_bytes = r->name_bytes;
@@ -76,13 +75,59 @@ static enum err claim_make(struct backend *b, const struct account_ref *a, const
     return OK;
 }
 
-static enum err identity_look_up(struct backend *b, const struct account_ref *a, const char *address, enum identity *io)
+/* Sets *io if a grant names this user or alias, in its own domain or in an alias domain. */
+static enum err grants_apply_to_name(struct backend *b, const char *user, const Pb__Identities *identities,
+                                     const char *name, enum identity *io)
+{
+    const struct slice local = mail_address_split_str(name).local;
+    for (size_t i = 0; i < identities->n_grants && *io != IDENTITY_OWN; i++) {
+        SCOPED_ARENA(arena, ARENA_BYTES);
+        const char *granted = NULL;
+        if (slice_ieq(mail_address_split_str(identities->grants[i]).local, local)) {
+            TRY(main_address_find(b, user, slice_str(identities->grants[i]), &arena, &granted));
+        }
+        if (granted != NULL && strcmp(granted, name) == 0) {
+            *io = IDENTITY_OWN;
+        }
+    }
+    return OK;
+}
+
+/* Returns the user to whom alone the address leads, if both belong to the same tenant; otherwise NULL. */
+static const char *sole_user_of(const Pb__ReadResolveResult *r)
+{
+    if (r->n_targets != 1 || r->n_nobody > 0 || r->targets[0]->account == 0 || r->targets[0]->tenant != r->tenant) {
+        return NULL;
+    }
+    return r->targets[0]->name;
+}
+
+/* A grant also holds in alias domains, and the grant of a mailbox holds for the aliases that lead only to it. */
+static enum err grants_apply_to_other_names(struct backend *b, const char *user, const Pb__Identities *identities,
+                                            const struct claim *c, const Pb__ReadResolveResult *r, enum identity *io)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const char *name = main_address_of(r);
+    const char *mailbox = sole_user_of(r);
+    if (name == NULL) {
+        return OK;
+    }
+    TRY(grants_apply(identities, c, mail_address_domain(name), &arena, io));
+    TRY(grants_apply_to_name(b, user, identities, name, io));
+    if (mailbox == NULL || strcmp(mailbox, name) == 0) {
+        return OK;
+    }
+    return grants_apply_to_name(b, user, identities, mailbox, io);
+}
+
+static enum err identity_look_up(struct backend *b, const struct account_ref *a, const char *address,
+                                 enum resolve_mode mode, enum identity *io)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
     const Pb__ReadResolveResult *r = NULL;
     const Pb__Setting *setting = NULL;
     struct claim claim;
-    TRY(backend_resolve(b, slice_str(address), &arena, &r));
+    TRY(backend_resolve_with(b, slice_str(address), mode, &arena, &r));
     *io = identity_by_targets(r, a->id);
     if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
         return OK;
@@ -91,18 +136,21 @@ static enum err identity_look_up(struct backend *b, const struct account_ref *a,
     if (setting == NULL || setting->identities == NULL) {
         return OK;
     }
-    TRY(claim_make(b, a, address, r, &arena, &claim));
+    const char *other_domain = r->other_domain;
+    TRY(backend_resolved_for(b, a->name, &arena, &r));
+    TRY(claim_make(b, address, r, &claim));
     TRY(grants_apply(setting->identities, &claim, mail_address_domain(address), &arena, io));
-    if (r->other_domain[0] == '\0') {
-        return OK;
+    if (other_domain[0] != '\0') {
+        TRY(grants_apply(setting->identities, &claim, other_domain, &arena, io));
     }
-    return grants_apply(setting->identities, &claim, r->other_domain, &arena, io);
+    return grants_apply_to_other_names(b, a->name, setting->identities, &claim, r, io);
 }
 
-enum err identity_find(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)
+static enum err identity_find_with(struct backend *b, const struct account_ref *a, const char *address,
+                                   enum resolve_mode mode, enum identity *out)
 {
     enum identity found = IDENTITY_NONE;
-    enum err e = identity_look_up(b, a, address, &found);
+    enum err e = identity_look_up(b, a, address, mode, &found);
     if (e != ERR_NOTFOUND && e != ERR_INVAL) {
         TRY(e);
     }
@@ -110,19 +158,18 @@ enum err identity_find(struct backend *b, const struct account_ref *a, const cha
     return OK;
 }
 
+enum err identity_find(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)
+{
+    return identity_find_with(b, a, address, RESOLVE_CACHED, out);
+}
+
 enum err identity_confirm(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)
 {
-    SCOPED_ARENA(arena, ARENA_BYTES);
-    const Pb__ReadResolveResult *r = NULL;
     TRY(identity_find(b, a, address, out));
     if (*out != IDENTITY_NONE) {
         return OK;
     }
-    enum err e = backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, &arena, &r);
-    if (e == OK) {
-        *out = identity_by_targets(r, a->id);
-    }
-    return e == ERR_INVAL ? OK : e;
+    return identity_find_with(b, a, address, RESOLVE_FRESH, out);
 }
 
 /* --- the author --- */

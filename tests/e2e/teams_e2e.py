@@ -58,6 +58,38 @@ class Usual(TeamsCase):
             client.patch("/limits/ann@c.test", {"recipients_day": 0}, 403)
             client.post("/queue/release", {"from": "ann@c.test"}, 403)
 
+    def test_a_teams_senders_use_its_other_names_but_no_list_or_catch_all(self):
+        ctl = self.server.ctl
+        for tenant, domains in ("firm", ("firm.test", "büro.test", "shop.test")), ("rival", ("rival.test",)):
+            ctl("tenant", "set", tenant)
+            for domain in domains:
+                self.operator.put(f"/domains/{domain}".replace("ü", "%C3%BC"), {"tenant": tenant, "no_dkim": True})
+        ctl("domain", "alias", "büro.test", "firm.test")
+        sender, reader, deputy = (self.new_user(f"{name}@firm.test") for name in ("sender", "reader", "deputy"))
+        team = "info@firm.test"
+        ctl("team", "add", team, sender)
+        ctl("team", "add", team, reader, "--no-send")
+        ctl("identity", "add", deputy, "sales@büro.test")
+        for alias, *targets in (("sales@firm.test", team), ("orders@shop.test", "sales@firm.test"), ("all@firm.test", team, reader),
+                                ("copy@firm.test", team, "a@far.test"), ("@firm.test", team), ("trap@rival.test", team),
+                                ("trap@example.test", team), ("help@firm.test", team), ("help@büro.test", reader)):
+            ctl("alias", "add", alias, *targets)
+        second = "xn--bro-hoa.test"
+        sales = ["sales@firm.test", f"Sales+x@{second}"]
+        names = [team, f"info@{second}", *sales, "orders@shop.test"]
+        others = ["all@firm.test", f"all@{second}", "copy@firm.test", "any@firm.test", f"any@{second}", "trap@rival.test", "trap@example.test",
+                  f"help@{second}"]
+
+        def usable(user, addresses):
+            client = self.submission(user)
+            return [a for a in addresses if client.rset() and client.mail(a)[0] == 250]
+        self.assertEqual(usable(sender, names + others), names)
+        self.assertEqual(usable(reader, names), [])
+        self.assertEqual(usable(deputy, names), sales)
+        ctl("alias", "add", "any@firm.test", team)
+        self.submission(sender).sendmail("any@firm.test", [reader], b"From: orders@shop.test\r\n\r\nText\r\n")
+        self.assertNotIn(b"Sender:", self.body_of(self.imap(reader, "INBOX"), 1))
+
 
 class Many(TeamsCase):
     def test_one_page_passes_over_many_users(self):
