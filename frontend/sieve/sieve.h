@@ -134,6 +134,9 @@ struct sieve_host {
     void (*pause)(void);
     /* Told of each test with its result, and of each action. May be NULL. */
     void (*trace)(void *user, const struct sieve_script *script, uint32_t line, struct slice text);
+    /* Follows alias domains, and returns in ASCII the domain of the user or the alias that the address stands for.
+     * The host bounds what this costs. May be NULL if the host has no domains. */
+    enum err (*main_domain)(void *user, struct slice local, struct slice domain, struct slice *out);
 };
 
 struct sieve_limits {

@@ -260,6 +260,12 @@ static enum err answer_detail(void *user, struct slice local, struct slice domai
     return script_details_find(&h->details, h->backend, h->account->name, local, domain, h->arena, out_at);
 }
 
+static enum err answer_main_domain(void *user, struct slice local, struct slice domain, struct slice *out)
+{
+    struct script_host *h = user;
+    return script_alias_domains_follow(&h->alias_domains, h->backend, h->account->name, local, domain, h->arena, out);
+}
+
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,
                       struct arena *arena)
 {
@@ -272,6 +278,7 @@ void script_host_init(struct script_host *h, struct backend *b, struct account_r
                                   .dup_record = answer_dup_record,
                                   .identity = answer_identity,
                                   .detail = answer_detail,
+                                  .main_domain = answer_main_domain,
                                   .stored_name = answer_stored_name,
                                   .client_name = answer_client_name,
                                   .pause = script_slot_pause};

@@ -3,6 +3,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/sieve/sieve.h"
+#include "frontend/sieve_host/script_alias_domains.h"
 #include "frontend/sieve_host/script_details.h"
 
 struct script_host {
@@ -17,6 +18,7 @@ struct script_host {
     bool dup_record_missed; /* one was asked for that is not there */
     uint32_t calls;         /* to storage so far */
     struct script_details details;
+    struct script_alias_domains alias_domains;
 };
 
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,

@@ -210,6 +210,23 @@ class Usual(RulesCase):
         self.me.patch(f"{self.at}/rules/r", {"read": True}, 412, old)
         self.me.delete(f"{self.at}/rules/r", 412, old)
 
+    def test_exact_conditions_follow_an_alias_domain_that_is_added_later(self):
+        self.server.add_domain("müller.test")
+        boss, _ = self.new_user("boss@müller.test"), self.new_user("clerk@müller.test")
+        self.server.ctl("alias", "add", "staff@müller.test", boss, self.user)
+        self.rule("boss", from_is=boss, folder="Archive")
+        self.rule("staff", to_is="staff@brand.test", folder="Sent")
+        self.rule("firm", from_is="@müller.test", folder="Drafts")
+        self.rule("text", to=boss, trash=True)
+        self.server.add_domain("brand.test")
+        self.server.ctl("domain", "alias", "brand.test", "müller.test")
+        self.new_user("clerk@brand.test")
+        for field, value, folder in (("From", "The Boss <BOSS@brand.test>", "Archive"), ("From", "boss@far.test", "INBOX"),
+                                     ("Cc", "a@far.test, staff@xn--mller-kva.test", "Sent"), ("From", "staff@brand.test", "Drafts"),
+                                     ("From", "clerk@brand.test", "INBOX"), ("To", "boss@brand.test", "INBOX"),
+                                     ("From", ", ".join(f'"a {n}"@[{n}]' for n in range(60)), "INBOX")):
+            self.assertEqual(self.arrives_in(field, value), folder, value)
+
 
 class Rare(RulesCase):
     def test_securing_stops_rules_that_forward_and_no_later_rule_starts_them(self):

@@ -1,5 +1,5 @@
 /* environment [COMPARATOR] [MATCH-TYPE] <name> <keys> (RFC 5183, 4; RFC 6785, 4) */
-#include "frontend/sieve/engine/sieve_command.h"
+#include "frontend/sieve/calls/mail_alias_domain.h"
 
 /* The host's name without its first label, if a domain of two labels is left then. */
 static const char *domain_of_host(const char *host)
@@ -45,6 +45,9 @@ static const char *environment_item(const struct sieve_facts *facts, struct slic
 static enum err environment_test(struct sieve_call *call, bool *out_result)
 {
     const char *value = environment_item(call->eval->facts, call->positions[0].text);
+    if (value == NULL) {
+        TRY(sieve_alias_domain_item(call, call->positions[0].text, &value));
+    }
     if (value == NULL) {
         sieve_trace(call, "the environment has no item \"%.*s\"", SIEVE_SHOWN(call->positions[0].text));
         return OK;

@@ -67,6 +67,16 @@ static enum err host_detail(void *user, struct slice local, struct slice domain,
     return host_answered(machine, host->detail(host->user, local, domain, out_at));
 }
 
+static enum err host_main_domain(void *user, struct slice local, struct slice domain, struct slice *out)
+{
+    struct sieve_machine *machine = user;
+    const struct sieve_host *host = machine->job->host;
+    if (host->main_domain == NULL) {
+        return ERR_NOTFOUND;
+    }
+    return host_answered(machine, host->main_domain(host->user, local, domain, out));
+}
+
 static const char *host_stored_name(void *user, const char *name, struct arena *arena)
 {
     const struct sieve_machine *machine = user;
@@ -113,6 +123,7 @@ void sieve_host_wrap(struct sieve_machine *machine)
                                         .dup_record = host_dup_record,
                                         .identity = host_identity,
                                         .detail = host_detail,
+                                        .main_domain = host_main_domain,
                                         .stored_name = host_stored_name,
                                         .client_name = host_client_name,
                                         .pause = machine->job->host->pause};

@@ -140,20 +140,34 @@ static const char *condition_test(enum rule_part part, const char *text)
     return "address :comparator \"i;unicode-casemap\" :all :is";
 }
 
-/* Sets *io_format_2 if the rule needs that format. */
-static enum err conditions_write(const struct rule *rule, bool format_1_only, struct buf *out, bool *io_format_2)
+/* An exact condition also asks for alias domains when it runs, since they can be added after the rule is saved. */
+static enum err condition_write(enum rule_part part, const char *text, const struct rule_keys *keys,
+                                struct arena *arena, struct buf *out)
 {
     static const char *const fields[] = {
         [RULE_FROM] = "\"from\"",       [RULE_FROM_IS] = "\"from\"",    [RULE_TO_IS] = "[\"to\", \"cc\"]",
         [RULE_TO] = "[\"to\", \"cc\"]", [RULE_SUBJECT] = "\"subject\"", [RULE_LIST] = "\"list-id\""};
+    TRY(buf_printf(out, "%s%s %s ", part_is_exact(part) ? "anyof (" : "", condition_test(part, text), fields[part]));
+    TRY(keys_write(keys, out));
+    if (!part_is_exact(part)) {
+        return OK;
+    }
+    const char *item = arena_printf(arena, "vnd.pillarbox.%s.%s", part == RULE_FROM_IS ? "from" : "to", text);
+    TRY_ALLOC(item);
+    return string_write(out, ",\r\n                 environment :is ", item, " \"yes\")");
+}
+
+/* Sets *io_format_2 if the rule needs that format. */
+static enum err conditions_write(const struct rule *rule, bool format_1_only, struct buf *out, bool *io_format_2)
+{
     SCOPED_ARENA(arena, SCRIPT_TEXT_BYTES_MAX);
     const char *before = rule->parts[RULE_ANY] != NULL ? "if anyof (" : "if allof (";
     for (enum rule_part part = RULE_FROM; part <= RULE_LIST; part++) {
         if (rule->parts[part] != NULL) {
             struct rule_keys keys;
             TRY(condition_keys(part, rule->parts[part], format_1_only, &arena, &keys));
-            TRY(buf_printf(out, "%s%s %s ", before, condition_test(part, rule->parts[part]), fields[part]));
-            TRY(keys_write(&keys, out));
+            TRY(buf_append_str(out, before));
+            TRY(condition_write(part, rule->parts[part], &keys, &arena, out));
             *io_format_2 = *io_format_2 || keys.n > 1;
             before = ",\r\n          ";
         }

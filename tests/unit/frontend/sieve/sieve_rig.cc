@@ -252,7 +252,8 @@ std::string SieveRig::run_programs(const std::vector<std::string> &programs)
                        nullptr,
                        nullptr,
                        nullptr,
-                       tracing ? host_trace : nullptr};
+                       tracing ? host_trace : nullptr,
+                       nullptr};
     sieve_job job = {scripts_run.data(), static_cast<uint32_t>(scripts_run.size()), &read, &facts, &host, &limits};
     enum err err = sieve_run(&job, &memory, &result);
     return err == OK ? result_in_words(result) : err_name(err);
