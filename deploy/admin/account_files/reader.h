@@ -23,7 +23,7 @@ enum import_field {
     FIELD_PRIVATE,    /* gets the invitation */
     FIELD_SECONDARY,  /* the same, unless the row has both */
     FIELD_PROXIES,    /* Microsoft's list of all addresses, each with its type. */
-    FIELD_FORWARD,    /* Targets, under a column name that suggests a person's forward. */
+    FIELD_FORWARD,    /* A column such as "Forward to". Its addresses are added to FIELD_TARGETS. */
     FIELD_ARCHIVED,   /* Google has this state beside "suspended". */
     FIELD_PROPERTIES, /* the first of them */
     FIELD_N = FIELD_PROPERTIES + PROPERTY_N,

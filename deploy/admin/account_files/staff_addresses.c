@@ -114,7 +114,8 @@ static enum err alias_cell_append(const struct import_row *r, struct buf *out)
     return OK;
 }
 
-/* A single alias without a domain gets that of the row's address, unless a domain is given. */
+/* If the cell of aliases holds one bare name, such as "sales", this appends the domain of the row's address. It does
+ * nothing if the row has a domain cell or the import has --domain, because that domain is appended later. */
 static enum err alias_complete(struct import_set *s, struct import_row *io)
 {
     struct slice *alias = &io->cells[FIELD_ALIASES];

@@ -38,7 +38,8 @@ bool smtp_waiting_any(const struct smtp_session *s)
     return false;
 }
 
-/* Appends a line for each waiting recipient of whose delay the sender wants to hear (RFC 3461, 4.1). */
+/* Appends one line for each recipient whose copy waits for room in a full mailbox. A recipient is left out if its
+ * NOTIFY parameter lacks DELAY (RFC 3461, 4.1). */
 static enum err waiting_list(const struct smtp_session *s, struct buf *out)
 {
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
