@@ -4,6 +4,7 @@
 #include "frontend/relay/sending/relay_commit.h"
 #include "frontend/relay/sending/relay_dkim.h"
 #include "frontend/relay/sending/relay_content.h"
+#include "frontend/relay/sending/relay_rewrite.h"
 #include "frontend/relay/state/relay_ownership.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "frontend/relay/sending/relay_outage.h"
@@ -107,6 +108,9 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
     }
     relay_parcel_count_memory(p);
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
+    if (p->route.n_hops > 0) {
+        TRY(relay_rewrite_message_id(p));
+    }
     if (p->route.site != w->parcel->site) {
         p->result.site = p->route.site;
         site_hint_set(p->query.originator, p->query.domain, p->route.site);

@@ -93,11 +93,51 @@ class Seals(SendingCase):
             self.assertEqual(chains([got], self.keys), ["pass"])
             self.assertIsNone(self.stored(user, 1)[0]["Message-ID"])
 
-    def test_a_utf8_header_is_converted_with_a_new_chain_for_a_server_without_smtputf8_unless_that_breaks_a_signature(self) -> None:
-        self.remote.extensions.remove("SMTPUTF8")
+    def keeper(self, redirects: bool = False) -> str:
+        """A new user who keeps each message, and passes it on to the same name at far.test."""
+        user = self.new_user(f"keeper{next(NUMBERS)}")
+        target = user.replace(DOMAIN, "far.test")
+        if redirects:
+            self.server.ctl("sieve", "put", user, "--activate", "--no-wait", stdin=f'redirect "{target}"; keep;')
+        else:
+            self.server.ctl("alias", "add", "--forward", user, user, target)
+        return user
+
+    def test_the_chain_covers_a_repaired_message_id_while_the_kept_copy_stays_as_it_came(self) -> None:
+        empty = b"Message-ID: <>\r\n" + MESSAGE
+        for redirects, (octets, wanted) in itertools.product((False, True), (
+                (empty + b"A long text.\r\n" * 12_000, NEW_ID), (b"Message-Id: bare@outside.test\r\n" + MESSAGE, "^<bare@outside.test>$"),
+                (b"Message-ID: <a@b>\r\n" + empty, "^<a@b>$"), (b"DKIM-Signature: v=1; d=outside.test; h=from:message-id\r\n" + empty, "^<>$"))):
+            user = self.keeper(redirects)
+            self.smtp().sendmail(STRANGER, [user], octets)
+            got = self.left_for(user.replace(DOMAIN, "far.test")).data
+            self.assertRegex(message_ids(got), wanted)
+            self.assertEqual(chains([got], self.keys), ["pass"])
+            self.assertTrue(got.endswith(octets[octets.index(MESSAGE):]))
+            self.assertTrue(self.body_of(self.imap(user, "INBOX"), 1).endswith(octets))
+
+    def remote_lacks(self, *extensions: str) -> None:
         self.addCleanup(self.remote.hang_up)
-        self.addCleanup(self.remote.extensions.append, "SMTPUTF8")
+        for extension in extensions:
+            self.remote.extensions.remove(extension)
+            self.addCleanup(self.remote.extensions.append, extension)
         self.remote.hang_up()
+
+    def test_an_8_bit_body_is_converted_with_a_new_chain_also_after_other_repairs(self) -> None:
+        self.remote_lacks("8BITMIME", "SMTPUTF8")
+        forged = f"DKIM-Signature: v=1; d={DOMAIN}; h=from\r\n"  # It must not make the relay sign with that domain's key.
+        for fields, text in ("", "Köln\r\n"), (f"{forged}Message-ID: <>\r\nX-Note: ä\r\n", "Grüße aus Köln\r\n" * 12_000):
+            user = self.keeper()
+            self.smtp().sendmail(STRANGER, [user], fields.encode() + MESSAGE + text.encode(), ["SMTPUTF8"])
+            got = self.left_for(user.replace(DOMAIN, "far.test")).data
+            self.assertTrue(got.isascii())
+            self.assertTrue(email.message_from_bytes(got).get_payload(decode=True) == b"Hello.\r\n" + text.encode())
+            self.assertEqual((seals(got), chains([got], self.keys)), (["1 none example.test"], ["pass"]))
+            self.assertEqual(got.count(b"\nDKIM-Signature:"), fields.count(forged))
+            self.assertRegex(message_ids(got), NEW_ID)
+
+    def test_a_utf8_header_is_converted_with_a_new_chain_for_a_server_without_smtputf8_unless_that_breaks_a_signature(self) -> None:
+        self.remote_lacks("SMTPUTF8")
         greeting = MESSAGE.replace(b"a letter", "Grüße".encode()) + "Köln\r\n".encode()
 
         def forward(name: str, octets: bytes) -> str:

@@ -108,6 +108,13 @@ static enum err write_content(struct transfer *t)
 
 static enum err write_content_downgraded(struct transfer *t, bool utf8)
 {
+    const struct relay_delivery *d = t->delivery;
+    if (d->hooks->write_downgraded != NULL) {
+        const enum err e = d->hooks->write_downgraded(d->user, utf8, write_downgraded, t);
+        if (e != ERR_UNSUPPORTED || t->session_error != OK) {
+            return explain_downgrade(t, e);
+        }
+    }
     const struct downgrade_config config = {
         .write = write_downgraded, .user = t, .place = t->session->config->spool, .utf8 = utf8};
     TRY(explain_downgrade(t, downgrade_new(&config, &t->downgrade)));

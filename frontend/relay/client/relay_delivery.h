@@ -22,6 +22,9 @@ struct relay_hooks {
     void (*after_transaction)(void *user, const struct route_hop *hop);
     /* Blocks until the final dot may be sent, which then happens at once. False: the message is abandoned. */
     bool (*await_dot)(void *user);
+    /* Passes the whole message to `write` in 7 bits and short lines, with our signatures renewed. ERR_UNSUPPORTED:
+     * nothing was written, since there is no signature that can be renewed. May block, and may be NULL. */
+    enum err (*write_downgraded)(void *user, bool utf8, relay_write_fn write, void *to);
 };
 
 struct relay_delivery {

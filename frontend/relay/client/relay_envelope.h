@@ -19,7 +19,7 @@ struct relay_envelope {
     struct relay_capabilities capabilities;
     int64_t by_s;   /* until the time of DELIVERBY */
     bool utf8;      /* the transaction uses SMTPUTF8 */
-    bool downgrade; /* the message leaves in 7 bits and short lines, which breaks its signatures */
+    bool downgrade; /* the message leaves in 7 bits and short lines, which breaks others' signatures */
 };
 
 #define RELAY_STATUS_NO_SMTPUTF8 "5.6.7"

@@ -1,7 +1,7 @@
 #include "frontend/relay/sending/relay_connection.h"
 
-#include "frontend/relay/sending/relay_ascii.h"
 #include "frontend/relay/sending/relay_commit.h"
+#include "frontend/relay/sending/relay_rewrite.h"
 #include "frontend/relay/state/relay_metrics.h"
 #include "frontend/relay/state/relay_ownership.h"
 #include "frontend/relay/sending/relay_slowdown.h"
@@ -131,12 +131,19 @@ static bool on_await_dot(void *user)
     return relay_commit_await_dot(c->parcel, &c->session);
 }
 
+static enum err on_write_downgraded(void *user, bool utf8, relay_write_fn write, void *to)
+{
+    const struct relay_connection *c = user;
+    return relay_rewrite_downgraded(c->parcel, &c->session, utf8, write, to);
+}
+
 static const struct relay_hooks hooks = {.read_body = on_read_body,
                                          .wall_ms = on_wall_ms,
                                          .skip_hop = on_skip_hop,
                                          .after_open = on_open,
                                          .after_transaction = on_transaction,
-                                         .await_dot = on_await_dot};
+                                         .await_dot = on_await_dot,
+                                         .write_downgraded = on_write_downgraded};
 
 /* --- attempts, and their feedback --- */
 
@@ -195,7 +202,7 @@ enum relay_reach relay_connection_deliver(struct relay_connection *c)
                                       .user = c,
                                       .statuses = &p->statuses};
     enum relay_reach reach = relay_client_deliver(&c->session, &delivery);
-    if (relay_ascii_convert(p, &c->session)) {
+    if (relay_rewrite_to_ascii(p, &c->session)) {
         delivery.message = relay_parcel_message(p);
         reach = relay_client_deliver(&c->session, &delivery);
     }

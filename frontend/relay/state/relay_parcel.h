@@ -33,6 +33,7 @@ struct relay_parcel {
     struct route route;
     bool in_router;
     Pb__QueueSigning *signing;        /* What an MX frontend has asked for. It stays here once the message is signed. */
+    struct slice rewritten_header;    /* The end of the prefix, if that replaces the stored header; otherwise empty. */
     struct relay_site *queued_site;   /* under which storage has queued it, while it counts in that backlog */
     struct relay_site *rerouted_site; /* the site of its route if that is another, while it counts in that backlog */
     struct relay_domain *domain;      /* of which it has a slot */

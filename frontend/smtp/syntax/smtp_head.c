@@ -5,11 +5,13 @@
 #include "proto/base/minmax.h"
 #include "proto/mail/proven_domain.h"
 #include "proto/message/address.h"
-#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
+#include "proto/message/message_id.h"
 #include "proto/message/utf8.h"
 
 #define NAME_BYTES_MAX 998 /* RFC 5322, 2.1.1: a line */
+
+_Static_assert(MSG_BARE_ID_BYTES_MAX < SMTP_HEAD_ID_BYTES, "an id that was cut must not get brackets");
 
 void smtp_head_init(struct smtp_head *h)
 {
@@ -143,31 +145,6 @@ static void id_begin(struct smtp_head *h)
     }
 }
 
-static bool id_has_both_parts(struct slice id)
-{
-    const struct mail_address parts = mail_address_split(id);
-    return parts.has_at && slice_trim(parts.local).n > 0 && slice_trim(parts.domain).n > 0;
-}
-
-/* msg-id = [CFWS] "<" id-left "@" id-right ">" [CFWS]
- * The characters of the two parts are not checked, since servers accept far more than the grammar does. */
-static bool id_is_valid(struct slice field)
-{
-    const struct slice rest = slice_sub(field, slice_find(field, '<') + 1, field.n);
-    const size_t end = slice_find(rest, '>');
-    return end < rest.n && id_has_both_parts(slice_sub(rest, 0, end));
-}
-
-static bool id_lacks_only_brackets(struct slice id)
-{
-    for (size_t i = 0; i < id.n; i++) {
-        if (id.p[i] >= 0x7f || strchr("<>()", id.p[i]) != NULL) {
-            return false;
-        }
-    }
-    return id.n < SMTP_HEAD_ID_BYTES && id_has_both_parts(id);
-}
-
 static enum err id_keep_field(struct smtp_head *h, struct buf *out)
 {
     h->kind = SMTP_HEAD_PLAIN;
@@ -179,7 +156,7 @@ static enum err id_keep_field(struct smtp_head *h, struct buf *out)
 static enum err id_settle(struct smtp_head *h, struct buf *out)
 {
     const struct slice field = buf_slice(&h->field);
-    if ((!h->has_message_id && id_is_valid(field)) || field.n > h->bad_ids.limit_bytes - h->bad_ids.len) {
+    if ((!h->has_message_id && msg_id_is_valid(field)) || field.n > h->bad_ids.limit_bytes - h->bad_ids.len) {
         return id_keep_field(h, out);
     }
     h->kind = SMTP_HEAD_PLAIN;
@@ -200,7 +177,7 @@ static enum err id_end_header(struct smtp_head *h, struct buf *out)
     if (h->has_message_id) {
         return OK;
     }
-    if (id_lacks_only_brackets(id)) {
+    if (msg_id_lacks_only_brackets(id)) {
         h->has_message_id = true;
         return buf_printf(out, "Message-ID: <%.*s>\r\n", (int)id.n, (const char *)id.p);
     }
