@@ -164,6 +164,7 @@ static enum err reply_one(struct smtp_data *d, const struct smtp_rcpt *r, struct
     char text[REPLY_TEXT_BYTES];
     record_outcome(d, r, &st);
     if (st.code == 250) {
+        smtp_reply_forget_errors(d->s);
         accepted_text(d->s, r, text);
         st.text = text;
     }

@@ -208,7 +208,7 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_REFUSED, 1);
         smtp_log_refused(s, address, &refused, &st);
         smtp_abuse_rcpt_refused(s, &st);
-        return smtp_reply_status(s, st);
+        return smtp_reply_refused_rcpt(s, st);
     }
     TRY(smtp_session_enter(s, SMTP_STATE_RCPT));
     return smtp_reply_status(s, st);

@@ -12,7 +12,7 @@ static enum err write_reply(struct smtp_session *s, int code, const char *enhanc
 static enum err penalize(struct smtp_session *s)
 {
     s->errors++;
-    if (s->errors >= s->cfg->errors_hard) {
+    if (s->errors - s->errors_excused >= s->cfg->errors_hard) {
         return smtp_reply_close(s, 421, "4.7.0", "too many errors");
     }
     if (s->errors > s->cfg->errors_soft && !smtp_abuse_is_allowlisted(s)) {
@@ -42,6 +42,23 @@ enum err smtp_reply_status(struct smtp_session *s, struct smtp_status st)
         return smtp_reply_close(s, st.code, st.enhanced, st.text);
     }
     return smtp_reply(s, st.code, st.enhanced, st.text);
+}
+
+/* An old address list has the same unknown recipients at each retry, so a 421 would keep its message from the known
+ * ones for good. */
+enum err smtp_reply_refused_rcpt(struct smtp_session *s, struct smtp_status st)
+{
+    const bool may_deliver = s->authenticated || s->envelope.n_rcpts > 0;
+    if (st.code >= 550 && is_error(s, st.code) && may_deliver && s->errors_excused < s->cfg->recipients_max) {
+        s->errors_excused++;
+    }
+    return smtp_reply_status(s, st);
+}
+
+void smtp_reply_forget_errors(struct smtp_session *s)
+{
+    s->errors = 0;
+    s->errors_excused = 0;
 }
 
 enum err smtp_reply_close(struct smtp_session *s, int code, const char *enhanced, const char *text)

@@ -57,7 +57,8 @@ struct smtp_session {
     char helo[SMTP_HELO_BYTES_MAX + 1];
     struct smtp_xclient_values xclient;
     struct account_ref account; /* when authenticated */
-    uint32_t errors;
+    uint32_t errors;            /* Replies with 5xx since the last message that was accepted. */
+    uint32_t errors_excused;    /* Those of them that slow the client down, but do not end the session. */
     uint32_t auth_failures;
     uint32_t queue_waits; /* pauses of smtp_queue_ready */
     int last_code;
