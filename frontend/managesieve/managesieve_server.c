@@ -9,6 +9,7 @@
 /* Of the literals of one command; before the login they may be as long as a line. Up to the limits with SKIP a refused
  * command is skipped, and the session goes on. */
 #define ANONYMOUS_SKIP_BYTES_MAX SIEVE_SCRIPT_BYTES_MAX
+#define LOGGED_IN_LINE_BYTES_MAX (64 * 1024) /* A client may send a script as a quoted string. */
 #define LOGGED_IN_BYTES_MAX (SIEVE_SCRIPT_BYTES_MAX + SIEVE_NAME_BYTES_MAX)
 #define LOGGED_IN_SKIP_BYTES_MAX (64 * SIEVE_SCRIPT_BYTES_MAX)
 
@@ -121,7 +122,9 @@ static enum err input_advance(struct managesieve_session *s)
 {
     size_t consumed;
     enum managesieve_frame_status status;
-    if (s->state == MANAGESIEVE_ANONYMOUS && auth_takes_tokens(s->cfg->auth)) {
+    if (s->state == MANAGESIEVE_LOGGED_IN) {
+        managesieve_frame_widen(&s->frame, LOGGED_IN_LINE_BYTES_MAX);
+    } else if (s->state == MANAGESIEVE_ANONYMOUS && auth_takes_tokens(s->cfg->auth)) {
         managesieve_frame_widen(&s->frame, SASL_TOKEN_LINE_BYTES_MAX);
     }
     TRY(managesieve_frame_feed(&s->frame, conn_peek(s->conn), &consumed, &status));

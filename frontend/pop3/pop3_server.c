@@ -16,7 +16,7 @@ void pop3_server_config_init(struct pop3_server_config *cfg)
 {
     memset(cfg, 0, sizeof(*cfg));
     cfg->hostname = "localhost";
-    cfg->line_bytes_max = 1024;
+    cfg->line_bytes_max = 2048;
     cfg->errors_max = 20;
     cfg->auth_failures_max = 5;
     cfg->messages_max = 1000000;

@@ -360,10 +360,10 @@ static bool pattern_may_match(const char *pattern, const char *name, enum imap_l
 
 bool imap_list_may_match(const struct imap_list *l, const char *name, enum imap_list_reach reach)
 {
-    char joined[3 * IMAP_PATTERN_BYTES_MAX + 1]; /* its other normal form may be a third as long */
+    char joined[3 * 1024]; /* A longer pattern is assumed to match, and is compared with the folders later. */
     for (size_t i = 0; i < l->n_patterns; i++) {
-        (void)snprintf(joined, sizeof(joined), "%s%s", l->reference, l->patterns[i]);
-        if (pattern_may_match(joined, name, reach)) {
+        const int n = snprintf(joined, sizeof(joined), "%s%s", l->reference, l->patterns[i]);
+        if ((size_t)n >= sizeof(joined) || pattern_may_match(joined, name, reach)) {
             return true;
         }
         fiber_yield();

@@ -6,7 +6,7 @@
 
 #include "proto/base/slice.h"
 
-#define IMAP_PATTERN_BYTES_MAX 1024
+#define IMAP_PATTERN_BYTES_MAX 8192 /* It exceeds the longest name of a folder with its namespace. */
 
 /* Whether the whole name matches. A first component INBOX is compared without case. A pattern longer than
  * IMAP_PATTERN_BYTES_MAX matches nothing.
