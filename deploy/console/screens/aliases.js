@@ -12,6 +12,14 @@ import { domainFilter } from './domain_filter.js';
 
 /** @typedef {{alias: string, targets: string[], forward: boolean}} Alias */
 
+const TARGETS_SHOWN = 20;
+
+/** A list can have thousands of targets, which only its dialog shows. @param {string[]} targets */
+function targetNames(targets) {
+  const names = texts(targets.slice(0, TARGETS_SHOWN));
+  return targets.length > TARGETS_SHOWN ? h('span', {}, rich('common.and_more', { names, count: targets.length - TARGETS_SHOWN })) : names;
+}
+
 /** @param {string[]} targets */
 function targetsField(targets) {
   return textArea('targets', t('aliases.targets'), targets.join('\n'),
@@ -61,7 +69,7 @@ export default async function (view) {
       { title: t('aliases.alias'), value: (a) => a.alias, cell: (a) => row(h('strong', {}, text(a.alias)),
         a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? t('aliases.alias_domain') : t('aliases.catch_all')),
         a.forward && badge('plain', t('aliases.user_forward'))) },
-      { title: t('aliases.targets'), cell: (a) => texts(a.targets) },
+      { title: t('aliases.targets'), cell: (a) => targetNames(a.targets) },
       { title: t('common.actions'), kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
         button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: t('common.edit_named', { name: a.alias }) }),
         button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: t('common.remove_named', { name: a.alias }) })]) },

@@ -192,6 +192,26 @@ export const long = {
     }
   },
 
+  async administratorEditsAListOfTenThousand(tab, world) {
+    await world.customer('large', []);
+    const members = Array.from({ length: 10000 }, (_, n) => `member${n}@example.com`);
+    await world.put('/aliases/all@large.example', { targets: members.slice(0, -1) });
+    await tab.go(await world.link('tenant', 'large'));
+    await tab.press('Aliases');
+    await tab.sees('and 9,979 more');
+    await tab.check('large-list');
+    await tab.press('Edit all@large.example');
+    await tab.field('Delivers to').press('Control+End');
+    await tab.page.keyboard.insertText(`\n${members.at(-1)}`);
+    await tab.submit('Save');
+    await tab.sees('and 9,980 more');
+    assert.deepEqual((await world.get('/aliases/all@large.example')).targets, members);
+    tab.allowed.push(409, 422);
+    await tab.ask('Add alias', 'Add alias', { Alias: 'more@large.example', 'Delivers to': 'all@large.example\nx@example.com' });
+    await tab.sees('would have more than 10000 members');
+    await tab.check('large-list-refused');
+  },
+
   async administratorImportsUsersAndEditsAliases(tab, world) {
     await world.customer('import', []);
     await tab.go(await world.link('domain', 'import.example'));
