@@ -104,8 +104,11 @@ class Sizes(Case):
     def test_a_list_follows_its_users_and_its_domain(self):
         bob, eve = self.user_add(self.at("bob")), self.user_add(self.at("eve"))
         self.put(self.all, [*people(9997), self.ann, bob, eve])
+        self.put(self.at("outer"), [self.all])
+        shown = self.server.ctl("user", "show", self.ann).stdout
+        self.assertTrue(self.all in shown and self.at("outer") in shown, shown)
         self.server.ctl("user", "rename", self.ann, self.at("anna"), "--no-alias")
-        self.server.ctl("user", "leave", bob)
+        self.server.ctl("user", "leave", bob, "--forward", self.all)
         self.server.ctl("user", "remove", eve, "--from-aliases")
         self.rename_the_domain([*people(9997), self.at("anna")])
 
@@ -121,6 +124,15 @@ class Nested(Case):
         for alias in self.all, east:
             self.assertIn(TOO_MANY, self.refused(alias, ["one.more@far.test"]))
         self.admin.post(f"/aliases/{east}/targets", {"targets": [self.ann]})
+
+    def test_a_list_counts_through_a_detail_an_alias_domain_and_a_catch_all(self):
+        second = "second-" + self.domain
+        self.domain_add(second, self.tenant)
+        self.server.ctl("domain", "alias", second, self.domain)
+        for inner, target in (self.at("x"), self.at("x+news")), (self.at("y"), f"y@{second}"), (self.at(""), self.at("unknown")):
+            self.put(inner, people(9999))
+            self.put(self.all, [target, self.ann])
+            self.assertIn(f"{self.all} {TOO_MANY}", self.refused(inner, ["one.more@far.test"]))
 
     def test_only_the_same_customers_lists_block_a_change(self):
         _, other, _ = self.order()
@@ -231,6 +243,7 @@ class LastRelease(Case):
         self.addCleanup(node.stop)
         new = copy.copy(node)
         new.program = self.server.program
+        node.ctl("domain", "add", "example.test", "--no-dkim")
         new.ctl("alias", "add", "all@example.test", *people(100))
         self.assertIn("until all storage nodes", new.ctl("alias", "add-target", "all@example.test", "x@far.test", check=False).stderr)
 

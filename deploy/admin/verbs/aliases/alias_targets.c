@@ -222,18 +222,13 @@ static enum err change_make(struct verb *v, const char *address, struct change *
     return verb_alias_change(v, ch->address, change_edit, ch);
 }
 
-static bool is_too_large(const Pb__ReadResolveResult *r)
-{
-    return r != NULL && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && r->n_targets == 0;
-}
-
 static void size_warn(struct verb *v, const struct change *ch)
 {
     const Pb__ReadResolveResult *r;
     if (ch->nested && verb_require(v, FEATURE_LARGE_LISTS) == ERR_UNSUPPORTED &&
-        verb_resolve(v, ch->address, &r) == OK && (is_too_large(r) || is_too_large(r->forwarded))) {
+        verb_resolve(v, ch->address, &r) == OK && (verb_resolved_is_large(r) || verb_resolved_is_large(r->forwarded))) {
         verb_warn(v, "%s leads to %d addresses or more: its mail is %s", ch->address, SMALL_RESOLVER_ADDRESSES,
-                  is_too_large(r) ? "deferred" : "not forwarded");
+                  verb_resolved_is_large(r) ? "deferred" : "not forwarded");
     }
 }
 

@@ -85,6 +85,39 @@ static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
     return false;
 }
 
+static bool resolves_to_own(const struct search *s, const Pb__ReadResolveResult *r)
+{
+    bool own = false;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        own = own || r->targets[i]->account == s->account;
+    }
+    for (const struct own_address *a = s->own; a != NULL && !own; a = a->next) {
+        for (size_t i = 0; i < r->n_aliases; i++) {
+            own = own || strcmp(r->aliases[i], a->text) == 0;
+        }
+    }
+    return own;
+}
+
+/* The resolver does not return the members of a large list, and none of them may send as the list. So the targets that
+ * resemble the user's addresses are resolved instead. */
+static enum err large_list_check(struct verb *v, const Pb__DirectoryItem *alias, const char *kind, struct search *s)
+{
+    for (size_t i = 0, asked = 0; i < alias->n_targets && asked < DIR_TARGETS_MAX; i++) {
+        const Pb__ReadResolveResult *r;
+        if (hmap_first(&s->reaching, address_key(s, alias->targets[i])) == NULL) {
+            continue;
+        }
+        asked++;
+        TRY(verb_resolve(v, alias->targets[i], &r));
+        if (resolves_to_own(s, r)) {
+            s->found(v, s->user, alias->name, kind, false);
+            return own_add(s, alias->name);
+        }
+    }
+    return OK;
+}
+
 /* An alias is the user's if it leads to the account, by however many steps. The directory is asked as submission asks
  * it; for a catch-all, with a name that nobody has. */
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, struct search *s)
@@ -107,6 +140,9 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, stru
         kind = "catch-all";
     }
     TRY(verb_resolve(v, address, &r));
+    if (verb_resolved_is_large(r)) {
+        return large_list_check(v, alias, kind, s);
+    }
     for (size_t i = 0; i < r->n_targets; i++) {
         if (r->targets[i]->account == s->account) {
             s->found(v, s->user, alias->name, kind, !r->targets[i]->other_owner);

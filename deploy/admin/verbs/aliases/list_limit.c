@@ -5,7 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/directory.h"
 
-/* With the members, these are as many addresses as the resolver follows. */
+/* The resolver must be able to follow so many aliases in addition to the members. */
 #define LIST_ALIASES_MAX (2 * DIR_LIST_MEMBERS_MAX)
 #define ESTIMATE_DEPTH_MAX 64
 
@@ -102,9 +102,11 @@ static enum err flat_size_check(struct verb *v, bool has_large_lists, struct ver
     }
     if (io->is_forward) {
         io->refusal = arena_printf(&v->arena, "a forward has %zu targets at most", max);
+    } else if (has_large_lists) {
+        io->refusal = arena_printf(&v->arena, "an alias has %zu targets at most", max);
     } else {
-        io->refusal = arena_printf(&v->arena, "an alias has %zu targets at most%s", max,
-                                   has_large_lists ? "" : ", until all storage nodes have been upgraded");
+        io->refusal = arena_printf(&v->arena,
+                                   "an alias has %zu targets at most, until all storage nodes have been upgraded", max);
     }
     TRY_ALLOC(io->refusal);
     return OK;

@@ -8,7 +8,7 @@
 #include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/scope.h"
 
-#define LINE_BYTES_MAX (1024 * 1024)
+#define LINE_BYTES_MAX (8 * 1024 * 1024) /* enough for the largest list */
 
 static enum err format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {

@@ -20,6 +20,11 @@ enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolve
     return OK;
 }
 
+bool verb_resolved_is_large(const Pb__ReadResolveResult *r)
+{
+    return r != NULL && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && r->n_targets == 0;
+}
+
 enum err verb_domain_find(struct verb *v, const char *domain, const char **out)
 {
     struct dir_spellings all;

@@ -10,6 +10,8 @@ MUST_CHECK enum err verb_domain_find(struct verb *v, const char *domain, const c
 MUST_CHECK enum err verb_name(struct verb *v, const char *address, char **out);
 /* What the directory knows of an address. */
 MUST_CHECK enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolveResult **out);
+/* Whether the address leads to so many others that the result, which may be NULL, names none of them. */
+bool verb_resolved_is_large(const Pb__ReadResolveResult *r);
 /* The account of exactly this name: no alias, no detail. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
 /* The same, and it reports its failure. People often name an alias, so that is said, but not to a customer: it may

@@ -54,7 +54,7 @@ static enum err target_check(struct verb *v, const struct verb_leave *l, const c
     if (r->forwarded != NULL && (r->n_targets != 1 || r->targets[0]->account != l->user.id.v)) {
         r = r->forwarded;
     }
-    bool reaches = r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
+    bool reaches = r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || verb_resolved_is_large(r);
     for (size_t i = 0; i < r->n_targets; i++) {
         reaches = reaches || r->targets[i]->account != l->user.id.v;
     }

@@ -52,6 +52,13 @@ enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_use
         verb_code(v, "own_mailbox");
         return verb_fail(v, ERR_INVAL, "to", "that address leads to this same mailbox");
     }
+    const Pb__ReadResolveResult *resolved = NULL;
+    if (out->holder != 0) {
+        TRY(verb_resolve(v, address, &resolved));
+    }
+    if (verb_resolved_is_large(resolved)) { /* The holder would not change with the list's members. */
+        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large list");
+    }
     if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
         verb_code(v, "hosted_recipient");
         return verb_fail(v, ERR_INVAL, "to", "an administrator needs an address that is not hosted here");

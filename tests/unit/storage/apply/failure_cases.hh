@@ -479,6 +479,18 @@ inline std::vector<Entry> directory_entries()
     al.compare = false;
     al.remove = true;
     e.push_back({METHOD_ALIAS_SET, pack(al), 0, ""});
+    Pb__AliasSplice splice = PB__ALIAS_SPLICE__INIT;
+    splice.keep_first = 1;
+    al.splice = &splice;
+    al.n_targets = 2;
+    al.remove = false;
+    e.push_back({METHOD_ALIAS_SET, pack(al), 0, ""});
+    e.back().level = LEVEL_LARGE_LISTS;
+    Pb__OpAliasStage part = PB__OP_ALIAS_STAGE__INIT;
+    part.targets = names;
+    part.n_targets = 2;
+    e.push_back({METHOD_ALIAS_STAGE, pack(part), 0, ""});
+    e.back().level = LEVEL_LARGE_LISTS;
     Pb__OpNodeSet node = PB__OP_NODE_SET__INIT;
     node.peer = const_cast<char *>("tcp://n4:1");
     e.push_back({METHOD_NODE_SET, pack(node), 0, ""});

@@ -9,6 +9,7 @@ extern "C" {
 
 extern "C" {
 #include "storage/apply/restoring.h"
+#include "storage/directory/alias_parts.h"
 }
 
 #include "tests/unit/storage/apply/shard.h"
@@ -281,6 +282,118 @@ TEST_F(Referrers, the_check_finds_a_row_that_is_missing_and_one_too_many)
     with_store([&](auto st) { return store_put(st, &k, slice_str("")); });
     EXPECT_NE(std::string::npos, s.check().find("no alias or grant calls for"));
     EXPECT_EQ(Texts{}, aliases_to({"ann@a.test"}));
+}
+
+/* Lists that are written in parts, with packed rows and an index that is updated by their differences. */
+class LargeLists : public Referrers
+{
+  protected:
+    uint64_t stage(Texts targets)
+    {
+        std::vector<char *> list = pointers(targets);
+        Pb__OpAliasStage op = PB__OP_ALIAS_STAGE__INIT;
+        op.targets = list.data();
+        op.n_targets = list.size();
+        const Result r = s.apply(METHOD_ALIAS_STAGE, &op.base, 0);
+        EXPECT_EQ(OK, r.status);
+        return UNPACK(Pb__OpAliasStageResult, pb__op_alias_stage_result, r)->part;
+    }
+
+    enum err splice(std::vector<uint64_t> parts, uint32_t keep_first = 0, uint32_t keep_last = 0,
+                    std::string name = "all@a.test")
+    {
+        Pb__AliasSplice splice = PB__ALIAS_SPLICE__INIT;
+        Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+        splice.parts = parts.data();
+        splice.n_parts = parts.size();
+        splice.keep_first = keep_first;
+        splice.keep_last = keep_last;
+        op.address = name.data();
+        op.splice = &splice;
+        return s.apply(METHOD_ALIAS_SET, &op.base, 0).status;
+    }
+
+    Texts stored(size_t max = DIR_LIST_MEMBERS_MAX, enum err wanted = OK)
+    {
+        Texts all;
+        with_store([&](auto st) {
+            const struct dir_name name = {slice_str("all"), slice_str("a.test")};
+            struct dir_targets targets = {};
+            struct arena arena;
+            arena_init(&arena, SIZE_MAX / 2);
+            EXPECT_EQ(wanted, dir_alias_get_within(st, &name, &arena, max, &targets));
+            for (size_t i = 0; i < targets.n; i++) {
+                all.emplace_back(reinterpret_cast<const char *>(targets.list[i].p), targets.list[i].n);
+            }
+            arena_fini(&arena);
+            return OK;
+        });
+        return all;
+    }
+
+    void SetUp() override
+    {
+        Referrers::SetUp();
+        s.level = LEVEL_LARGE_LISTS;
+    }
+};
+
+TEST_F(LargeLists, random_splices_keep_the_targets_and_the_index_exact)
+{
+    std::mt19937 random(7);
+    Texts model = numbered(2500, "@b.test");
+    ASSERT_EQ(OK, splice({stage(model)}));
+    for (int round = 0; round < 20; round++) {
+        ASSERT_EQ(OK, step());
+        Texts middle(101 + random() % 100);
+        for (std::string &target : middle) { /* Many of these share a row of the index. */
+            target = std::to_string(random() % 300) + (random() % 2 == 0 ? "@b.test" : "@B.test");
+        }
+        const uint32_t first = random() % model.size(), last = random() % (model.size() - first + 1);
+        ASSERT_EQ(OK, splice({stage(middle)}, first, last));
+        model.insert(model.erase(model.begin() + first, model.end() - last), middle.begin(), middle.end());
+        ASSERT_EQ(model, stored());
+        ASSERT_EQ("", s.check());
+    }
+    EXPECT_EQ(DIR_REFERRERS_WHOLE, state());
+    EXPECT_EQ(Texts{"all@a.test"}, aliases_to({model.back()}));
+    ASSERT_EQ(OK, alias("all@a.test", {}));
+    EXPECT_EQ(Texts{}, aliases_to({}));
+    EXPECT_EQ("", s.check());
+}
+
+TEST_F(LargeLists, a_refused_splice_leaves_the_list)
+{
+    const Texts full = numbered(DIR_LIST_MEMBERS_MAX, "@b.test");
+    const uint64_t used = stage(full);
+    ASSERT_EQ(OK, user("ann@a.test"));
+    EXPECT_EQ(ERR_LIMIT, splice({used}, 0, 0, "ann@a.test"));
+    ASSERT_EQ(OK, splice({used}));
+    EXPECT_EQ(ERR_STALE, splice({used}));
+    EXPECT_EQ(ERR_LIMIT, splice({stage({"x@b.test"})}, DIR_LIST_MEMBERS_MAX));
+    EXPECT_EQ(ERR_INVAL, splice({}, UINT32_MAX, 2));
+    EXPECT_EQ(ERR_INVAL, splice({}));
+    for (const std::string &bad : Texts{"", "@b.test", "a b@b.test", std::string(5000, 'a') + "@b.test"}) {
+        EXPECT_EQ(ERR_INVAL, splice({stage({bad})}, 200));
+    }
+    s.level = LEVEL_LARGE_LISTS - 1;
+    EXPECT_EQ(ERR_INVAL, splice({}, 200));
+    EXPECT_EQ(full, stored());
+    EXPECT_LE(reads([&] { stored(10, ERR_LIMIT); }), 11u);
+    stored(full.size() - 1, ERR_LIMIT);
+}
+
+TEST_F(LargeLists, unused_parts_expire_after_an_hour)
+{
+    const uint64_t early = stage(numbered(1000, "@b.test")), late = stage(numbered(1000, "@c.test"));
+    s.now_ms += DIR_ALIAS_PART_LIFETIME_MS - 60000;
+    s.purge_all();
+    EXPECT_EQ("", s.check());
+    EXPECT_EQ(OK, splice({early}));
+    s.now_ms += 120000;
+    s.purge_all();
+    EXPECT_EQ(ERR_STALE, splice({late}));
+    EXPECT_EQ("", s.check());
 }
 
 } // namespace

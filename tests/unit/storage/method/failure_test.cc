@@ -496,6 +496,12 @@ class MethodFailure : public ::testing::Test
         locate.n_accounts = 1;
         locate.domain = const_cast<char *>("example.test");
         add(METHOD_LOCATE, ask(&directory, METHOD_LOCATE, locate));
+        static const char *addresses[] = {"alice@example.test", "team@example.test", "team+x@example.test",
+                                          "a@far.test"};
+        Pb__ReadMembers listed = PB__READ_MEMBERS__INIT;
+        listed.addresses = const_cast<char **>(addresses);
+        listed.n_addresses = std::size(addresses);
+        add(METHOD_MEMBERS, ask(&directory, METHOD_MEMBERS, listed));
         Pb__ReadAccountShard by_id = PB__READ_ACCOUNT_SHARD__INIT;
         by_id.account = 1;
         add(METHOD_ACCOUNT_SHARD, ask(&directory, METHOD_ACCOUNT_SHARD, by_id));
