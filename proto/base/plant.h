@@ -24,6 +24,7 @@ enum plant {
     PLANT_QUEUE_WALL_CLOCK,    /* a parcel's lease lapses by the leader's wall clock, also after a standstill */
     PLANT_QUEUE_OLD_FAILURE,   /* a failure counts though its attempt is over */
     PLANT_QUEUE_UNSETTLED,     /* a DSN is taken without a look at its notices */
+    PLANT_LIST_STEP_UNCHECKED, /* A step of a list is accepted although another step came first. */
     PLANT_QUEUE_UNINDEXED,     /* parcels that arrive with their account get no index rows */
     PLANT_QUEUE_BODY_GONE,     /* a message and its body go while some of its parcels still wait */
     PLANT_RESTORE_SERVES,      /* a shard serves as soon as its own rows are restored */

@@ -113,6 +113,9 @@
 #define LEVEL_ARCHIVE 10          /* old attachments lie in a bucket */
 #define LEVEL_RESTRICTED 10       /* a staged body belongs to one kind of caller; relays sign for MX frontends */
 
+#define LEVEL_PASSED_ON 11        /* Mail that a domain's lists pass on is counted for that domain. */
+#define LEVEL_PRIVATE_FORWARDS 11 /* A forward that keeps a copy reports its failures only to its owner. */
+
 #define LEVEL_OWNERSHIP 11      /* Buckets record which running cluster owns them, and backups record their history. */
 #define LEVEL_ARCHIVE_DAMAGE 11 /* Lost packs count as damage, and a restore repairs their messages. */
 #define LEVEL_SERVICES 11       /* The directory records the protocols that the cluster has served. */

@@ -40,3 +40,13 @@ uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays
     }
     return owner;
 }
+
+uint64_t queue_member_of(const char *address)
+{
+    uint8_t folded[512];
+    size_t n = 0;
+    for (; n < sizeof(folded) && address[n] != '\0'; n++) {
+        folded[n] = ascii_lower((uint8_t)address[n]);
+    }
+    return hash_stable(folded, n);
+}

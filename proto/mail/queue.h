@@ -45,6 +45,7 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_FLAG_FOR_OWNER (1u << 19)  /* only in ReadQueueTake.known_flags: the relay obeys QueueParcel.for_owner */
 #define QUEUE_FLAG_REMOTE (1u << 20)     /* it came for a remote or frozen account, and begins with its Return-Path */
 #define QUEUE_FLAG_MX (1u << 21)         /* an MX frontend has accepted it, or the mail that this DSN is about */
+#define QUEUE_FLAG_LIST (1u << 22)       /* With LOCAL: each recipient is a large list, which a relay expands. */
 #define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
@@ -58,6 +59,9 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
 #define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
 #define QUEUE_SITE_CREDIT 8          /* parcels that a relay takes of a site that it does not name */
+
+#define LIST_STEP_MEMBERS_MAX 500                /* One step of a list's expansion serves at most this many members. */
+#define LIST_ANSWER_BYTES_MAX (4u * 1024 * 1024) /* The size limit of the whole answer to ReadListMembers. */
 
 /* The status of a reply that gives the reason of a hold. */
 #define QUEUE_STATUS_HELD "4.7.0"
@@ -84,6 +88,8 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 
 /* The site of a name: of a domain whose servers are not known yet, or of the servers. Above QUEUE_SITE_NOTICES. */
 uint64_t queue_site_of(struct slice name);
+/* Returns the value of ListStep.members for an address at another server. Its domain must be in A-labels. */
+uint64_t queue_member_of(const char *address);
 bool queue_site_is_remote_accounts(uint64_t site);
 /* Notices and mail for our own users: what a relay takes that sends nothing to other servers. */
 bool queue_site_is_local(uint64_t site);

@@ -198,6 +198,8 @@
     X(ORIGIN, origin, 206, ReadOrigin, ReadOriginResult)                                                               \
     X(QUEUE_RELAYS, queue_relays, 207, ReadQueueRelays, ReadQueueRelaysResult)                                         \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \
+    X(LIST_MEMBERS, list_members, 220, ReadListMembers, ReadListMembersResult)                                         \
+    X(LIST_PROGRESS, list_progress, 221, ReadListProgress, ReadListProgressResult)                                     \
     X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
     X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \
     X(TRACE, trace, 211, ReadTrace, ReadTraceResult)                                                                   \
@@ -281,6 +283,8 @@
     X(SCRIPT_LIST)                                                                                                     \
     X(SCRIPT)                                                                                                          \
     X(QUEUE_TAKE)                                                                                                      \
+    X(LIST_MEMBERS)                                                                                                    \
+    X(LIST_PROGRESS)                                                                                                   \
     X(QUEUE_BODY)                                                                                                      \
     X(QUEUE_REPORT)
 
@@ -291,7 +295,7 @@ enum method {
 };
 
 #define METHOD_WRITE_MAX 127
-#define METHOD_MAX 216
+#define METHOD_MAX 221
 
 struct ProtobufCMessageDescriptor;
 

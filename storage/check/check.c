@@ -93,6 +93,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_SOURCE_QUEUE:
     case ACCOUNT_QUEUED:
     case ACCOUNT_PARCELS:
+    case ACCOUNT_LIST_STEPS:
     case ACCOUNT_REMOTE:
     case ACCOUNT_POP3:
     case ACCOUNT_ESTIMATES:

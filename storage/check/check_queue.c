@@ -1,6 +1,7 @@
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/queue/hold.h"
+#include "storage/queue/list_steps.h"
 #include "storage/queue/queue_index.h"
 #include "storage/queue/queued.h"
 #include "storage/queue/future_release.h"
@@ -132,6 +133,22 @@ static enum err parcel_row_check(void *ctx, const struct key *prefix, struct sli
     return check_indexed(a->run, &p);
 }
 
+static enum err list_step_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct queued_row message;
+    bool found;
+    if (rest.n != LIST_STEP_KEY_BYTES || value.n % 8 != 0) {
+        check_problem_row(a->run, prefix, rest, "a step of a list's expansion cannot be read");
+        return OK;
+    }
+    TRY(check_found(queued_get_row(&a->run->store, a->id, get_be64(rest.p), &message), &found));
+    if (!found && !is_partial(a)) {
+        check_problem_row(a->run, prefix, rest, "a step of a list's expansion belongs to no queued message");
+    }
+    return OK;
+}
+
 static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
@@ -184,6 +201,8 @@ enum err check_queue(struct check_account *a)
     TRY(check_queued_bytes_row(a));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_PARCELS);
     TRY(check_walk(a->run, &prefix, a, parcel_row_check));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_LIST_STEPS);
+    TRY(check_walk(a->run, &prefix, a, list_step_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_HOLD);
     TRY(check_walk(a->run, &prefix, a, hold_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SOURCE_QUEUE);

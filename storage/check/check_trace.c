@@ -37,7 +37,8 @@ static enum err send_total_check(void *ctx, const struct key *prefix, struct sli
     struct check_run *r = ctx;
     bool exists = slice_eq_str(rest, DIR_SEND_TOTAL_CLUSTER);
     if (!exists) {
-        TRY(dir_domain_exists(&r->store, rest, &exists));
+        const bool passed_on = rest.n > 0 && rest.p[0] == DIR_SEND_TOTAL_PASSED_ON;
+        TRY(dir_domain_exists(&r->store, slice_sub(rest, passed_on, rest.n), &exists));
     }
     if (!exists || value.n != sizeof(struct send_counter)) {
         check_problem_row(r, prefix, rest, "a counter of sent mail of a bad size, or of no domain");

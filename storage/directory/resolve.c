@@ -7,71 +7,29 @@
 #include "storage/directory/delimiters.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"
+#include "storage/directory/personal_forward.h"
 #include "storage/directory/relayed.h"
+#include "storage/directory/resolve_graph.h"
 #include "storage/directory/settings.h"
 
 #define POSTMASTER_DOMAINS_MAX 1000 /* domains searched for a postmaster */
-
-/* An address to be looked at. */
-struct work {
-    struct slice address;
-    struct slice alias;  /* the alias that named it */
-    struct slice detail; /* of the address that the alias stood for, with its delimiter */
-    struct dir_account forwarder;
-    const struct work *parent; /* that address; NULL for the first */
-    bool stays;                /* an alias domain has led here, and those lead only to domains of ours */
-    bool as_asked;             /* it has the local part that the caller has given */
-};
-
-/* An account whose forward was followed. */
-struct forward {
-    struct forward *next;
-    struct dir_target target;
-    struct slice domain;
-};
+/* Many addresses can lead to the same alias, so the reading of targets has a limit of its own. */
+#define READ_BYTES_MAX (8 * 1024 * 1024)
+#define READ_ROW_BYTES 32 /* What each target costs beside its text. */
 
 struct resolver {
     const struct store *store;
     struct arena *arena;
     struct dir_resolved *out;
-    struct work work[DIR_WORK_MAX]; /* each address once for each forwarder */
+    struct resolve_graph graph;
     bool follow_forwards;
-    size_t n;
-    bool overflow;              /* `work` lacks an address */
-    bool reached[DIR_WORK_MAX]; /* for each work: it is an account or a remote address */
-    struct forward *forwards;   /* that were followed */
-    bool has_delimiters;        /* they are read for the first unknown name that may have one */
+    struct account_id sole; /* The only account whose personal forward may be followed. */
+    size_t read_bytes;
+    bool by_catch_all;   /* A catch-all was expanded. */
+    bool skipped;        /* The target of some forward was left out. */
+    bool has_delimiters; /* they are read for the first unknown name that may have one */
     struct detail_delimiters delimiters;
 };
-
-static void enqueue(struct resolver *r, const struct work *w)
-{
-    for (size_t i = 0; i < r->n; i++) {
-        if (r->work[i].forwarder.account.v == w->forwarder.account.v && slice_ieq(r->work[i].address, w->address)) {
-            return;
-        }
-    }
-    if (r->n < DIR_WORK_MAX) {
-        r->work[r->n++] = *w;
-    } else {
-        r->overflow = true;
-    }
-}
-
-static void add_target(struct resolver *r, const struct dir_target *t)
-{
-    for (size_t i = 0; i < r->out->n; i++) {
-        const struct dir_target *have = &r->out->targets[i];
-        bool same_account = t->account.account.v != 0 && have->account.account.v == t->account.account.v;
-        if (same_account ||
-            (t->account.account.v == 0 && have->account.account.v == 0 && slice_ieq(have->name, t->name))) {
-            return;
-        }
-    }
-    if (r->out->n < DIR_WORK_MAX) { /* each work gives one at most */
-        r->out->targets[r->out->n++] = *t;
-    }
-}
 
 /* The local part of an address that has one, in another domain. */
 static enum err address_move(struct arena *a, struct slice address, struct slice domain, struct slice *out)
@@ -85,16 +43,12 @@ static enum err address_move(struct arena *a, struct slice address, struct slice
 }
 
 /* next: what the work for all of its targets has in common. */
-static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct work next)
+static enum err expand_targets(struct resolver *r, const struct dir_targets *list, struct resolve_work next)
 {
-    struct dir_targets list;
-    TRY(dir_alias_get(r->store, n, r->arena, &list));
-    if (r->out->n_aliases < DIR_WORK_MAX) {
-        r->out->aliases[r->out->n_aliases++] = next.alias;
-    }
-    for (size_t i = 0; i < list.n; i++) {
-        struct work one = next;
-        one.address = list.list[i];
+    TRY(resolve_graph_add_alias(&r->graph, next.alias, next.via));
+    for (size_t i = 0; i < list->n; i++) {
+        struct resolve_work one = next;
+        one.address = list->list[i];
         one.stays = slice_istarts_with(one.address, "@");
         if (one.stays) { /* the other domain's names decide where the detail begins */
             struct slice domain = slice_sub(one.address, 1, one.address.n);
@@ -102,26 +56,68 @@ static enum err expand_alias(struct resolver *r, const struct dir_name *n, struc
             one.detail = one.parent->detail;
             one.as_asked = one.parent->as_asked;
         }
-        enqueue(r, &one);
+        r->by_catch_all = r->by_catch_all || (!one.stays && slice_istarts_with(next.alias, "@"));
+        r->read_bytes += one.address.n + READ_ROW_BYTES;
+        TRY(resolve_graph_add_work(&r->graph, &one));
     }
+    r->out->list = r->out->list || r->read_bytes > READ_BYTES_MAX;
     return OK;
 }
 
-/* ERR_NOTFOUND: the account gets the mail itself. */
-static enum err try_forward(struct resolver *r, const struct dir_name *n, struct work next)
+/* Members who forward to the large list that they are on would multiply its size. They keep the mail instead. */
+static bool repeats_large_list(const struct resolver *r, const struct dir_name *n, const struct resolve_work *next)
 {
-    if (!r->follow_forwards) {
-        struct dir_targets list;
-        TRY(dir_alias_get(r->store, n, r->arena, &list));
-        r->out->forwards = true;
+    return r->graph.work_max > DIR_WORK_MAX && n->local.n > 0 && resolve_graph_has_direct_alias(&r->graph, next->alias);
+}
+
+static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct resolve_work next)
+{
+    struct dir_targets list;
+    if (repeats_large_list(r, n, &next)) {
+        r->skipped = true;
+        return OK;
+    }
+    const enum err e = dir_alias_get_within(r->store, n, r->arena, r->graph.work_max, &list);
+    if (e == ERR_LIMIT) {
+        r->out->list = true;
+        return resolve_graph_add_alias(&r->graph, next.alias, next.via);
+    }
+    TRY(e);
+    return expand_targets(r, &list, next);
+}
+
+static bool comes_from_forward_of(const struct resolve_work *w, struct account_id account)
+{
+    while (w != NULL && w->forwarder.account.v != account.v) {
+        w = w->parent;
+    }
+    return w != NULL;
+}
+
+/* ERR_NOTFOUND: the account gets the mail itself. */
+static enum err try_forward(struct resolver *r, const struct dir_name *n, const struct dir_target *t,
+                            struct resolve_work next)
+{
+    struct dir_targets list;
+    bool personal;
+    TRY(dir_alias_get(r->store, n, r->arena, &list));
+    r->out->forwards = true;
+    if (!r->follow_forwards || comes_from_forward_of(next.parent, t->account.account)) {
         return ERR_NOTFOUND;
     }
-    for (const struct work *w = next.parent; w != NULL; w = w->parent) {
-        if (w->forwarder.account.v == next.forwarder.account.v) {
-            return ERR_NOTFOUND;
-        }
+    TRY(dir_forward_is_personal(r->store, n, &personal));
+    if (personal &&
+        next.via != 0) { /* A colleague's mail must neither follow the leaver nor end in a closed mailbox. */
+        r->skipped = true;
+        return OK;
     }
-    return expand_alias(r, n, next);
+    if (personal && t->account.account.v != r->sole.v) {
+        return ERR_NOTFOUND;
+    }
+    r->out->personal = r->out->personal || personal;
+    next.forwarder = t->account;
+    TRY(resolve_graph_add_forwarder(&r->graph, t, next.via, &next.via));
+    return expand_targets(r, &list, next);
 }
 
 /* Whether scripts may run for the user's mail: the user's own, or global ones. */
@@ -158,57 +154,15 @@ static enum err find_settings(const struct store *s, struct slice domain, struct
     return dir_setting_exists(s, PB__SETTING_KIND__SETTING_LOGIN_URL, domain, &io->has_login_url);
 }
 
-static bool has_account(const struct dir_target *list, size_t n, struct account_id account)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (list[i].account.account.v == account.v) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum err add_answering(struct resolver *r, struct slice domain, struct dir_target *t)
-{
-    struct dir_resolved *out = r->out;
-    if (out->n_answering == DIR_TARGETS_MAX || has_account(out->answering, out->n_answering, t->account.account)) {
-        return OK;
-    }
-    if (out->answering == NULL) {
-        out->answering = arena_calloc(r->arena, DIR_TARGETS_MAX, sizeof(*out->answering));
-    }
-    TRY_ALLOC(out->answering);
-    TRY(find_settings(r->store, domain, t));
-    out->answering[out->n_answering++] = *t;
-    return OK;
-}
-
-/* Those that keep a copy answer when they get it. */
-static void drop_answering_targets(struct dir_resolved *io)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < io->n_answering; i++) {
-        if (!has_account(io->targets, io->n, io->answering[i].account.account)) {
-            io->answering[n++] = io->answering[i];
-        }
-    }
-    io->n_answering = n;
-}
-
-static enum err forward_remember(struct resolver *r, struct slice domain, const struct dir_target *t)
-{
-    const struct forward f = {.next = r->forwards, .target = *t, .domain = domain};
-    r->forwards = arena_dup(r->arena, &f, sizeof(f));
-    return r->forwards == NULL ? ERR_NOMEM : OK;
-}
-
 /* An account or an alias of exactly this name. ERR_NOTFOUND. */
-static enum err try_name(struct resolver *r, const struct work *w, const struct dir_name *n, struct slice detail)
+static enum err try_name(struct resolver *r, const struct resolve_work *w, const struct dir_name *n,
+                         struct slice detail)
 {
     const char *text = dir_name_text(r->arena, n);
     TRY_ALLOC(text);
     struct dir_target t = {.name = slice_str(text), .detail = detail, .alias = w->alias};
-    struct work next = {.alias = t.name, .detail = detail, .forwarder = w->forwarder, .parent = w};
+    struct resolve_work next = {
+        .alias = t.name, .detail = detail, .forwarder = w->forwarder, .via = w->via, .parent = w};
     if (n->local.n == 0) {
         return expand_alias(r, n, next);
     }
@@ -218,25 +172,16 @@ static enum err try_name(struct resolver *r, const struct work *w, const struct 
     }
     TRY(e);
     TRY(find_vacation(r->store, text, &t.has_vacation));
-    next.forwarder = t.account;
-    r->reached[w - r->work] = true;
-    e = try_forward(r, n, next);
-    if (e == OK) {
-        TRY(forward_remember(r, n->domain, &t));
-    }
-    if (e == OK && t.has_vacation) {
-        return add_answering(r, n->domain, &t);
-    }
+    TRY(find_settings(r->store, n->domain, &t));
+    e = try_forward(r, n, &t, next);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(find_settings(r->store, n->domain, &t));
-    add_target(r, &t);
-    return OK;
+    return resolve_graph_add_target(&r->graph, &t, w->via);
 }
 
 /* Looks a name up in each spelling of the domain that is ours: where both are, each has names of its own. */
-static enum err try_domains(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+static enum err try_domains(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
                             struct slice local, struct slice detail)
 {
     for (size_t i = 0; i < ours->n; i++) {
@@ -251,7 +196,7 @@ static enum err try_domains(struct resolver *r, const struct work *w, const stru
 }
 
 /* local: as written. ERR_NOTFOUND also for what cannot be a local part, because it has a space for instance. */
-static enum err try_local(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+static enum err try_local(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
                           struct slice local, struct slice detail)
 {
     struct dir_name n;
@@ -266,15 +211,13 @@ static enum err try_local(struct resolver *r, const struct work *w, const struct
     return try_domains(r, w, ours, n.local, detail);
 }
 
-static enum err add_relayed(struct resolver *r, const struct work *w, struct slice domain)
+static enum err add_relayed(struct resolver *r, const struct resolve_work *w, struct slice domain)
 {
     struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder, .relayed = true};
     if (t.alias.n == 0) { /* older frontends take it for a forward, which needs an alias */
         TRY(address_move(r->arena, slice_str("@"), domain, &t.alias));
     }
-    r->reached[w - r->work] = true;
-    add_target(r, &t);
-    return OK;
+    return resolve_graph_add_target(&r->graph, &t, w->via);
 }
 
 /* What the relayed spellings of a domain say of a name. */
@@ -299,7 +242,7 @@ static enum err relaying_find(struct resolver *r, const struct dir_spellings *ou
 }
 
 /* The work's address stands for a name of this length. */
-static void name_note(struct resolver *r, const struct work *w, size_t bytes)
+static void name_note(struct resolver *r, const struct resolve_work *w, size_t bytes)
 {
     if (w->as_asked) {
         r->out->name_bytes = bytes;
@@ -307,13 +250,13 @@ static void name_note(struct resolver *r, const struct work *w, size_t bytes)
 }
 
 /* What the local part has from a delimiter on, or else the detail that an alias has passed on. */
-static struct slice detail_at(const struct work *w, struct slice local, size_t at)
+static struct slice detail_at(const struct resolve_work *w, struct slice local, size_t at)
 {
     return at + 1 < local.n ? slice_sub(local, at, local.n) : w->detail;
 }
 
 /* A user, an alias or, with `has_list`, a listed name that is the first `bytes` of the local part. ERR_NOTFOUND. */
-static enum err try_beginning(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+static enum err try_beginning(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
                               struct slice local, size_t bytes, bool has_list)
 {
     struct relaying relaying = {.how = DIR_RELAYED_NEVER};
@@ -340,7 +283,7 @@ static struct detail_delimiters delimiters_in(const struct resolver *r, enum dir
 
 /* The longest name wins, so "anna-maria-x" is anna's only if nobody has "anna-maria". ERR_NOTFOUND also if an alias
  * domain leads to a longer name than its own. */
-static enum err try_details(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+static enum err try_details(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
                             struct slice local, enum dir_relayed how)
 {
     const struct detail_delimiters delimiters = delimiters_in(r, how);
@@ -366,7 +309,7 @@ static enum err try_details(struct resolver *r, const struct work *w, const stru
 }
 
 /* A local part that no user or alias has as it stands. ERR_NOTFOUND. */
-static enum err look_further(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+static enum err look_further(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
                              struct slice local)
 {
     struct relaying relaying;
@@ -391,7 +334,8 @@ static enum err look_further(struct resolver *r, const struct work *w, const str
     return try_domains(r, w, ours, slice_make(NULL, 0), detail_at(w, local, detail_find_first(&r->delimiters, local)));
 }
 
-static enum err look_up(struct resolver *r, const struct work *w, const struct dir_spellings *ours, struct slice local)
+static enum err look_up(struct resolver *r, const struct resolve_work *w, const struct dir_spellings *ours,
+                        struct slice local)
 {
     enum err e = try_beginning(r, w, ours, local, local.n, false);
     if (e != ERR_NOTFOUND) {
@@ -402,7 +346,7 @@ static enum err look_up(struct resolver *r, const struct work *w, const struct d
 }
 
 /* The other domain of a rename counts as a last spelling. */
-static enum err other_domain_add(struct resolver *r, const struct work *w, struct dir_spellings *io)
+static enum err other_domain_add(struct resolver *r, const struct resolve_work *w, struct dir_spellings *io)
 {
     struct dir_domain_rename rename;
     TRY(dir_domain_rename_get(r->store, r->arena, io->list[0], &rename));
@@ -418,7 +362,8 @@ static enum err other_domain_add(struct resolver *r, const struct work *w, struc
 
 /* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself.
  * The aliases between the two domains of a rename lead to names that have moved, or are about to. */
-static enum err leaves_for_pending(const struct resolver *r, const struct work *w, struct slice domain, bool *out)
+static enum err leaves_for_pending(const struct resolver *r, const struct resolve_work *w, struct slice domain,
+                                   bool *out)
 {
     const struct slice named_in = mail_address_split(w->alias).domain;
     struct dir_domain from;
@@ -438,7 +383,7 @@ static enum err leaves_for_pending(const struct resolver *r, const struct work *
 }
 
 /* out_domain: as it is stored, empty when it is not ours. ERR_NOTFOUND when nobody has the name there. */
-static enum err resolve_one(struct resolver *r, struct work *w, struct slice *out_domain)
+static enum err resolve_one(struct resolver *r, struct resolve_work *w, struct slice *out_domain)
 {
     bool leaves;
     struct dir_spellings ours;
@@ -494,110 +439,102 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
 }
 
 /* Adds an address that an alias names and that has no account here: it is remote, or nobody's. */
-static void add_other(struct resolver *r, const struct work *w, bool ours)
+static enum err add_other(struct resolver *r, const struct resolve_work *w, bool ours)
 {
-    if (!ours && !w->stays) {
-        struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder};
-        r->reached[w - r->work] = true;
-        add_target(r, &t);
-    } else if (r->out->n_nobody < DIR_WORK_MAX) {
-        r->out->nobody[r->out->n_nobody++] = w->address;
+    if (ours || w->stays) {
+        return resolve_graph_add_nobody(&r->graph, w->address);
+    }
+    const struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder};
+    return resolve_graph_add_target(&r->graph, &t, w->via);
+}
+
+static void mark_owners(const struct resolver *r)
+{
+    struct dir_resolved *out = r->out;
+    for (size_t i = 0; i < out->n && out->n_aliases > 0 && out->row.tenant != 0;
+         i++) { /* Only aliases leave a domain. */
+        struct dir_target *t = &out->targets[i];
+        t->other_owner = t->account.account.v != 0 && t->tenant != out->row.tenant;
+    }
+    if (out->n == 1 && out->n_nobody == 0 && !r->by_catch_all && !out->targets[0].other_owner) {
+        out->sole = out->targets[0].account.account;
     }
 }
 
-static bool forward_reaches_anybody(const struct resolver *r, struct account_id account)
+static enum err visit_all(struct resolver *r)
 {
-    for (size_t i = 0; i < r->n; i++) {
-        if (r->reached[i] && r->work[i].forwarder.account.v == account.v) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A member of an alias whose forward leads only to removed users keeps the mail. If there is no target at all, the
- * frontend sees to that. */
-static enum err add_vain_forwarders(struct resolver *r)
-{
-    for (struct forward *f = r->forwards; f != NULL && r->out->n > 0 && r->out->n_nobody > 0; f = f->next) {
-        if (!forward_reaches_anybody(r, f->target.account.account)) {
-            TRY(find_settings(r->store, f->domain, &f->target));
-            add_target(r, &f->target);
-        }
-    }
-    return OK;
-}
-
-/* Only aliases lead out of a domain. */
-static enum err mark_other_owners(const struct store *s, struct dir_resolved *io)
-{
-    if (io->n_aliases == 0) {
-        return OK;
-    }
-    for (struct dir_target *t = io->targets; io->row.tenant != 0 && t < io->targets + io->n; t++) {
-        struct dir_domain reached;
-        if (t->account.account.v != 0) {
-            TRY(store_required(dir_domain_get(s, mail_address_split(t->name).domain, &reached)));
-            t->other_owner = reached.tenant != io->row.tenant;
-        }
-    }
-    return OK;
-}
-
-static enum err resolve_all(struct resolver *r)
-{
-    for (size_t i = 0; i < r->n && !r->overflow; i++) {
+    for (struct resolve_work *w = r->graph.first; w != NULL && !r->out->list; w = w->next) {
         struct slice domain;
-        enum err e = resolve_one(r, &r->work[i], &domain);
-        if (e != OK && e != ERR_NOTFOUND) {
-            return e;
-        }
+        enum err e = resolve_one(r, w, &domain);
+        TRY(store_optional(e));
         r->out->missed = r->out->missed || domain.n == 0;
-        if (i == 0) {
+        if (w->parent == NULL) {
             r->out->domain = domain;
         } else if (domain.n == 0 || e == ERR_NOTFOUND) {
-            add_other(r, &r->work[i], domain.n > 0);
+            TRY(add_other(r, w, domain.n > 0));
         }
     }
-    if (r->overflow) {
-        r->out->n = r->out->n_answering = r->out->n_nobody = 0;
-    }
-    TRY(add_vain_forwarders(r));
-    drop_answering_targets(r->out);
-    if (r->out->domain.n > 0) {
-        r->out->kind = r->out->n > 0 || r->overflow ? DIR_LOCAL : DIR_NO_SUCH_USER;
-        TRY(store_required(dir_domain_get(r->store, r->out->domain, &r->out->row)));
-        return mark_other_owners(r->store, r->out);
-    }
-    return dir_domains_empty(r->store, &r->out->no_domains);
+    return OK;
 }
 
-static enum err resolve_address(const struct store *s, struct arena *a, struct slice address, bool follow_forwards,
-                                struct dir_resolved *out)
+static enum err resolve_all(struct resolver *r, struct slice address)
 {
-    struct resolver *r = arena_zalloc(a, sizeof(*r));
-    TRY_ALLOC(r);
-    memset(out, 0, sizeof(*out));
-    out->kind = DIR_NOT_LOCAL;
-    r->store = s;
-    r->arena = a;
-    r->out = out;
-    r->follow_forwards = follow_forwards;
-    struct work first = {.address = address, .as_asked = true};
+    struct dir_resolved *out = r->out;
+    struct resolve_work first = {.address = address, .as_asked = true};
     if (slice_ieq_str(address, "postmaster")) {
         out->missed = true; /* in the domains before the one that has a postmaster */
         TRY(find_postmaster(r, &first.address));
     }
-    enqueue(r, &first);
-    return resolve_all(r);
+    TRY(resolve_graph_add_work(&r->graph, &first));
+    TRY(visit_all(r));
+    if (out->list) {
+        out->n = out->n_forwarders = out->n_nobody = 0;
+    }
+    /* A user whose forward leads only to removed users keeps the mail. If there is no target at all, the frontend sees
+     * to that. */
+    if (r->skipped || (out->n > 0 && out->n_nobody > 0)) {
+        TRY(resolve_graph_keep_dead_ends(&r->graph));
+    }
+    TRY(resolve_graph_finish(&r->graph));
+    if (out->domain.n == 0) {
+        return dir_domains_empty(r->store, &out->no_domains);
+    }
+    out->kind = out->n > 0 || out->list ? DIR_LOCAL : DIR_NO_SUCH_USER;
+    TRY(store_required(dir_domain_get(r->store, out->domain, &out->row)));
+    mark_owners(r);
+    return OK;
+}
+
+/* The caller has set the resolver's store and arena, and how it treats forwards. */
+static enum err resolve_address(struct resolver r, size_t work_max, struct slice address, struct dir_resolved *out)
+{
+    *out = (struct dir_resolved){.kind = DIR_NOT_LOCAL};
+    r.out = out;
+    r.graph = (struct resolve_graph){.arena = r.arena, .out = out, .work_max = work_max};
+    const enum err e = resolve_all(&r, address);
+    resolve_graph_fini(&r.graph);
+    return e;
 }
 
 enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
 {
-    return resolve_address(s, a, address, false, out);
+    return resolve_address((struct resolver){.store = s, .arena = a}, DIR_WORK_MAX, address, out);
 }
 
-enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
+enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *io)
 {
-    return resolve_address(s, a, address, true, out);
+    const struct resolver r = {.store = s, .arena = a, .follow_forwards = true, .sole = io->sole};
+    return resolve_address(r, DIR_WORK_MAX, address, io);
+}
+
+enum err dir_resolve_list(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out)
+{
+    TRY(dir_resolve(s, a, address, out));
+    struct resolver r = {.store = s, .arena = a, .follow_forwards = true, .sole = out->sole};
+    TRY(resolve_address(r, DIR_LIST_WORK_MAX, address, out));
+    if (out->n > 0 || !out->forwards) {
+        return OK;
+    }
+    r.follow_forwards = false;
+    return resolve_address(r, DIR_LIST_WORK_MAX, address, out);
 }

@@ -1,6 +1,6 @@
 /* Resolves an address to the accounts and remote addresses that get its mail. Aliases may name each other: loops are
- * cut. One that leads to more than DIR_WORK_MAX addresses, itself included, is DIR_LOCAL with no target, since mail
- * for some of them would be lost to the others.
+ * cut. One that leads to more than DIR_WORK_MAX addresses, itself included, is a large list: it is DIR_LOCAL
+ * with no target, and only dir_resolve_list returns its members.
  *
  * An unknown name is looked up without a detail (proto/message/detail.h), longest first. The listed names of a relayed
  * domain (relayed.h) count as names. The rest is relayed if the domain has no list, or goes to the alias "@domain".
@@ -14,14 +14,24 @@
  * An alias that leads into another customer's pending domain has a remote target there. Whether the address itself
  * is local to a sender is left to the caller, who gets its domain's row.
  *
- * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
+ * An alias with the name of an account is that account's forward. dir_resolve does not follow it. A leaver's forward
+ * (personal_forward.h) is followed only if the address leads to the leaver alone, and not through a catch-all. */
 #pragma once
 
+#include "proto/schema/op.pb-c.h"
 #include "storage/directory/tenants.h"
 
 #define DIR_WORK_MAX (4 * DIR_TARGETS_MAX)
+/* This leaves room for inner lists, and for a forward with a copy at every member. */
+#define DIR_LIST_WORK_MAX (5 * DIR_LIST_MEMBERS_MAX)
 
 enum dir_kind { DIR_NOT_LOCAL, DIR_NO_SUCH_USER, DIR_LOCAL };
+
+/* One of the forwards that lead to a target. */
+struct dir_via {
+    const struct dir_via *next;
+    uint32_t forwarder; /* The position in dir_resolved.forwarders, counted from 1. */
+};
 
 struct dir_target {
     struct dir_account account;   /* account 0: remote */
@@ -37,6 +47,8 @@ struct dir_target {
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
     bool suspended;               /* the account's tenant is */
     bool other_owner;             /* the address is a tenant's, and the account is not that tenant's */
+    const struct dir_via *via;    /* NULL if the address reaches the target without any forward. */
+    Pb__ForwardPrivacy privacy;   /* Set for a remote target that has a forwarder. */
 };
 
 struct dir_resolved {
@@ -48,18 +60,30 @@ struct dir_resolved {
     struct slice other_domain; /* that is one with it until a rename is finished; empty: none */
     size_t name_bytes;         /* as in ReadResolveResult */
     struct dir_domain row;     /* of `domain` */
-    struct dir_target targets[DIR_WORK_MAX];
+    bool list;                 /* The address leads to too many others, so no targets are returned. */
+    bool personal;             /* A leaver's forward was followed. */
+    struct account_id sole;    /* Set by dir_resolve if the address belongs to one account alone. */
+
+    /* These arrays are in the arena. */
+    struct dir_target *targets;
     size_t n;
-    struct slice aliases[DIR_WORK_MAX]; /* that were expanded */
+    struct slice *aliases; /* that were expanded */
     size_t n_aliases;
-    struct slice nobody[DIR_WORK_MAX]; /* addresses of our domains that aliases name and nobody has */
+    struct slice *nobody; /* addresses of our domains that aliases name and nobody has */
     size_t n_nobody;
-    struct dir_target *answering; /* accounts with has_vacation that forward and are no targets; in the arena */
-    size_t n_answering;           /* up to DIR_TARGETS_MAX */
+    struct dir_target *forwarders; /* The accounts whose forwards were followed. */
+    size_t n_forwarders;
+    struct dir_target *answering; /* The forwarders that have has_vacation and are not targets. */
+    size_t n_answering;
 };
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */
 MUST_CHECK enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out);
-/* An account that forwards is a target only if its forward leads back to it, or to nobody. */
+/* Replaces the result of dir_resolve for the same address. An account that forwards is a target only if its forward
+ * leads back to it, or to nobody. */
 MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address,
-                                          struct dir_resolved *out);
+                                          struct dir_resolved *io);
+/* Follows aliases and forwards through up to DIR_LIST_WORK_MAX addresses. If only the forwards exceed that limit, none
+ * of them is followed, so that members cannot break a list for the others. */
+MUST_CHECK enum err dir_resolve_list(const struct store *s, struct arena *a, struct slice address,
+                                     struct dir_resolved *out);

@@ -11,6 +11,8 @@
 #define SCRIPT_FLAGS                                                                                                   \
     (QUEUE_FLAG_OWNER_TOLD | QUEUE_FLAG_REDIRECTED | QUEUE_FLAG_PENDING | QUEUE_FLAG_UNVERIFIED | QUEUE_FLAG_LOCAL)
 
+#define LIST_FLAGS (QUEUE_FLAG_LOCAL | QUEUE_FLAG_LIST)
+
 static enum err grant_flags(uint32_t flags, uint32_t allowed)
 {
     return grant_if((flags & QUEUE_FLAG_MX) != 0 && (flags & ~allowed) == 0);
@@ -21,8 +23,8 @@ static enum err grant_flags(uint32_t flags, uint32_t allowed)
 /* A relay goes by the site and the domain, and not by the addresses. */
 static enum err grant_parcel(const Pb__QueueParcel *p, bool local)
 {
-    TRY(grant_if(p->action == PB__QUEUE_ACTION__ACTION_NONE && p->reply == NULL && p->owner == 0 && !p->for_owner &&
-                 !p->in_doubt));
+    TRY(grant_if(p->action == PB__QUEUE_ACTION__ACTION_NONE && p->reply == NULL && !p->for_owner && !p->in_doubt));
+    TRY(grant_if(p->owner == 0 || p->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN));
     if (local) {
         return grant_if(p->site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME)));
     }
@@ -36,7 +38,12 @@ static enum err grant_parcel(const Pb__QueueParcel *p, bool local)
 static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
 {
     const bool as_reply = m->signing != NULL && m->signing->kind == PB__QUEUE_SIGNING__KIND__REPLY;
-    TRY(grant_flags(m->flags, MX_FLAGS | (of_script ? SCRIPT_FLAGS : 0)));
+    uint32_t allowed = MX_FLAGS | (of_script ? SCRIPT_FLAGS : 0);
+    if ((m->flags & LIST_FLAGS) == LIST_FLAGS && !as_reply) {
+        allowed |= LIST_FLAGS;
+    }
+    TRY(grant_flags(m->flags, allowed));
+    TRY(grant_if(m->list_origin == NULL || m->list_origin->signing_domain[0] == '\0'));
     TRY(grant_if(m->submitter[0] == '\0' && m->mailbox[0] == '\0'));
     if (of_script && (m->flags & QUEUE_FLAG_REDIRECTED) == 0) {
         return grant_if(as_reply && m->prefix.len == 0 && (m->flags & QUEUE_FLAG_FORWARDED) == 0);
@@ -126,7 +133,7 @@ enum err delivery_grant_send(struct grant_context *g, const void *request)
     if (g->caller == RESTRICTED_RELAY) {
         return OK;
     }
-    TRY(grant_if(req->n_settles == 0 && req->remember_s == 0));
+    TRY(grant_if(req->n_settles == 0 && req->remember_s == 0 && !sending_is_list_step(req)));
     TRY(sending_check(req));
     for (size_t i = 0; i < req->n_mails; i++) {
         TRY(grant_mail(g, req->mails[i], 0));

@@ -20,7 +20,8 @@ struct sending {
     uint64_t release_ms;             /* local recipients get the message then; 0: at once */
     struct shard_id copies_shard;    /* that has stored or refused the local copies */
     Pb__OpSendResult answer;
-    bool of_script; /* the mails are a recipient's, and not the sender's */
+    bool of_script;  /* the mails are a recipient's, and not the sender's */
+    bool list_begun; /* A mail for large lists has been queued. Only the first one gets the request's ListStep. */
 };
 
 /* Checks that what the request wants queued fits into rows and into SMTP commands. ERR_INVAL, ERR_LIMIT. */
@@ -47,3 +48,14 @@ MUST_CHECK enum err sending_copy_message(struct op_context *ox, const struct del
  * each recipient, OK for those of which nothing is to be told. No queue_work may be open. */
 MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__OpDeliver *req,
                                     const uint32_t *statuses, struct shard_id shard);
+
+/* --- large lists --- */
+
+/* Whether a relay sends the request to serve some members of a queued list. */
+bool sending_is_list_step(const Pb__OpSend *req);
+/* For prepare. ERR_STALE: the step must not be carried out. Also ERR_INVAL, and the errors of queue_account. */
+MUST_CHECK enum err sending_list_check(struct op_context *ox, const Pb__OpSend *req);
+/* For commit: records that the step's members are served. */
+MUST_CHECK enum err sending_list_record(struct op_context *ox, const Pb__OpSend *req);
+/* For a mail that was just queued: if it is for large lists, records the request's other recipients as served. */
+MUST_CHECK enum err sending_list_begin(struct sending *s, const struct queue_mail *m);

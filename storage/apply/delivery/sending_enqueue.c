@@ -37,6 +37,19 @@ static bool is_limited(const Pb__QueueMail *mail)
     return mail->limits != NULL && mail->hold[0] == '\0' && (mail->message->flags & QUEUE_FLAG_FORWARDED) == 0;
 }
 
+static bool is_passed_on(const struct intake *in, const Pb__QueueMail *mail)
+{
+    return mail->message->passed_on && in->mail.q->ox->head.level >= LEVEL_PASSED_ON;
+}
+
+static uint32_t counted_recipients(const struct intake *in, const Pb__QueueMail *mail)
+{
+    if (is_passed_on(in, mail)) {
+        return (uint32_t)u64_minus(sending_recipients(mail), mail->uncounted);
+    }
+    return sending_recipients(mail);
+}
+
 /* The mails of one account in a request are one message. */
 static enum err count_message(struct intake *in, char **out_held)
 {
@@ -44,7 +57,7 @@ static enum err count_message(struct intake *in, char **out_held)
     uint32_t recipients = 0;
     for (size_t i = in->position; i < s->req->n_mails; i++) {
         if (s->locations[i].account == in->location->account && is_limited(s->req->mails[i])) {
-            recipients += sending_recipients(s->req->mails[i]);
+            recipients += counted_recipients(in, s->req->mails[i]);
             s->locations[i].counted = true;
         }
     }
@@ -64,7 +77,7 @@ static enum err apply_limits(struct intake *in)
     } else if (is_limited(in->from) && !in->location->counted) {
         TRY(count_message(in, &held));
     }
-    in->mail.row.counted = in->location->counted && held == NULL;
+    in->mail.row.counted = in->location->counted && held == NULL && !is_passed_on(in, in->from);
     in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
     return OK;
 }
@@ -145,6 +158,11 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
         content.owner = in->location->owner;
         content.owner_shard = in->mail.q->ox->head.shard.v;
     }
+    if (from->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN && in->mail.q->ox->head.level >= LEVEL_PRIVATE_FORWARDS) {
+        content.privacy = from->privacy;
+        content.owner = from->owner;
+        content.owner_shard = from->owner_shard;
+    }
     if (parcel_hold(in)[0] != '\0') {
         row.state = PARCEL_HELD;
         TRY(queue_reply_new(in->mail.q->ox, QUEUE_STATUS_HELD, parcel_hold(in), &content.reply));
@@ -195,6 +213,7 @@ static enum err take_remotes(struct intake *in)
         TRY(add_parcel(in, in->from->parcels[i]));
     }
     TRY(trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED, .due_ms = in->from->release_ms}));
+    TRY(sending_list_begin(in->s, &in->mail));
     TRY(charge_bytes(in));
     TRY(apply_limits(in));
     return notify_held(in);

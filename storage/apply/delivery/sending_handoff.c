@@ -39,6 +39,7 @@ static enum err put_send(struct op_context *ox, struct sending *s, const Pb__Han
     Pb__QueueMessage message = *s->req->mails[0]->message;
     message.prefix.len = 0;
     message.signing = NULL;
+    message.list_origin = NULL;
     first.message = &message;
     op.mails = mails;
     op.mails[op.n_mails++] = &first;

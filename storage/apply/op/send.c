@@ -5,7 +5,7 @@
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
  * the answer is their refusal. Also ERR_THROTTLED (too much is queued), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
  * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
- * ERR_MOVED (notices), ERR_EXPIRED (a pending delivery). */
+ * ERR_MOVED (notices, and steps of a list), ERR_EXPIRED (a pending delivery). */
 #include "proto/base/minmax.h"
 #include "proto/rpc/transport/frame.h"
 #include "proto/base/plant.h"
@@ -103,7 +103,7 @@ static enum err count_scheduled(struct op_context *ox, const struct sending *s)
     for (size_t i = 0; i < req->n_mails; i++) {
         use.recipients += sending_recipients(req->mails[i]);
     }
-    if (req->n_handoffs > 0 || s->delivery.any_away) {
+    if (req->n_handoffs > 0 || s->delivery.any_away || req->list_step != NULL) {
         use.local_messages = 1;
         use.local_bytes = req->body->size;
     }
@@ -173,14 +173,14 @@ static enum err exempt_settled(struct op_context *ox, struct sending *s)
 /* A refusal is not recorded when the request comes again under its id, or when its notices guard against duplicates. */
 static enum err send_refuse(struct op_context *ox, const Pb__OpSend *req, enum err e)
 {
-    ox->unrecorded = req->handoff || req->n_settles > 0 || e == ERR_UNAVAILABLE;
+    ox->unrecorded = req->handoff || req->n_settles > 0 || sending_is_list_step(req) || e == ERR_UNAVAILABLE;
     return e;
 }
 
 /* NULL for forwards, for the server's own mail, and for a message that comes from the queue. */
 static const char *submitter_of(const Pb__OpSend *req)
 {
-    for (size_t i = 0; i < req->n_mails && req->n_settles == 0; i++) {
+    for (size_t i = 0; i < req->n_mails && req->n_settles == 0 && !sending_is_list_step(req); i++) {
         if (req->mails[i]->account != 0 && (req->mails[i]->message->flags & QUEUE_FLAG_FORWARDED) == 0) {
             return req->mails[i]->message->originator;
         }
@@ -195,8 +195,10 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     }
     TRY(sending_check(s->req));
     TRY(check_settles(ox, s->req));
+    TRY(sending_list_check(ox, s->req));
     TRY(delivery_prepare(ox, &s->local, &s->delivery));
     TRY(exempt_settled(ox, s));
+    s->delivery.queued = sending_is_list_step(s->req); /* The sender has its 250, so no member refuses the step. */
     if (s->req->n_mails > 0) {
         s->delivery.told = s->req->mails[0]->message;
     }
@@ -280,6 +282,7 @@ static enum err change_queue(struct op_context *ox, struct sending *s)
     for (size_t i = 0; i < s->req->n_settles; i++) {
         TRY(store_optional(parcel_settle(&q, s->req->settles[i]))); /* it may be named twice */
     }
+    TRY(sending_list_record(ox, s->req));
     TRY(sending_enqueue(&q, s));
     return queue_work_end(&q);
 }
@@ -333,6 +336,9 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
 static uint8_t send_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
+    if (field >= 70) { /* list_step */
+        return LEVEL_LARGE_LISTS;
+    }
     if (field >= 18) { /* attempt, remember_s */
         return LEVEL_HANDOFF_RECEIPTS;
     }

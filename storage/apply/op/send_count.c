@@ -24,6 +24,9 @@ static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, st
     struct total *t = &p->totals[p->n++];
     struct send_excess excess;
     TRY(dir_send_total_key(&t->key, &ox->store, name));
+    if (req->passed_on && limits == req->domain_limits) {
+        dir_send_total_passed_on_key(&t->key, &ox->store, name);
+    }
     TRY(send_counter_get(&ox->store, &t->key, ox->head.entry_ms, &t->counter));
     switch ((int)req->what) {
     case PB__OP_SEND_COUNT__WHAT__TAKE:
@@ -84,10 +87,18 @@ static enum err send_count_commit(struct op_context *ox, const void *request, vo
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t send_count_level(struct slice request)
+{
+    if (op_highest_field(request) >= 70) { /* passed_on */
+        return LEVEL_PASSED_ON;
+    }
+    return LEVEL_QUEUE;
+}
+
 STORAGE_OP(send_count) = {
     .method = METHOD_SEND_COUNT,
     .grant = {.relay = true},
-    .level = LEVEL_QUEUE,
+    .level_of = send_count_level,
     .plan_bytes = sizeof(struct send_count_plan),
     .prepare = send_count_prepare,
     .commit = send_count_commit,

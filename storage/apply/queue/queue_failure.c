@@ -36,7 +36,8 @@ static uint64_t owner_of(const struct queue_mail *m, const Pb__QueueParcel *parc
 static bool author_declines(const struct queue_mail *m, const Pb__QueueParcel *parcel, uint32_t notify)
 {
     bool dsn = m->message->reverse_path[0] == '\0' && m->message->sender[0] == '\0' && notify == QUEUE_NOTIFY_NEVER;
-    return !is_copy(parcel) && (is_own_mail(m->message) || (dsn && owner_of(m, parcel) == 0));
+    return !is_copy(parcel) && parcel->privacy == PB__FORWARD_PRIVACY__FORWARD_OPEN &&
+           (is_own_mail(m->message) || (dsn && owner_of(m, parcel) == 0));
 }
 
 static enum failure_step step_for(const struct queue_mail *m, const struct queue_failure *f, uint32_t notify)
@@ -53,6 +54,9 @@ static enum failure_step step_for(const struct queue_mail *m, const struct queue
     }
     if (f->first <= FAILURE_NOTIFY_OWNER && owner_of(m, &f->parcel) != 0) {
         return FAILURE_NOTIFY_OWNER;
+    }
+    if (f->parcel.privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT) { /* The message has reached its mailbox. */
+        return FAILURE_TRACE_ONLY;
     }
     return FAILURE_HOLD;
 }
@@ -110,6 +114,7 @@ static enum err take_step(struct queue_mail *m, const struct queue_failure *f, e
     content.domain = f->parcel.domain;
     content.rcpts = rcpts;
     content.reply = f->parcel.reply;
+    content.privacy = f->parcel.privacy;
     content.owner = f->parcel.owner;
     content.owner_shard = f->parcel.owner_shard;
     for (size_t i = 0; i < f->parcel.n_rcpts; i++) {

@@ -5,6 +5,7 @@
 #include "storage/apply/queue/queue_lifetime.h"
 #include "storage/apply/queue/source_turn.h"
 #include "storage/queue/hold.h"
+#include "storage/queue/list_steps.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
 #include "storage/queue/source_queue.h"
@@ -114,6 +115,7 @@ static enum err purge_message(struct queue_work *q, const struct op_account *a)
     }
     q->dirty = true;
     TRY(queued_del(q->store, a->id, email));
+    TRY(list_steps_del(q->store, a->id, email));
     if (a->row.state == ACCOUNT_CANCELLED || (e == OK && queued_is_warning(&row))) {
         return OK;
     }

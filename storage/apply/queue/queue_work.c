@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/context/event_log.h"
+#include "storage/queue/list_steps.h"
 #include "storage/queue/queue_index.h"
 #include "storage/apply/queue/queue_invitation.h"
 #include "storage/apply/queue/queue_lifetime.h"
@@ -103,6 +104,9 @@ static enum err mail_delete(struct queue_mail *m)
     TRY(queued_bytes_put(q->store, m->account, u64_minus(bytes, m->row.charged_bytes)));
     queue_totals_remove_message(&q->totals, m->row.size);
     TRY(queued_del(q->store, m->account, m->email));
+    if ((m->row.flags & QUEUE_FLAG_LIST) != 0) {
+        TRY(list_steps_del(q->store, m->account, m->email));
+    }
     if (queued_is_warning(&m->row)) {
         return OK;
     }

@@ -9,97 +9,7 @@
 #include "storage/directory/resolve.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
-
-static Pb__ReadResolveResult__Kind kind_of(enum dir_kind k)
-{
-    switch (k) {
-    case DIR_NOT_LOCAL:
-        return PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
-    case DIR_NO_SUCH_USER:
-        return PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
-    case DIR_LOCAL:
-        return PB__READ_RESOLVE_RESULT__KIND__LOCAL;
-    }
-    UNREACHABLE();
-}
-
-static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__ResolvedTarget *out)
-{
-    char *name = arena_slice_str(a, t->name);
-    char *detail = arena_slice_str(a, slice_sub(t->detail, 1, t->detail.n));
-    char *alias = arena_slice_str(a, t->alias);
-    if (name == NULL || detail == NULL || alias == NULL) {
-        return ERR_NOMEM;
-    }
-    pb__resolved_target__init(out);
-    out->account = t->account.account.v;
-    out->shard = t->account.shard.v;
-    out->detail = detail;
-    out->delimiter = t->detail.n > 0 ? t->detail.p[0] : 0;
-    out->alias = alias;
-    if (out->account != 0) {
-        out->name = name;
-        out->has_senders = t->has_senders;
-        out->has_sieve = t->has_sieve;
-        out->has_vacation = t->has_vacation;
-        out->has_login_url = t->has_login_url;
-        out->suspended = t->suspended;
-        out->tenant = t->tenant;
-        out->other_owner = t->other_owner;
-    } else {
-        out->relayed = t->relayed;
-        out->remote_address = name;
-        out->forwarder = t->forwarder.account.v;
-        out->shard = t->forwarder.shard.v;
-    }
-    return OK;
-}
-
-static enum err copy_texts(struct arena *a, const struct slice *list, size_t n, char ***out)
-{
-    char **all = arena_calloc(a, n + 1, sizeof(*all));
-    TRY_ALLOC(all);
-    for (size_t i = 0; i < n; i++) {
-        all[i] = arena_slice_str(a, list[i]);
-        TRY_ALLOC(all[i]);
-    }
-    *out = all;
-    return OK;
-}
-
-static enum err fill_targets(struct arena *a, const struct dir_target *list, size_t n, Pb__ResolvedTarget ***out)
-{
-    Pb__ResolvedTarget *targets = arena_calloc(a, n + 1, sizeof(*targets));
-    Pb__ResolvedTarget **all = arena_calloc(a, n + 1, sizeof(*all));
-    if (targets == NULL || all == NULL) {
-        return ERR_NOMEM;
-    }
-    for (size_t i = 0; i < n; i++) {
-        TRY(fill_target(a, &list[i], &targets[i]));
-        all[i] = &targets[i];
-    }
-    *out = all;
-    return OK;
-}
-
-static enum err fill_answer(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
-{
-    TRY(fill_targets(a, found->targets, found->n, &out->targets));
-    TRY(copy_texts(a, found->aliases, found->n_aliases, &out->aliases));
-    TRY(copy_texts(a, found->nobody, found->n_nobody, &out->nobody));
-    out->domain = arena_slice_str(a, found->domain);
-    out->other_domain = arena_slice_str(a, found->other_domain);
-    if (out->domain == NULL || out->other_domain == NULL) {
-        return ERR_NOMEM;
-    }
-    out->n_aliases = found->n_aliases;
-    out->n_nobody = found->n_nobody;
-    out->n_targets = found->n;
-    out->kind = kind_of(found->kind);
-    out->no_domains = found->no_domains;
-    out->name_bytes = (uint32_t)found->name_bytes;
-    return OK;
-}
+#include "storage/method/resolved.h"
 
 static enum err fill_owner(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
 {
@@ -144,6 +54,17 @@ static enum err address_asked(struct read_context *rc, const Pb__ReadResolve *re
     return store_optional(dir_login_name_get(&s, slice_str(req->address), out));
 }
 
+/* Long addresses can exceed a reply although their number is within the resolver's limit. */
+static void fit_into_reply(Pb__ReadResolveResult *io)
+{
+    if (io->forwarded != NULL && pb__read_resolve_result__get_packed_size(io) > REPLY_BYTES_MAX) {
+        resolved_drop_targets(io->forwarded);
+    }
+    if (io->n_aliases > 0 && pb__read_resolve_result__get_packed_size(io) > REPLY_BYTES_MAX) {
+        resolved_drop_targets(io);
+    }
+}
+
 static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -158,17 +79,16 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     TRY(address_asked(rc, req, &address));
     TRY(dir_resolve(&s, rc->arena, address, found));
     TRY(absence_check(rc, found));
-    TRY(fill_answer(rc->arena, found, &answer));
+    TRY(resolved_fill(rc->arena, found, &answer));
     TRY(fill_owner(rc->arena, found, &answer));
     answer.refusals_wait = answer.no_domains && is_self_started(rc);
-    if (found->forwards) {
+    if (found->forwards && !found->list) {
         TRY(dir_resolve_forwarded(&s, rc->arena, address, found));
         TRY(absence_check(rc, found));
-        TRY(fill_answer(rc->arena, found, &forwarded));
-        TRY(fill_targets(rc->arena, found->answering, found->n_answering, &forwarded.answering));
-        forwarded.n_answering = found->n_answering;
+        TRY(resolved_fill(rc->arena, found, &forwarded));
         answer.forwarded = &forwarded;
     }
+    fit_into_reply(&answer);
     return pb_pack(&answer.base, meta);
 }
 

@@ -165,6 +165,29 @@ static enum err forward_check(const struct check *k)
     return targets_check(k, r);
 }
 
+/* The frontend names only the list. A relay reads the members from the directory. */
+static enum err list_address_check(const struct check *k, const char *address)
+{
+    const Pb__ReadResolveResult *r;
+    TRY(resolve(k, address, &r));
+    if (r->forwarded != NULL && r->n_targets + r->n_nobody == 1) {
+        r = r->forwarded;
+    }
+    return asked_if(r->list || r->n_targets + r->n_nobody > 1);
+}
+
+static enum err lists_check(const struct check *k)
+{
+    const Pb__QueueMail *mail = k->mail;
+    TRY(asked_if(mail->account == 0 && mail->message->signing == NULL &&
+                 same_domain(k, mail->message->originator, mail->parcels[0]->rcpts[0]->address)));
+    for (size_t i = 0; i < mail->n_parcels; i++) {
+        TRY(asked_if(mail->parcels[i]->n_rcpts == 1));
+        TRY(list_address_check(k, mail->parcels[i]->rcpts[0]->address));
+    }
+    return OK;
+}
+
 /* One recipient shows that the domain is relayed. */
 static enum err relayed_check(const struct check *k)
 {
@@ -317,6 +340,9 @@ static enum err mail_check(const struct check *k, uint64_t script_owner, struct 
 {
     if (script_owner != 0) {
         return script_mail_check(k, script_owner, out);
+    }
+    if ((k->mail->message->flags & QUEUE_FLAG_LIST) != 0) {
+        return lists_check(k);
     }
     if (k->mail->forwarded_for[0] != '\0') {
         return forward_check(k);

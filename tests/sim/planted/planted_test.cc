@@ -488,6 +488,11 @@ TEST(PlantedInQueue, ASecondDsnForOneNoticeIsFound)
     });
 }
 
+TEST(PlantedInQueue, TwoStepsOfAListWithOneNumberAreFound)
+{
+    must_be_found_in_queue(PLANT_LIST_STEP_UNCHECKED, [](sending::Options *o) { o->list_percent = 50; });
+}
+
 TEST(PlantedInQueue, ParcelsThatArriveWithoutIndexRowsAreFound)
 {
     must_be_found_in_queue(PLANT_QUEUE_UNINDEXED, [](sending::Options *o) {

@@ -69,6 +69,22 @@ TEST(QueueSim, KeepsItsPromisesUnderRandomLoadAndFaults)
     run(short_or_thorough<uint64_t>(1, SEEDS), sending::swarm);
 }
 
+TEST(QueueSim, EachMemberOfALargeListGetsTheMessageOnce)
+{
+    Happened happened = run(short_or_thorough<uint64_t>(1, SEEDS), [](uint64_t seed) {
+        Options o = sending::swarm(seed);
+        o.ms /= 2;
+        o.list_percent = 50;
+        o.relay_death_per_min = 6;
+        o.command_per_min = 0; /* A dropped list would excuse the loss of all its members. */
+        o.messages_hour = 0;
+        return o;
+    });
+    EXPECT_GT(happened["lists changed"], 0u);
+    EXPECT_GT(happened["expansions resumed"], 0u);
+    EXPECT_GT(happened["list steps refused as stale"], 0u);
+}
+
 TEST(QueueSim, AccountsThatMoveWithOpenLeasesDoubleNothing)
 {
     Happened happened = nothing_is_doubled([](Options *o) {

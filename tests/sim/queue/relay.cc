@@ -211,7 +211,7 @@ std::string Relay::take_request(const Poll &poll) const
     take.orphans = &orphans;
     take.relay = id_;
     take.last_batch = poll.last_batch;
-    take.known_flags = QUEUE_FLAG_FOR_OWNER;
+    take.known_flags = QUEUE_FLAG_FOR_OWNER | QUEUE_FLAG_LOCAL | QUEUE_FLAG_LIST;
     take.credit = static_cast<uint32_t>(CREDIT - std::min(attempts_.size(), CREDIT));
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
@@ -349,6 +349,8 @@ void Relay::advance(const AttemptRef &a)
     a->lease.at_dot_in_pod = w_->queue.pods;
     if (is_notice(*a->work)) {
         send_dsn(a); /* also when the lease is over: `settles` must guard it */
+    } else if (is_list(*a->work)) {
+        expand(a); /* Storage must refuse the steps if the lease is over. */
     } else if (a->stage == Stage::AWAITING_REPLY || queue_lease_is_over(&a->lease, w_->now())) {
         finish(a.get());
     } else if (may_send_dot(*a)) {

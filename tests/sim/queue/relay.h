@@ -82,6 +82,8 @@ class Relay
     bool may_send_dot(const Attempt &a) const;
     void send_dot(Attempt *a);
     void send_dsn(const AttemptRef &a);
+    void expand(const AttemptRef &a);
+    void send_list_step(const AttemptRef &a, uint32_t number, std::vector<ListMember> members);
     void finish(Attempt *a);
 
     static bool sends_renewal(const Attempt &a);

@@ -26,7 +26,9 @@ void Sending::use(post::Device *d)
     d->next_at = now() + 1 + below(queue.pause_ms);
     d->busy = true;
     unanswered_++;
-    if (sometimes(queue.delivery_percent)) {
+    if (sometimes(queue.list_percent) && level() >= LEVEL_LARGE_LISTS) {
+        send_to_lists(d);
+    } else if (sometimes(queue.delivery_percent)) {
         deliver(d);
     } else if (chance(queue.forward_percent)) {
         forward(d);

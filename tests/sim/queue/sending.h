@@ -32,6 +32,7 @@ struct Options : post::PostOptions {
     int sent_copy_percent = 10;
     int local_percent = 0;      /* of submissions and deliveries: they have further recipients here */
     int scheduled_percent = 0;  /* of submissions: for up to 30 days, so only with long time */
+    int list_percent = 0;       /* Messages for large lists, which relays expand. */
     int newsletter_percent = 0; /* many parcels, for a site that takes nothing until the faults stop */
 
     /* What remote servers do: with recipients, and with attempts. */
@@ -68,6 +69,21 @@ inline uint64_t site_of(const std::string &domain)
 inline std::string address_of(uint64_t account)
 {
     return "u" + std::to_string(account) + "@sim.test";
+}
+
+struct ListMember {
+    uint64_t account; /* 0: the member is at another server. */
+    std::string address;
+
+    uint64_t key() const
+    {
+        return account != 0 ? account : queue_member_of(address.c_str());
+    }
+};
+
+inline bool is_list(const Pb__QueueWork &work)
+{
+    return work.parcel->site == site_of(QUEUE_SITE_LOCAL_NAME);
 }
 
 class Scheduler;
@@ -148,6 +164,13 @@ class Sending : public virtual post::Post
     bool is_limited(uint64_t account) const;
     void check_limits();
 
+    /* lists.cc */
+    void send_to_lists(post::Device *d);
+    void add_list_member(Parts *parts, const std::string &id);
+    std::vector<ListMember> unserved_members(const std::string &id, const std::string &served);
+    post::CallRef list_step_call(post::Device *d, uint32_t shard, const Pb__QueueWork &work, uint32_t number,
+                                 const std::vector<ListMember> &members);
+
     /* operator.cc */
     bool look(uint32_t shard, const std::function<void(const struct store *)> &at);
     std::vector<Listed> parcels(uint32_t shard);
@@ -163,6 +186,7 @@ class Sending : public virtual post::Post
 
     std::vector<std::shared_ptr<Scheduler>> schedulers_; /* by node; empty while it is down */
     std::vector<std::unique_ptr<Relay>> relays_;
+    std::map<std::string, std::vector<ListMember>> lists_; /* The present members, by the id of the message. */
     post::Account no_account_;
     post::Account full_account_;
     unsigned messages_to_full_ = 0;

@@ -612,6 +612,10 @@ class MethodFailure : public ::testing::Test
         body.email = 10;
         body.length = 100000;
         add(METHOD_QUEUE_BODY, ask(&s, METHOD_QUEUE_BODY, body));
+        Pb__ReadListProgress progress = PB__READ_LIST_PROGRESS__INIT;
+        progress.account = kAlice;
+        progress.email = body.email;
+        add(METHOD_LIST_PROGRESS, ask(&s, METHOD_LIST_PROGRESS, progress));
         static Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
         Pb__ReadQueueList list = PB__READ_QUEUE_LIST__INIT;
         add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
