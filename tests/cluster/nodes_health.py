@@ -5,6 +5,7 @@ The cluster reports its state correctly within seconds. Healthy nodes accept mai
 is left becomes a cluster with all acknowledged mail. libfaketime gives a process another clock."""
 # Covers: storage/node storage/node/local replication/offline
 
+import contextlib
 import errno
 import os
 import re
@@ -15,6 +16,7 @@ import urllib.error
 import urllib.request
 
 import pillarbox
+import rpc_messages
 import timing
 from crash_disk import need, skip
 from nodes_rig import SHARDS, Cluster
@@ -65,6 +67,12 @@ class Health:
         finally:
             del os.environ["LD_PRELOAD"], os.environ["FAKETIME"], os.environ["FAKETIME_DONT_FAKE_MONOTONIC"]
 
+    def write_at(self, node):
+        """Sends a write to this node, as a frontend does that still takes it for the leader. Returns the status."""
+        n = self.c.status()["nodes"][node - 1]
+        with contextlib.closing(rpc_messages.Node(n["host"], n["rpc"], os.path.join(self.c.dir, "certs", "frontend-1"))) as caller:
+            return caller.call("queue_report", {}, shard=1).status
+
     def restart(self, number):
         self.c.kill([number])
         self.c.run("start-node", str(number))
@@ -89,6 +97,7 @@ class Health:
         self.start_with_clock("node", 2)
         eventually(lambda: re.search(r"(?m)^2\t.*clock=\+\d{3}\.\ds", self.state("node", "list")[1]), lambda: f"node 2 is told of: {self.state('node', 'list')}")
         assert "clock is +" in self.ready_text(2), self.ready_text(2)
+        assert (status := self.write_at(2)) in ("OK", "ERR_NOT_LEADER", "ERR_UNAVAILABLE"), f"a frontend would not retry after {status}"
         self.deliver()
         time.sleep(12)  # so long a node must be up before others hand it shards
         self.deliver()

@@ -283,11 +283,25 @@ bool propose_settles_parcels(const struct rpc_request *r)
     return r->head.method == METHOD_SEND && pb_has_field(r->meta, SEND_FIELD_SETTLES);
 }
 
+/* Callers do not retry after ERR_EXPIRED, so only a leader that trusts its own clock returns it. */
+static void refuse_untimely(struct proposer *p, struct rpc_request *r)
+{
+    struct conditions *conditions = p->cluster->conditions;
+    uint64_t term;
+    if (!volume_leads(p->node->volume, r->head.shard, &term)) {
+        forward_or_refuse(p->cluster, r);
+    } else if (conditions_doubts_clock(conditions) || conditions_get(conditions, p->node->self).clock_off) {
+        propose_refuse(r, ERR_UNAVAILABLE);
+    } else {
+        metric_inc(&metric_expired);
+        propose_refuse(r, ERR_EXPIRED);
+    }
+}
+
 void propose_request(struct proposer *p, struct rpc_request *r)
 {
     if (!storage_issue_ok(r->head.issue_ms, clock_wall_ms(p->node->clock))) {
-        metric_inc(&metric_expired);
-        propose_refuse(r, ERR_EXPIRED);
+        refuse_untimely(p, r);
         return;
     }
     uint64_t term;
