@@ -14,7 +14,8 @@
 /* The last release's ctl does not know these keys, or their default values. It rejects a file that has one, and would
  * then miss all other keys, such as backup.key_file. */
 #define KEYS_SINCE_LAST_RELEASE                                                                                        \
-    "backup.read_back bucket.proxy_url cluster.copy imap.idle_keepalive smtp.bare_line_ends "
+    "backup.read_back bucket.proxy_url cluster.copy imap.idle_keepalive smtp.bare_line_ends "                          \
+    "limits.list_recipients_day rspamd.forward_junk "
 
 void server_config_level_set(const struct config *c)
 {

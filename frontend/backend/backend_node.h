@@ -32,5 +32,8 @@ MUST_CHECK enum err backend_node_send(struct backend *b, const struct backend_no
                                       struct attempt *out);
 MUST_CHECK enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backend_reply *out);
 
+/* Unpacks a message that has come in attachments. ERR_NOMEM, also if it is malformed. */
+MUST_CHECK enum err backend_message_unpack(const ProtobufCMessageDescriptor *type, struct slice packed,
+                                           struct arena *arena, ProtobufCMessage **out);
 /* Copies a field of a reply into another arena, so that it can outlive the rest. */
 MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out);

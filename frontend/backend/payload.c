@@ -61,14 +61,20 @@ void backend_reply_fini(struct backend_reply *r)
     memset(r, 0, sizeof(*r));
 }
 
+enum err backend_message_unpack(const ProtobufCMessageDescriptor *type, struct slice packed, struct arena *arena,
+                                ProtobufCMessage **out)
+{
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    ProtobufCMessage *message = protobuf_c_message_unpack(type, &alloc, packed.n, packed.p);
+    TRY_ALLOC(message);
+    *out = message;
+    return OK;
+}
+
 enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out)
 {
     SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
-    ProtobufCAllocator alloc = backend_allocator(arena);
     struct slice packed;
     TRY(backend_request_pack(message, &scratch, &packed));
-    ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, &alloc, packed.n, packed.p);
-    TRY_ALLOC(copy);
-    *out = copy;
-    return OK;
+    return backend_message_unpack(message->descriptor, packed, arena, out);
 }

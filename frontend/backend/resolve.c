@@ -132,7 +132,7 @@ static enum err resolve_answer(struct backend *b, const struct question *q, enum
         if (*out == NULL) {
             return ERR_LIMIT;
         }
-        if (mode == RESOLVE_CACHED || (*out)->n_targets > 0) {
+        if (mode == RESOLVE_CACHED || (*out)->n_targets > 0 || (*out)->list) {
             return OK;
         }
     }

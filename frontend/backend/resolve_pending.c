@@ -68,7 +68,7 @@ enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t
     const Pb__ReadResolveResult *r;
     const Pb__ReadResolveResult *aside;
     TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &r));
-    const bool gone = r->yielding ? r->n_targets == 0 : accepted_ms <= r->yielded_ms;
+    const bool gone = r->yielding ? r->n_targets == 0 && !r->list : accepted_ms <= r->yielded_ms;
     const bool by_detail = r->yielding && r->name_bytes > 0 && r->name_bytes < local.n;
     if (r->aside[0] != '\0' && (gone || by_detail)) {
         TRY(resolve_in(b, local, r->aside, RESOLVE_FRESH, arena, &aside));

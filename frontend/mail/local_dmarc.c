@@ -92,6 +92,7 @@ static enum err apply_setting(struct backend *b, const struct local_dmarc_config
 {
     const struct dmarc_disposition asked = dmarc_disposition_of(v, cfg->trusted_sealers);
     enum dmarc_policy setting = DMARC_POLICY_NONE;
+    io->asked = asked.policy;
     if (!dmarc_disposition_is_none(asked)) {
         TRY(local_dmarc_setting(b, recipient, &setting));
     }

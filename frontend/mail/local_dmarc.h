@@ -27,6 +27,7 @@ struct local_dmarc_mail {
 
 struct local_dmarc_outcome {
     bool junk;
+    enum dmarc_policy asked;  /* What the author's domain requests, whatever the recipient's setting is. */
     struct dmarc_reply reply; /* with a status: it is refused or deferred */
 };
 

@@ -110,6 +110,31 @@ static bool is_one_value(struct slice text)
     return text.n > 0 && !has_bare_line_end(text);
 }
 
+enum err queued_seal_save(const struct submit_content *content, struct arena *arena, Pb__QueueSigning *out)
+{
+    uint8_t *results = arena_dup(arena, content->results.p, content->results.n);
+    TRY_ALLOC(results);
+    pb__queue_signing__init(out);
+    out->kind = PB__QUEUE_SIGNING__KIND__SEAL;
+    out->arc_instances = content->verdicts->arc.instances;
+    out->arc_failed = content->verdicts->arc.verdict == VERDICT_FAIL;
+    out->results = (ProtobufCBinaryData){content->results.n, results};
+    return OK;
+}
+
+enum err queued_seal_restore(const Pb__QueueSigning *saved, struct slice header, struct arena *arena,
+                             struct arc_result *out_arc, struct slice *out_results)
+{
+    const struct slice results = slice_make(saved->results.data, saved->results.len);
+    if (!is_one_value(results)) {
+        return OK;
+    }
+    TRY(arc_result_restore(header, saved->arc_instances, saved->arc_failed, arena, out_arc));
+    out_arc->sealer = out_arc->unchecked_sealer = out_arc->why = "";
+    *out_results = results;
+    return OK;
+}
+
 /* The seal covers Message-ID, which the frontend puts into the prefix of a message that lacks one. */
 static enum err seal_take_added_id(const struct signing *s)
 {
@@ -129,13 +154,8 @@ static enum err forward_seal(const struct signing *s)
     struct verdicts *verdicts = arena_zalloc(s->arena, sizeof(*verdicts));
     size_t room = SIZE_MAX;
     TRY_ALLOC(verdicts);
-    s->content->results = slice_make(m->signing->results.data, m->signing->results.len);
     s->content->verdicts = verdicts;
-    if (!is_one_value(s->content->results)) {
-        return OK;
-    }
-    TRY(arc_result_restore(buf_slice(&s->mail->header), m->signing->arc_instances, m->signing->arc_failed, s->arena,
-                           &verdicts->arc));
+    TRY(queued_seal_restore(m->signing, buf_slice(&s->mail->header), s->arena, &verdicts->arc, &s->content->results));
     submit_content_begin_sealed(s->content, m->id);
     TRY(seal_take_added_id(s));
     TRY(submit_content_take(s->content, s->mail));

@@ -12,3 +12,16 @@ MUST_CHECK enum err queued_signing_is_due(const struct submit_config *cfg, const
  * reverse-path. Fails as submit_content_end does. */
 MUST_CHECK enum err queued_signing_finish(const struct submit_config *cfg, const struct spooled_message *mail,
                                           struct arena *arena, Pb__QueueWork *io);
+
+#define QUEUED_SEAL_RESULTS_BYTES_MAX                                                                                  \
+    6000 /* With longer results, an ARC set would not fit into a message's prefix.                                     \
+          */
+
+struct arc_result;
+struct submit_content;
+
+/* Describes the seal of a verified message, so that a relay can add it later. ERR_NOMEM. */
+MUST_CHECK enum err queued_seal_save(const struct submit_content *content, struct arena *arena, Pb__QueueSigning *out);
+/* The reverse. Both outputs stay as they are if the saved results are not safe to sign. ERR_NOMEM. */
+MUST_CHECK enum err queued_seal_restore(const Pb__QueueSigning *saved, struct slice header, struct arena *arena,
+                                        struct arc_result *out_arc, struct slice *out_results);

@@ -111,11 +111,13 @@ static enum err account_is_held(struct backend *b, struct account_ref user, bool
 static enum err totals_take(struct backend *b, struct send_ticket *t, struct arena *arena)
 {
     Pb__OpSendCount *count = &t->policy.count;
-    bool held;
+    bool held = false;
     if (count->domain_limits == NULL && count->cluster_limits == NULL) {
         return OK;
     }
-    TRY(account_is_held(b, t->user, &held));
+    if (t->user.id.v != 0) {
+        TRY(account_is_held(b, t->user, &held));
+    }
     if (held) {
         return OK;
     }
@@ -156,10 +158,13 @@ static uint32_t leaving_recipients(Pb__QueueMail *const *mails, size_t n_mails)
 {
     size_t n = 0;
     for (size_t i = 0; i < n_mails; i++) {
-        for (size_t k = 0; k < mails[i]->n_parcels && mails[i]->hold[0] == '\0' && is_for_other_servers(mails[i]);
-             k++) {
+        if (mails[i]->hold[0] != '\0' || !is_for_other_servers(mails[i])) {
+            continue;
+        }
+        for (size_t k = 0; k < mails[i]->n_parcels; k++) {
             n += mails[i]->parcels[k]->n_rcpts;
         }
+        n -= mails[i]->uncounted;
     }
     return (uint32_t)n;
 }
@@ -249,6 +254,46 @@ enum err send_limits_take_one(struct backend *b, const struct account_ref *user)
     return OK;
 }
 
+/* --- lists --- */
+
+static enum err passed_on_limits_load(struct backend *b, const struct send_limits_config *cfg, const char *domain,
+                                      Pb__QueueLimits *out)
+{
+    const Pb__Setting *setting;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(settings_get(b, PB__SETTING_KIND__SETTING_LIMITS, domain, &arena, &setting));
+    pb__queue_limits__init(out);
+    out->recipients_day = cfg->list_recipients_day;
+    if (setting != NULL && setting->limits != NULL) {
+        limit_override(out, setting->limits->total);
+    }
+    out->messages_hour = out->messages_day = out->failed_percent = 0; /* One message takes many steps. */
+    return OK;
+}
+
+enum err send_limits_take_passed_on(struct backend *b, const struct send_limits_config *cfg, struct send_passed_on mail,
+                                    struct arena *arena, const char **out_exceeded)
+{
+    struct send_ticket t = {.user = *mail.sender, .policy.count = PB__OP_SEND_COUNT__INIT};
+    if (mail.recipients == 0) {
+        return OK;
+    }
+    TRY(passed_on_limits_load(b, cfg, mail.domain, &t.policy.domain_total));
+    if (limit_any(&t.policy.domain_total)) {
+        t.policy.count.domain_limits = &t.policy.domain_total;
+    }
+    t.policy.count.domain = (char *)(uintptr_t)mail.domain;
+    t.policy.count.recipients = mail.recipients;
+    t.policy.count.passed_on = true;
+    TRY(totals_take(b, &t, arena));
+    if (t.exceeded != NULL && !t.counted) {
+        const char *reason = arena_printf(arena, "the lists of %s", t.exceeded);
+        TRY_ALLOC(reason);
+        *out_exceeded = reason;
+    }
+    return OK;
+}
+
 /* --- outcomes of scripts --- */
 
 enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct send_ticket **io_list)
@@ -299,7 +344,7 @@ void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint
 {
     const Pb__QueueMessage *m = work->message;
     bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && mail_address_has_at(slice_str(m->originator));
-    if (by_user && recipients > 0) {
+    if (by_user && !m->passed_on && recipients > 0) {
         log_uncorrected(m, totals_fail(b, work, recipients));
     }
 }

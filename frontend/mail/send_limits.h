@@ -13,7 +13,8 @@ struct send_limits_config {
     uint32_t recipients_hour;
     uint32_t recipients_day;
     uint32_t failed_percent;
-    uint64_t queued_bytes; /* of every user */
+    uint64_t queued_bytes;        /* of every user */
+    uint32_t list_recipients_day; /* The default limit of send_limits_take_passed_on. */
 };
 
 /* What send_limits_begin leaves for send_limits_end. */
@@ -38,6 +39,19 @@ void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list,
 /* For a message that the server sends at a user's or an administrator's request: counts it in the totals, and holds
  * nobody. ERR_THROTTLED: the user is held, or a total is used up. Also fails as backend_call does. */
 MUST_CHECK enum err send_limits_take_one(struct backend *b, const struct account_ref *user);
+
+/* Recipients that a domain's list reaches with mail whose sender is not charged for them. */
+struct send_passed_on {
+    const char *domain;               /* The list's domain, as it is stored. */
+    const struct account_ref *sender; /* Nothing is counted while this account is held. Its id may be 0. */
+    uint32_t recipients;
+};
+
+/* Counts them in a counter of their own, so that senders cannot get the domain's users held. If they exceed its limit,
+ * nothing is counted and *out_exceeded is set to the reason, in the arena. Fails as backend_call does. */
+MUST_CHECK enum err send_limits_take_passed_on(struct backend *b, const struct send_limits_config *cfg,
+                                               struct send_passed_on mail, struct arena *arena,
+                                               const char **out_exceeded);
 
 /* For relays, once storage has taken the result that recipients of this work have failed: counts them in the totals. */
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients);

@@ -3,9 +3,11 @@
 #include <stdio.h>
 
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/queued_signing.h"
 #include "frontend/mail/spooled_message.h"
 #include "frontend/mail/submit_parcel.h"
 #include "frontend/mail/submit_srs.h"
+#include "frontend/mail/upload_whole.h"
 #include "frontend/sieve/sieve.h"
 #include "frontend/sign/srs.h"
 #include "frontend/verify/verdict.h"
@@ -16,7 +18,6 @@
 #include "proto/message/utf8.h"
 
 #define HOLD_BYTES_MAX 400
-#define LATER_RESULTS_BYTES_MAX 6000           /* the rest of an ARC set still fits into the prefix */
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
 #define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
 
@@ -280,6 +281,11 @@ static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail
     }
     row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
     TRY_ALLOC(row->mail.hold);
+    if (row->mail.hold[0] == '\0') {
+        row->mail.hold = row_text(mail->hold);
+    }
+    row->message.passed_on = mail->passed_on;
+    row->mail.uncounted = mail->uncounted;
     return OK;
 }
 
@@ -337,18 +343,13 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
 static enum err row_ask_for_seal(struct submit *s, struct row *row)
 {
     const struct submit_content *c = s->content;
-    if (c->results.n > size_min(s->seal_bytes_max, LATER_RESULTS_BYTES_MAX)) {
+    if (c->results.n > size_min(s->seal_bytes_max, QUEUED_SEAL_RESULTS_BYTES_MAX)) {
         submit_content_log_unsealed(c, s->id, row->message.originator, ERR_LIMIT);
         return OK;
     }
     s->seal_bytes_max -= c->results.n;
-    row->signing.kind = PB__QUEUE_SIGNING__KIND__SEAL;
-    row->signing.arc_instances = c->verdicts->arc.instances;
-    row->signing.arc_failed = c->verdicts->arc.verdict == VERDICT_FAIL;
-    row->signing.results = (ProtobufCBinaryData){c->results.n, arena_dup(s->arena, c->results.p, c->results.n)};
     row->message.signing = &row->signing;
-    TRY_ALLOC(row->signing.results.data);
-    return OK;
+    return queued_seal_save(c, s->arena, &row->signing);
 }
 
 /* Storage cannot check the recipient of returned mail, so no domain of ours may vouch for it. */
@@ -451,8 +452,14 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
     if (!utf8_is_ascii(mail_address_split_str(row->message.reverse_path).local)) {
         row->message.flags |= QUEUE_FLAG_UTF8;
     }
-    TRY(row_set_prefix(s, mail, &row->message));
-    TRY(row_set_signing(s, mail, row));
+    if (first->list) {
+        row->message.flags |= QUEUE_FLAG_LIST;
+        row->message.list_origin = mail->list_origin;
+    }
+    if (mail->list_origin == NULL) { /* Otherwise the relay signs for each member. */
+        TRY(row_set_prefix(s, mail, &row->message));
+        TRY(row_set_signing(s, mail, row));
+    }
     return submit_parcels_fill(first, n, s->arena, &row->mail);
 }
 
@@ -489,9 +496,19 @@ enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spo
     TRY_ALLOC(row);
     row->message = *queued;
     row->message.signing = NULL;
+    row->message.list_origin = NULL;
+    row->message.flags &= ~QUEUE_FLAG_LIST;
     row->message.prefix.len = 0; /* it is part of the delivered message, behind the Return-Path */
     row->message.skip = (uint32_t)slice_find(buf_slice(&mail->header), '\n') + 1;
     *out = &row->mail;
+    return OK;
+}
+
+enum err submit_add_queued(struct submit *s, const Pb__QueueMessage *queued, const struct spooled_message *mail)
+{
+    TRY(mails_make_room(s));
+    TRY(submit_row_for_notices(queued, mail, s->arena, &s->mails[s->n_mails]));
+    s->n_mails++;
     return OK;
 }
 
@@ -505,17 +522,34 @@ static enum err limits_begin(const struct submit *s, struct arena *arena, struct
     return send_limits_begin(s->cfg->backend, &s->cfg->limits, &s->charged, s->mails, s->n_mails, arena, out);
 }
 
+static enum err commit_prepare(const struct submit *s, Pb__OpSend *op, struct send_ticket **out)
+{
+    op->id = row_text(s->id);
+    op->mails = s->mails;
+    op->n_mails = s->n_mails;
+    return limits_begin(s, s->arena, out);
+}
+
 enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,
                        struct backend_reply *out)
 {
     const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
     struct send_ticket *ticket = NULL;
-    op->id = row_text(s->id);
-    op->mails = s->mails;
-    op->n_mails = s->n_mails;
-    TRY(limits_begin(s, s->arena, &ticket));
+    TRY(commit_prepare(s, op, &ticket));
     enum err e = upload_commit(upload, commit_shard, &req, s->arena, out);
     send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)out->message);
+    return e;
+}
+
+enum err submit_commit_spooled(struct submit *s, Pb__OpSend *op, const struct upload_commit_shard *at,
+                               const struct spooled_message *mail)
+{
+    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
+    struct send_ticket *ticket = NULL;
+    SCOPED_REPLY(reply);
+    TRY(commit_prepare(s, op, &ticket));
+    enum err e = upload_spooled(s->cfg->backend, at, mail, &req, s->arena, &reply);
+    send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)reply.message);
     return e;
 }
 

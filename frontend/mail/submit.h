@@ -70,7 +70,11 @@ struct submit_mail {
     bool relayed;              /* a stranger's, for the server of a relayed domain */
     const struct submit_rcpt *rcpts;
     size_t n_rcpts;
-    const char *forwarded_for; /* as in QueueMail; may be NULL */
+    const char *forwarded_for;   /* as in QueueMail; may be NULL */
+    Pb__ListOrigin *list_origin; /* Set if an SMTP session has accepted the mail for large lists. */
+    bool passed_on;              /* As in QueueMessage. */
+    uint32_t uncounted;          /* As in QueueMail. */
+    const char *hold;            /* A reason to hold the mail. May be NULL. */
 };
 
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have
@@ -82,6 +86,9 @@ MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *origina
 /* The same row for a queued message that is being delivered to a mailbox. mail: as it is stored there. ERR_NOMEM. */
 MUST_CHECK enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spooled_message *mail,
                                            struct arena *arena, Pb__QueueMail **out);
+/* Appends that row, as the first one of a step of a list's expansion. */
+MUST_CHECK enum err submit_add_queued(struct submit *s, const Pb__QueueMessage *queued,
+                                      const struct spooled_message *mail);
 
 /* For a message that needs no queue: says in its DELIVER who hears if a copy is given up later. `origin` must last as
  * long as the request. It makes no call, and s needs neither content nor arena. */
@@ -90,6 +97,9 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
 /* Commits s->mails in one SEND with what `op` has already, within the limits of the user who is charged. */
 MUST_CHECK enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,
                                   struct backend_reply *out);
+/* The same for a message that has not been uploaded yet. */
+MUST_CHECK enum err submit_commit_spooled(struct submit *s, Pb__OpSend *op, const struct upload_commit_shard *at,
+                                          const struct spooled_message *mail);
 /* In place of that, for mails that go into an outcome: gives them their limits. The ticket lies in `lasting`, and joins
  * the list that send_limits_end_outcomes takes. */
 MUST_CHECK enum err submit_count(struct submit *s, struct arena *lasting, struct send_ticket **io_tickets);

@@ -13,5 +13,6 @@ struct submit_config {
     uint64_t lifetime_ms;
     uint64_t warn_ms;
     struct send_limits_config limits;
-    bool of_mx; /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
+    bool of_mx;      /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
+    bool keeps_junk; /* Mail for a user's Junk folder is neither forwarded nor redirected. */
 };

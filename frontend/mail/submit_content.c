@@ -165,6 +165,21 @@ enum err submit_content_take(struct submit_content *c, const struct spooled_mess
     return submit_content_end(c);
 }
 
+enum err submit_content_of_list(struct submit_content *c, const struct spooled_message *mail, const char *id,
+                                const char *hostname)
+{
+    if (c->signing_domain != NULL) {
+        TRY(submit_content_begin_signed(c));
+        TRY(content_set_domain(c, c->signing_domain));
+    } else {
+        submit_content_begin_sealed(c, id);
+    }
+    if (submit_content_needs_id(mail)) {
+        TRY(submit_content_add_id(c, id, hostname));
+    }
+    return submit_content_take(c, mail);
+}
+
 enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author)
 {
     c->skip = return_path_bytes(text);

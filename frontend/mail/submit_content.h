@@ -54,6 +54,9 @@ MUST_CHECK enum err submit_content_end(struct submit_content *c);
 
 /* Writes and ends a message that has been begun. */
 MUST_CHECK enum err submit_content_take(struct submit_content *c, const struct spooled_message *mail);
+/* A message that a large list passes on. list_origin_restore has set what decides between a signature and a seal. */
+MUST_CHECK enum err submit_content_of_list(struct submit_content *c, const struct spooled_message *mail, const char *id,
+                                           const char *hostname);
 /* A message that the server has written. It is signed by the domain of `author`, an address, unless
  * that is NULL. */
 MUST_CHECK enum err submit_content_of_text(struct submit_content *c, struct slice text, const char *author);

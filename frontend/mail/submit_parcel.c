@@ -19,7 +19,8 @@ struct packing {
 
 bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
-    return a->local == b->local && a->ret == b->ret && a->originator_is_sender == b->originator_is_sender;
+    return a->local == b->local && a->list == b->list && a->ret == b->ret &&
+           a->originator_is_sender == b->originator_is_sender;
 }
 
 static Pb__QueueParcel *parcel_begin(struct packing *p, const struct submit_rcpt *first)
@@ -32,6 +33,9 @@ static Pb__QueueParcel *parcel_begin(struct packing *p, const struct submit_rcpt
         parcel->site = site_hint_get(p->mail->message->originator, first->domain);
     }
     parcel->domain = first->domain;
+    parcel->privacy = first->owner.privacy;
+    parcel->owner = first->owner.account;
+    parcel->owner_shard = first->owner.shard;
     parcel->rcpts = &p->pointers[p->n_rcpts];
     p->mail->parcels[p->mail->n_parcels++] = parcel;
     return parcel;
@@ -44,6 +48,9 @@ static void parcel_add(struct packing *p, Pb__QueueParcel *parcel, const struct 
     rcpt->address = r->address;
     rcpt->orcpt = r->orcpt;
     rcpt->notify = r->notify;
+    if (r->owner.account != 0) { /* Any DSN, ours or the next server's, would show the target to the sender. */
+        rcpt->notify = QUEUE_NOTIFY_NEVER;
+    }
     parcel->rcpts[parcel->n_rcpts++] = rcpt;
 }
 
@@ -56,7 +63,8 @@ static void pack_domain(struct packing *p, size_t first)
     size_t bytes = 0;
     for (size_t i = first; i < p->n_from; i++) {
         const struct submit_rcpt *r = &p->from[i];
-        if (p->packed[i] || !submit_rcpts_share_row(lead, r) || strcmp(r->domain, lead->domain) != 0) {
+        if (p->packed[i] || !submit_rcpts_share_row(lead, r) || strcmp(r->domain, lead->domain) != 0 ||
+            r->owner.account != lead->owner.account) {
             continue;
         }
         size_t more = strlen(r->address) + strlen(r->orcpt) + RCPT_EXTRA_BYTES;

@@ -2,8 +2,10 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/screen.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
+#include "proto/mail/outcome.h"
 #include "proto/message/detail.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
@@ -21,6 +23,30 @@ enum err submit_rcpt_remote(const char *address, struct arena *arena, struct sub
     *out = (struct submit_rcpt){
         .address = spelled, .domain = (char *)(uintptr_t)mail_address_domain(spelled), .orcpt = ""};
     return OK;
+}
+
+enum err submit_rcpt_list(const char *name, const char *domain, struct arena *arena, struct submit_rcpt *out)
+{
+    const struct slice local = mail_address_split_str(name).local;
+    struct submit_rcpt r = {.orcpt = "", .local = true, .list = true};
+    struct slice ascii;
+    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
+    r.address = arena_printf(arena, "%.*s@%s", (int)local.n, name, domain);
+    r.domain = arena_slice_str(arena, ascii);
+    TRY_ALLOC(r.address);
+    TRY_ALLOC(r.domain);
+    *out = r;
+    return OK;
+}
+
+enum err submit_target_is_own(struct backend *b, const char *sender, const char *domain, const Pb__ResolvedTarget *t,
+                              bool *out)
+{
+    TRY(backend_same_customer(b, sender, domain, out));
+    if (!*out) {
+        return OK;
+    }
+    return backend_same_customer(b, sender, t->alias, out);
 }
 
 bool submit_rcpts_leave(const struct submit_rcpts *list)
@@ -154,6 +180,32 @@ static enum err rcpt_set_forwarder(struct submit_rcpt *rcpt, const Pb__ResolvedT
     return orcpt_of_address(arena, address, &rcpt->orcpt);
 }
 
+/* Automatic mail does not go to large lists. One outcome must have room for a parcel for each other target. */
+static bool needs_expansion(struct backend *b, const Pb__ReadResolveResult *r, const struct submit_address *to)
+{
+    if (r->forwarded != NULL) {
+        r = r->forwarded;
+    }
+    return (r->list || r->n_targets > OUTCOME_PARCELS_MAX) && !to->automatic && backend_has(b, FEATURE_LARGE_LISTS);
+}
+
+/* ERR_NOTFOUND: a redirect names a leaver. The mail must neither follow the forward nor end in a closed mailbox. */
+static enum err rcpts_follow(const struct submit_address *to, struct arena *arena, const Pb__ReadResolveResult **io)
+{
+    const Pb__ReadResolveResult *forwarded = (*io)->forwarded;
+    if (forwarded != NULL && forwarded->personal && !to->automatic) {
+        return ERR_NOTFOUND;
+    }
+    if (!follows_forwards(forwarded, to)) {
+        return OK;
+    }
+    *io = forwarded;
+    if (to->screen == NULL) {
+        return OK;
+    }
+    return screen_forwards(to->screen, arena, io);
+}
+
 static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                              struct arena *arena)
 {
@@ -175,8 +227,11 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
         return rcpts_add_remote(list, address, to, arena);
     }
     const Pb__ReadResolveResult *named = r;
-    if (follows_forwards(r->forwarded, to)) {
-        r = r->forwarded;
+    TRY(rcpts_follow(to, arena, &r));
+    if (needs_expansion(b, named, to)) {
+        struct submit_rcpt large;
+        TRY(submit_rcpt_list(address, named->domain, arena, &large));
+        return rcpts_append(list, large, to);
     }
     if (r->n_targets == 0) {
         return ERR_NOTFOUND;
@@ -190,6 +245,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
         }
         if (list->n > next && t->account == 0 && t->forwarder != 0) {
             TRY(rcpt_set_forwarder(&list->all[next], t, named, address, to->originator, arena));
+            list->all[next].owner = submit_owner_of(t, backend_has(b, FEATURE_PRIVATE_FORWARDS));
         }
     }
     return OK;

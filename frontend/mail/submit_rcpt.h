@@ -5,6 +5,27 @@
 
 #define SUBMIT_RCPTS_MAX 400 /* of a list: as many as one address can lead to */
 
+struct screen;
+
+/* The user whose forward or redirect has a recipient as its private target. All zero: the recipient is not private. */
+struct submit_owner {
+    Pb__ForwardPrivacy privacy;
+    uint64_t account;
+    uint32_t shard;
+};
+
+/* supported: the cluster has FEATURE_PRIVATE_FORWARDS. */
+static inline struct submit_owner submit_owner_of(const Pb__ResolvedTarget *t, bool supported)
+{
+    struct submit_owner owner = {PB__FORWARD_PRIVACY__FORWARD_OPEN, 0, 0};
+    if (supported && t->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN) {
+        owner.privacy = t->privacy;
+        owner.account = t->forwarder;
+        owner.shard = t->shard;
+    }
+    return owner;
+}
+
 struct submit_rcpt {
     char *address;
     char *domain; /* in lower case, as DNS spells it */
@@ -13,10 +34,20 @@ struct submit_rcpt {
     uint32_t ret;              /* QUEUE_FLAG_RET_*, where a script has asked for it */
     bool originator_is_sender; /* the script's owner wants the notices */
     bool local;                /* one of our users, whose scripts run when a relay delivers it */
+    bool list;                 /* With `local`: the address is a large list, which a relay expands. */
+    struct submit_owner owner;
 };
 
 /* Sets address and domain, and clears the rest. ERR_INVAL: no mail can be sent to such an address. ERR_NOMEM. */
 MUST_CHECK enum err submit_rcpt_remote(const char *address, struct arena *arena, struct submit_rcpt *out);
+/* The same for a large list. `name` is an address as the directory takes it, and `domain` is its domain there. */
+MUST_CHECK enum err submit_rcpt_list(const char *name, const char *domain, struct arena *arena,
+                                     struct submit_rcpt *out);
+
+/* Whether the sender's own customer has chosen a remote target: it owns both `domain`, to which the sender has written,
+ * and the alias that names the target. Blocks the fiber, and fails as backend_call does. */
+MUST_CHECK enum err submit_target_is_own(struct backend *b, const char *sender, const char *domain,
+                                         const Pb__ResolvedTarget *t, bool *out);
 
 /* Recipients for mail that does not come by RCPT. */
 struct submit_rcpts {
@@ -37,6 +68,7 @@ struct submit_address {
     bool stays;       /* no forward is followed */
     bool remote_only; /* no mail can go to it if its domain is hosted here */
     bool automatic;   /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */
+    const struct screen *screen; /* It stops the forwards of users who have blocked the sender. May be NULL. */
 };
 
 /* Adds those behind an address, expanded as that of a RCPT is. Nobody is added twice. Blocks the fiber.

@@ -32,6 +32,7 @@ struct script_recipient {
     uint32_t n_more_addresses;
     const char *mailbox; /* of a keep; "": INBOX */
     bool junk;
+    bool blocked;                            /* The user has blocked the sender. */
     struct upload_commit_shard commit_shard; /* of the caller's request */
     bool alone;                              /* nobody else gets the message, so its header may be changed in place */
     bool refusable;                          /* the caller can tell the sender of a reject itself */

@@ -2,6 +2,7 @@
 
 #include "frontend/mail/submit.h"
 #include "frontend/mail/upload_whole.h"
+#include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_log.h"
 #include "frontend/sieve_host/script_pending.h"
 #include "proto/base/rng.h"
@@ -10,6 +11,7 @@
 #include "proto/mail/queue.h"
 
 #define ROOM_BYTES (48 * 1024)
+#define DAY_S (24 * 3600)
 
 static struct script_mail mail_unauthenticated(const struct script_config *cfg, const char *id,
                                                const char *reverse_path, struct spooled_message *content)
@@ -66,6 +68,24 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     return upload_spooled(cfg->backend, &d->commit_shard, mail, &req, arena, &reply);
 }
 
+/* Storage checks and writes the duplicate record in the entry that stores the copy, so relays need not agree. */
+static enum err decide_daily(const struct script_delivery *d, struct arena *arena, struct script_decision *io)
+{
+    struct u128 key = script_dup_records_key(d->daily_key);
+    Pb__OutcomeCopy copy = PB__OUTCOME_COPY__INIT;
+    Pb__OutcomeDupRecord record = PB__OUTCOME_DUP_RECORD__INIT;
+    Pb__Outcome outcome = PB__OUTCOME__INIT;
+    record.key = (ProtobufCBinaryData){sizeof(key.b), key.b};
+    record.seconds = DAY_S;
+    outcome.copies = (Pb__OutcomeCopy *[]){&copy};
+    outcome.dup_records = (Pb__OutcomeDupRecord *[]){&record};
+    outcome.unless = &record.key;
+    outcome.n_copies = outcome.n_dup_records = outcome.n_unless = 1;
+    outcome.message = rng_u64(rng_system());
+    io->ran = true;
+    return script_pending_pack(&outcome, arena, &io->outcome);
+}
+
 enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d, struct spooled_message *mail,
                         struct arena *arena, const char **out_reason)
 {
@@ -77,6 +97,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .address = d->address,
                                        .mailbox = d->mailbox,
                                        .junk = d->junk,
+                                       .blocked = d->blocked,
                                        .commit_shard = d->commit_shard,
                                        .alone = true,
                                        .refusable = true,
@@ -84,7 +105,9 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .pending_max = SCRIPT_PENDING_MAX,
                                        .has_vacation = d->has_vacation};
     struct script_decision decision = {.ran = false};
-    if (d->has_sieve) {
+    if (d->daily_key.n > 0) {
+        TRY(decide_daily(d, arena, &decision));
+    } else if (d->has_sieve) {
         TRY(script_decide(&m, &r, arena, &decision));
     }
     if (decision.refusal != NULL) {

@@ -26,6 +26,9 @@ struct script_delivery {
     bool notice; /* these two as in Recipient */
     bool expendable;
     bool has_vacation; /* of its ResolvedTarget */
+    bool blocked;      /* The user has blocked the sender. */
+    /* If this is not empty, no script runs, and the account gets at most one message a day with this key. */
+    struct slice daily_key;
 };
 
 /* Delivers a message that begins with its Return-Path, by one SEND. Also ERR_STALE (settles), and the

@@ -1,5 +1,6 @@
 #include "frontend/sieve_host/script_queue.h"
 
+#include "frontend/mail/screen.h"
 #include "frontend/mail/submit.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -25,6 +26,11 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
                                      .originator = p->host->account->name,
                                      .notify = notify_bits(to->notify),
                                      .may_leave = p->mail->cfg->relay_accept};
+    struct screen screen = {.cfg = p->mail->cfg->submit, .from = {address.originator, slice_str(""), NULL}};
+    if (kind == SUBMIT_REDIRECT) {
+        screen.from = (struct sender_claims){p->mail->reverse_path, p->job->message->header, NULL};
+    }
+    address.screen = &screen;
     address.automatic = kind == SUBMIT_REPLY;
     address.originator_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
     if (strcmp(to->ret, "FULL") == 0) {
@@ -60,6 +66,20 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     return OK;
 }
 
+/* The message has reached the mailbox, so a redirect's failure concerns only the script's owner. */
+static void redirects_make_private(const struct script_plan *p, struct submit_rcpts *io)
+{
+    const struct account_ref *owner = p->host->account;
+    if (!backend_has(p->host->backend, FEATURE_PRIVATE_FORWARDS) || strcmp(p->mail->login, owner->name) == 0) {
+        return;
+    }
+    for (struct submit_rcpt *r = io->all; r < io->all + io->n; r++) {
+        if (r->owner.account == 0 && !r->originator_is_sender) {
+            r->owner = (struct submit_owner){PB__FORWARD_PRIVACY__FORWARD_KEPT, owner->id.v, owner->shard.v};
+        }
+    }
+}
+
 enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept)
 {
     const struct script_mail *m = p->mail;
@@ -90,6 +110,9 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.junk = p->recipient->junk;
     s.flags = m->flags;
     s.local_flags = v->author_flags;
+    if (kept) {
+        redirects_make_private(p, &v->to);
+    }
     TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
     v->charged = s.charged;
     return OK;

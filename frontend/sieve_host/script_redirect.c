@@ -1,5 +1,6 @@
 #include "frontend/sieve_host/script_redirect.h"
 
+#include "frontend/mail/screen.h"
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/sieve_host/script_author.h"
 #include "frontend/sieve_host/script_dup_records.h"
@@ -83,7 +84,7 @@ enum err script_redirect_dup_record(struct script_plan *p)
 enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
 {
     TRY(find_earlier_redirect(p));
-    if (p->redirected_before) {
+    if (p->redirected_before || screen_keeps(p->mail->cfg->submit, p->recipient->junk, p->recipient->blocked)) {
         p->must_keep = true;
         return OK;
     }

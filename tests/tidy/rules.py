@@ -140,7 +140,7 @@ EDGES = {
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
     "frontend/autoconfig/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/http/", "frontend/autoconfig/"],
     "frontend/relay/client/": ["proto/", "frontend/net/", "frontend/route/route.h", "frontend/mail/downgrade.h", "frontend/relay/client/"],
-    **layers("frontend/relay/", RELAY, "limits", "state", "sending", "local notices"),
+    **layers("frontend/relay/", RELAY, "limits", "state", "sending", "lists", "local notices"),
     "frontend/relay/": RELAY + ["frontend/relay/"],
     **layers("frontend/smtp/", SMTP, "syntax", "envelope", "session", "checks", "message"),
     "frontend/smtp/": SMTP + ["frontend/smtp/"],

@@ -257,6 +257,7 @@ static struct submit_config submit_config_of(const struct frontend *f)
                                   .signer = f->signer,
                                   .of_mx = f->kind == FRONTEND_MX,
                                   .hold = c->relay_hold,
+                                  .keeps_junk = !c->rspamd_forward_junk,
                                   .lifetime_ms = c->relay_lifetime_ms,
                                   .warn_ms = c->relay_warn_after_ms,
                                   .limits = {.messages_hour = (uint32_t)c->limits_messages_hour,
@@ -264,6 +265,7 @@ static struct submit_config submit_config_of(const struct frontend *f)
                                              .recipients_hour = (uint32_t)c->limits_recipients_hour,
                                              .recipients_day = (uint32_t)c->limits_recipients_day,
                                              .failed_percent = (uint32_t)c->limits_failed_percent,
+                                             .list_recipients_day = (uint32_t)c->limits_list_recipients_day,
                                              .queued_bytes = c->limits_queued_bytes}};
 }
 

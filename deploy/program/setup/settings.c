@@ -269,15 +269,14 @@ static enum err console_set(struct edit *e)
     return key_set(e, "api.listen", SETUP_API_LISTEN);
 }
 
-/* Only a first run sets it, and only if the operator's file does not speak of it. */
-static enum err confine_set(struct edit *e)
+/* Sets a key for a new installation: only in the first run, and only if the operator's file lacks the word. */
+static enum err first_run_set(struct edit *e, const char *word, const char *key, const char *value)
 {
     const struct slice before = buf_slice(&e->setup->before);
-    if (settings_have_tls(e->setup) ||
-        (before.n > 0 && memmem(before.p, before.n, "confine", strlen("confine")) != NULL)) {
+    if (settings_have_tls(e->setup) || (before.n > 0 && memmem(before.p, before.n, word, strlen(word)) != NULL)) {
         return OK;
     }
-    return key_write(e, "confine.enabled", "true");
+    return key_write(e, key, value);
 }
 
 /* --- the MX frontend --- */
@@ -421,7 +420,8 @@ enum err settings_write(struct setup *s)
     TRY(certificate_set(&e));
     TRY(acme_set(&e));
     TRY(console_set(&e));
-    TRY(confine_set(&e));
+    TRY(first_run_set(&e, "confine", "confine.enabled", "true"));
+    TRY(first_run_set(&e, "forward_junk", "rspamd.forward_junk", "false"));
     TRY(mx_set(&e));
     TRY(mx_acme_set(&e));
     if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {

@@ -19,7 +19,8 @@ const char setup_more[] =
     "leave open; otherwise it takes the defaults. Another run adds what is missing, and changes no password.\n"
     "`--config` FILE: the configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
     ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.*, relay.* and, at the "
-    "first run, api.listen and confine.enabled are changed there. The server restarts if they need that.\n"
+    "first run, api.listen, confine.enabled and rspamd.forward_junk are changed there.\n"
+    "The server restarts if they need that.\n"
     "`--hostname` NAME: this server's name in DNS. The default is the configured one, else the machine's if it lies in "
     "the domain, else mail.DOMAIN.\n"
     "`--mx` NAME: port 25 and the relay run as users of their own, which cannot read stored mail. NAME is this "

@@ -5,6 +5,8 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/screen.h"
+#include "frontend/relay/lists/relay_list.h"
 #include "frontend/relay/local/relay_local_limit.h"
 #include "frontend/relay/sending/relay_content.h"
 #include "frontend/relay/sending/relay_result.h"
@@ -23,6 +25,7 @@ struct local_delivery {
     const char *detail;
     uint32_t flags; /* QUEUE_FLAG_*, as they hold for this recipient */
     bool junk;
+    bool blocked;
     const char *status; /* not NULL: the recipient does not take it */
     const char *reason;
 };
@@ -130,6 +133,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .flags = d->flags,
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
+        .blocked = d->blocked,
         .has_sieve = d->target->has_sieve,
         .has_vacation = d->target->has_vacation,
         .mailbox = work->message->mailbox,
@@ -177,6 +181,24 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
     return ERR_AUTH;
 }
 
+static enum err check_blocklist(struct local_delivery *d, const struct spooled_message *content)
+{
+    const struct screen screen = {.cfg = d->parcel->relay->config.submit,
+                                  .from = {d->parcel->work->message->reverse_path, buf_slice(&content->header), NULL}};
+    struct screen_result result;
+    TRY(screen_user(&screen, d->target, &result));
+    d->blocked = result.blocked;
+    d->junk = d->junk || result.junk;
+    return OK;
+}
+
+static enum err spool_for_mailbox(struct relay_parcel *p, struct spooled_message *mail)
+{
+    TRY(relay_content_sign(p));
+    TRY(spool_first_fields(p->work->message, mail));
+    return relay_content_spool(p, mail);
+}
+
 static enum err try_local_delivery(struct local_delivery *d)
 {
     const struct relay_parcel *p = d->parcel;
@@ -188,16 +210,19 @@ static enum err try_local_delivery(struct local_delivery *d)
     if (p->work->parcel->n_rcpts != 1) { /* settling it would lose the others' mail */
         return ERR_HERE(ERR_CORRUPT);
     }
+    if (relay_is_list(p->work)) {
+        TRY(spool_for_mailbox(d->parcel, &mail));
+        return relay_list_expand(d->parcel, &mail, &d->status, &d->reason);
+    }
     if (relay_is_source_mail(p->work)) {
         TRY(find_switched_user(d));
     } else {
         TRY(find_local_user(d));
     }
     TRY(find_flags(d));
-    TRY(relay_content_sign(d->parcel));
-    TRY(spool_first_fields(p->work->message, &mail));
-    TRY(relay_content_spool(p, &mail));
+    TRY(spool_for_mailbox(d->parcel, &mail));
     TRY(check_author(d, &mail));
+    TRY(check_blocklist(d, &mail));
     return deliver_spooled(d, &mail);
 }
 
@@ -208,6 +233,16 @@ static void end_delivered(struct relay_parcel *p)
                      (struct relay_rcpt_status){.result = RELAY_DELIVERED, .reply = reply, .final = true});
     relay_result_log(p);
     relay_scheduler_settled(p);
+}
+
+/* No step removes a list's parcel, so its result is reported. If that report is lost, the next attempt finds that all
+ * members are served. */
+static void end_expanded(struct relay_parcel *p)
+{
+    Pb__QueueReply *reply = relay_status_reply(&p->arena, "2.0.0", "passed on to the members of the list", "", false);
+    relay_status_set(&p->statuses, 0,
+                     (struct relay_rcpt_status){.result = RELAY_DELIVERED, .reply = reply, .final = true});
+    relay_scheduler_finish(p);
 }
 
 static void end_undelivered(struct relay_parcel *p, const char *status, const char *text)
@@ -229,8 +264,12 @@ void relay_local_deliver(struct list *job)
     enum err e = try_local_delivery(&d);
     relay_local_limit_end(p);
     p->result.passable = e == ERR_CORRUPT;
-    if (e == OK) {
+    if (e == OK && relay_is_list(p->work)) {
+        end_expanded(p);
+    } else if (e == OK) {
         end_delivered(p);
+    } else if (e == ERR_STALE && relay_is_list(p->work)) { /* The lease may still be open. */
+        relay_scheduler_release(p, RELAY_TROUBLE_RETRY_MS);
     } else if (e == ERR_STALE) {
         relay_scheduler_settled(p);
     } else if (e == ERR_SHUTDOWN) {

@@ -7,6 +7,9 @@
 
 #define RECIPIENT_FIBERS_MAX 2
 #define SENDER_FIBERS_MAX 8
+/* An expansion can take minutes, and holds its members in memory. */
+#define LIST_FIBERS_MAX 16
+#define DOMAIN_LIST_FIBERS_MAX 2
 /* Further parcels go back to the queue for a while, so that they do not fill the relay. */
 #define WAITING_MAX 1024
 #define SENDER_WAITING_MAX 256
@@ -32,11 +35,30 @@ static void find_usage(struct relay_parcel *p)
     p->sender_usage = usage_of(all->senders, slice_str(p->work->message->originator), slice_str(""));
 }
 
+/* For a large list, the message takes the place of the recipient, and the list's domain that of the sender. */
+static void find_list_usage(struct relay_parcel *p)
+{
+    struct relay_local_limits *all = &p->relay->local_limits;
+    p->recipient_usage = usage_of(all->list_messages, slice_str(p->work->message->id), slice_str(""));
+    p->sender_usage = usage_of(all->list_domains, slice_str(p->work->parcel->domain), slice_str(""));
+}
+
+/* The lists of one message are expanded one after the other, or storage would refuse their steps as stale. */
+static bool has_free_slots(const struct relay_parcel *p)
+{
+    if (relay_is_list(p->work)) {
+        return p->recipient_usage->running == 0 && p->sender_usage->running < DOMAIN_LIST_FIBERS_MAX &&
+               p->relay->local_limits.n_lists < LIST_FIBERS_MAX;
+    }
+    return p->recipient_usage->running < RECIPIENT_FIBERS_MAX && p->sender_usage->running < SENDER_FIBERS_MAX;
+}
+
 static bool take_slots(struct relay_parcel *p)
 {
-    if (p->recipient_usage->running == RECIPIENT_FIBERS_MAX || p->sender_usage->running == SENDER_FIBERS_MAX) {
+    if (!has_free_slots(p)) {
         return false;
     }
+    p->relay->local_limits.n_lists += relay_is_list(p->work);
     p->recipient_usage->running++;
     p->sender_usage->running++;
     return true;
@@ -48,7 +70,11 @@ bool relay_local_limit_begin(struct relay_parcel *p)
     if (p->sender_usage != NULL) { /* it has waited, and relay_local_limit_end has taken its slots */
         return true;
     }
-    find_usage(p);
+    if (relay_is_list(p->work)) {
+        find_list_usage(p);
+    } else {
+        find_usage(p);
+    }
     if (take_slots(p)) {
         return true;
     }
@@ -65,6 +91,7 @@ bool relay_local_limit_begin(struct relay_parcel *p)
 void relay_local_limit_end(struct relay_parcel *done)
 {
     struct relay *r = done->relay;
+    r->local_limits.n_lists -= relay_is_list(done->work);
     done->recipient_usage->running--;
     done->sender_usage->running--;
     for (struct list *it = r->local_limits.waiting.next; it != &r->local_limits.waiting;) {

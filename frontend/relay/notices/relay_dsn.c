@@ -227,6 +227,10 @@ static enum err put_explanation(const struct dsn_writer *w)
     }
     if (w->dsn->brief) {
         TRY(buf_append_str(w->out, "Your mailbox is full, so the message is not attached.\r\n"));
+    } else if (relay_dsn_owner_has_copy(w->dsn)) {
+        TRY(buf_append_str(w->out,
+                           "Your mailbox has received the message. Please check your forward and your rules.\r\n"
+                           "Further failures of these addresses are reported at most once a day.\r\n"));
     }
     TRY(put_field(w, "Your postmaster can trace the message by its id: ", slice_str(w->message->id)));
     return brand_put_signature(w->out, w->dsn->brief ? NULL : w->dsn->brand);

@@ -27,6 +27,11 @@ struct relay_dsn {
     const Pb__Brand *brand; /* may be NULL */
 };
 
+static inline bool relay_dsn_owner_has_copy(const struct relay_dsn *dsn)
+{
+    return dsn->for_owner && dsn->notices[0]->parcel->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
+}
+
 /* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */
 MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
 MUST_CHECK enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out);

@@ -1,5 +1,6 @@
 #include "frontend/relay/notices/relay_notice.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "frontend/backend/resolve_pending.h"
@@ -194,6 +195,24 @@ static bool tells_failure(const struct relay_dsn *dsn)
     return false;
 }
 
+/* A broken forward fails for every message. An owner who has the messages hears of the same targets once a day. */
+static enum err limit_to_daily(const struct relay_dsn *dsn, struct arena *arena, struct script_delivery *io)
+{
+    uint64_t targets = 0;
+    if (!relay_dsn_owner_has_copy(dsn) || dsn->brief) { /* Notices for a full mailbox have their own limit. */
+        return OK;
+    }
+    for (size_t i = 0; i < dsn->n_notices; i++) {
+        for (size_t k = 0; k < dsn->notices[i]->parcel->n_rcpts; k++) {
+            targets += queue_member_of(dsn->notices[i]->parcel->rcpts[k]->address);
+        }
+    }
+    const char *key = arena_printf(arena, "failed forward %" PRIx64, targets);
+    TRY_ALLOC(key);
+    io->daily_key = slice_str(key);
+    return OK;
+}
+
 /* A sender's scripts may file the DSN. A failure is told at once to a full mailbox too, in short and without them. */
 static enum err store_dsn(const struct script_config *scripts, struct relay_dsn dsn, struct arena *arena)
 {
@@ -215,6 +234,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
     dsn.brief = full && d.notice && backend_has(scripts->backend, FEATURE_NOTICES);
     dsn.open = dsn.for_owner && !dsn.brief;
     d.has_sieve = d.has_sieve && !dsn.brief;
+    TRY(limit_to_daily(&dsn, arena, &d));
     enum err e = deliver_dsn(scripts, &dsn, &d, arena);
     if (e != ERR_CORRUPT || !dsn.open) {
         return e;

@@ -9,7 +9,8 @@ static bool share_dsn(const Pb__QueueWork *a, const Pb__QueueWork *b)
 {
     bool same_reader =
         a->parcel->for_owner == b->parcel->for_owner && (!a->parcel->for_owner || a->parcel->owner == b->parcel->owner);
-    return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email && same_reader;
+    return a->shard == b->shard && a->ref->account == b->ref->account && a->ref->email == b->ref->email &&
+           same_reader && a->parcel->privacy == b->parcel->privacy;
 }
 
 static enum err relay_notify_deliver_dsn(struct relay_parcel *const *group, size_t n)

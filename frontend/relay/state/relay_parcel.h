@@ -70,6 +70,13 @@ static inline bool relay_is_local(const Pb__QueueWork *work)
     return !relay_is_notice(work) && ((work->message->flags & QUEUE_FLAG_LOCAL) != 0 || released_copy);
 }
 
+/* Whether its recipient is a large list. Such a parcel also counts as mail for one of our users. */
+static inline bool relay_is_list(const Pb__QueueWork *work)
+{
+    return !relay_is_notice(work) && (work->message->flags & QUEUE_FLAG_LIST) != 0 && work->parcel->domain[0] != '\0' &&
+           !queue_site_is_remote_accounts(work->parcel->site);
+}
+
 /* Whether it has waited for a remote or frozen account. That is mail for one of our users too. */
 static inline bool relay_is_source_mail(const Pb__QueueWork *work)
 {

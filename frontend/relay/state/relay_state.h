@@ -27,6 +27,8 @@ struct relay_local_usage {
 
 struct relay_local_limits {
     struct relay_local_usage recipients[RELAY_LOCAL_BUCKETS], senders[RELAY_LOCAL_BUCKETS];
+    struct relay_local_usage list_messages[RELAY_LOCAL_BUCKETS], list_domains[RELAY_LOCAL_BUCKETS];
+    uint32_t n_lists; /* The number of large lists that are being expanded. */
     struct list waiting;
     uint32_t n_waiting;
 };

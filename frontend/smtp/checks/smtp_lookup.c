@@ -131,12 +131,31 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, en
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r)
 {
     const Pb__ReadResolveResult *forwarded = r->forwarded;
+    if (forwarded != NULL && forwarded->list && s->envelope.large_lists) {
+        return forwarded;
+    }
     /* Where forwards cannot be followed, the accounts keep their mail. */
     if (forwarded != NULL && forwarded->n_targets > 0 &&
         (s->cfg->relay_accept || smtp_lookup_count_local(forwarded) == forwarded->n_targets)) {
         return forwarded;
     }
     return r;
+}
+
+enum err smtp_lookup_mark_passed_on(struct smtp_session *s, const Pb__ReadResolveResult *r)
+{
+    if (!s->authenticated || !backend_has(s->cfg->backend, FEATURE_PASSED_ON)) {
+        return OK;
+    }
+    for (size_t i = 0; i < r->n_targets; i++) {
+        Pb__ResolvedTarget *t = r->targets[i];
+        bool own;
+        if (t->account == 0 && r->n_aliases > 0) {
+            TRY(submit_target_is_own(s->cfg->backend, s->account.name, r->domain, t, &own));
+            t->other_owner = !own;
+        }
+    }
+    return OK;
 }
 
 /* --- after the RCPT --- */
@@ -161,8 +180,8 @@ enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, 
     return OK;
 }
 
-static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
-                             struct arena *arena, const Pb__ReadResolveResult **out)
+enum err smtp_lookup_again(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
+                           struct arena *arena, const Pb__ReadResolveResult **out)
 {
     struct smtp_path to;
     const char *srs_sender;
@@ -187,7 +206,7 @@ static enum err check_owner(struct smtp_session *s, const struct smtp_rcpt *rcpt
     SCOPED_ARENA(arena, ARENA_BYTES);
     const Pb__ReadResolveResult *r;
     size_t kept = 0;
-    TRY(rcpt_resolve(s, rcpt, RESOLVE_CACHED, &arena, &r));
+    TRY(smtp_lookup_again(s, rcpt, RESOLVE_CACHED, &arena, &r));
     for (uint32_t i = 0; i < rcpt->n; i++) {
         kept += has_account(r, s->envelope.targets[rcpt->targets[i]].account);
     }
@@ -213,10 +232,10 @@ bool smtp_lookup_is_unknown(struct smtp_session *s, const struct smtp_rcpt *r)
     for (uint32_t i = 0; i < n; i++) {
         SCOPED_ARENA(arena, ARENA_BYTES);
         const Pb__ReadResolveResult *found;
-        if (rcpt_resolve(s, &rcpts[i], RESOLVE_FRESH, &arena, &found) != OK) {
+        if (smtp_lookup_again(s, &rcpts[i], RESOLVE_FRESH, &arena, &found) != OK) {
             return false;
         }
-        unknown = unknown && found->n_targets == 0 && !found->no_domains;
+        unknown = unknown && found->n_targets == 0 && !found->list && !found->no_domains;
     }
     return unknown;
 }

@@ -16,7 +16,12 @@ MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_p
                                      const char **out_srs_sender);
 /* The targets when the accounts' forwards are followed. */
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r);
+/* For a submission: sets `other_owner` in the remote targets that another customer has chosen. */
+MUST_CHECK enum err smtp_lookup_mark_passed_on(struct smtp_session *s, const Pb__ReadResolveResult *r);
 
+/* Returns the present targets of an accepted RCPT, with forwards followed. */
+MUST_CHECK enum err smtp_lookup_again(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
+                                      struct arena *arena, const Pb__ReadResolveResult **out);
 /* The name by which the directory has found the targets of a RCPT, in the arena. */
 MUST_CHECK enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, struct arena *arena,
                                      const char **out);

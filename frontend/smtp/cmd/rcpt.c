@@ -14,18 +14,6 @@ static const struct smtp_status no_domains = {451, "4.3.5", "this server has no 
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
 static const struct smtp_status too_large = {450, "4.2.4", "this alias leads to too many addresses"};
 
-static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult *r, struct arena *arena)
-{
-    for (size_t i = 0; s->cfg->detail_folders && i < r->n_targets; i++) {
-        Pb__ResolvedTarget *t = r->targets[i];
-        if (t->account != 0 && t->detail[0] != '\0') {
-            t->detail = smtp_folder_find(s->cfg->backend, t, arena);
-            TRY_ALLOC(t->detail);
-        }
-    }
-    return OK;
-}
-
 /* A mail program has no queue, and sends to nobody if one recipient is refused. So a submission accepts a full mailbox,
  * and sets *out_full. Storage lets that copy wait, or refuses the data if nobody else gets the message. */
 static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_options *options,
@@ -37,7 +25,8 @@ static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_opt
     if (!*out_full) {
         TRY(err);
     }
-    return find_folders(s, r, arena);
+    TRY(smtp_lookup_mark_passed_on(s, r));
+    return smtp_folder_find_all(s->cfg->backend, &s->envelope, r, arena);
 }
 
 /* When mail cannot leave, an alias is still accepted for its local targets. */
@@ -60,48 +49,100 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
     return accepted;
 }
 
-/* *out_gone: storage does not have one of the accounts. */
-static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
-                                      struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
-                                      enum resolve_mode mode, struct arena *arena, bool *out_gone)
+/* One attempt to add a recipient, with one answer of the directory. */
+struct rcpt_attempt {
+    struct smtp_session *session;
+    const struct smtp_path *to;
+    const char *srs_sender;
+    struct smtp_rcpt_options *options;
+    const Pb__ReadResolveResult *answer; /* Forwards are followed. */
+    enum resolve_mode mode;
+    struct arena *arena;
+    bool gone; /* Storage does not have one of the accounts. */
+};
+
+/* Leaves the address to a relay, which expands it after the reply. Until the cluster's upgrade no relay can. */
+static struct smtp_status rcpt_accept_list(const struct rcpt_attempt *a)
 {
-    if (r->no_domains) {
-        return no_domains;
-    }
-    if (r->n_targets == 0 && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+    struct smtp_session *s = a->session;
+    const struct smtp_rcpt rcpt = {.address = (char *)(uintptr_t)a->to->mailbox, .srs_sender = a->srs_sender};
+    const char *name = NULL;
+    if (!s->envelope.large_lists) {
         return too_large;
     }
-    if (r->n_targets == 0) {
-        return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : smtp_status_of_unknown();
+    enum err err = smtp_queue_prepare(s, a->arena);
+    if (err == OK) {
+        err = smtp_lookup_name(s, &rcpt, a->arena, &name);
     }
-    struct smtp_status st = smtp_abuse_rcpt(s, to->mailbox);
-    if (st.code == 250) {
-        st = smtp_notify_rcpt(s, r, options);
+    if (err != OK) {
+        return smtp_status_of(err, false);
     }
-    if (st.code == 250) {
-        st = check_queue(s, options, r, arena);
+    if (smtp_envelope_add_list(&s->envelope, a->to->mailbox, name, a->options, a->answer) != OK) {
+        return too_many;
     }
+    return accepted;
+}
+
+/* After a 452 a server sends the other recipients in a new transaction. That cannot help an alias that is too large
+ * by itself, and a mail program does not try it. */
+static bool may_overflow_into_queue(const struct rcpt_attempt *a)
+{
+    const struct smtp_envelope *e = &a->session->envelope;
+    const Pb__ReadResolveResult *r = a->answer;
+    return e->large_lists && r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL &&
+           (r->n_targets + r->n_nobody > 1 || r->n_forwarders > 1 || (e->submitted && !smtp_lookup_is_relayed(r)));
+}
+
+static struct smtp_status rcpt_accept_targets(struct rcpt_attempt *a)
+{
+    struct smtp_session *s = a->session;
+    const struct smtp_status st = check_queue(s, a->options, a->answer, a->arena);
     if (st.code != 250) {
         return st;
     }
     bool full = false;
-    enum err err = check_targets(s, options, r, mode, arena, &full);
-    *out_gone = err == ERR_NOTFOUND;
+    enum err err = check_targets(s, a->options, a->answer, a->mode, a->arena, &full);
+    a->gone = err == ERR_NOTFOUND;
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
-    err = smtp_envelope_add(&s->envelope, to->mailbox, options, r);
+    err = smtp_envelope_add(&s->envelope, a->to->mailbox, a->options, a->answer);
     if (err == ERR_NOTFOUND) {
         return (struct smtp_status){550, "5.1.3", "no mail can be sent to such an address"};
+    }
+    if (err == ERR_LIMIT && may_overflow_into_queue(a)) {
+        return rcpt_accept_list(a);
     }
     if (err != OK) {
         return too_many; /* also when the arena is full: the transaction is as large as it may be */
     }
     s->envelope.rcpts[s->envelope.n_rcpts - 1].full = full;
-    if (smtp_lookup_is_relayed(r)) {
+    if (smtp_lookup_is_relayed(a->answer)) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_RELAYED, 1);
     }
     return accepted;
+}
+
+static struct smtp_status rcpt_accept(struct rcpt_attempt *a)
+{
+    const Pb__ReadResolveResult *r = a->answer;
+    if (r->no_domains) {
+        return no_domains;
+    }
+    if (r->n_targets == 0 && r->kind != PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : smtp_status_of_unknown();
+    }
+    struct smtp_status st = smtp_abuse_rcpt(a->session, a->to->mailbox);
+    if (st.code == 250) {
+        st = smtp_notify_rcpt(a->session, r, a->options);
+    }
+    if (st.code != 250) {
+        return st;
+    }
+    if (r->n_targets == 0) {
+        return rcpt_accept_list(a);
+    }
+    return rcpt_accept_targets(a);
 }
 
 /* For a refusal that was decided without the directory. An empty cluster may have replaced a lost one, so it turns a
@@ -135,7 +176,6 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
     SCOPED_ARENA(arena, 1024 * 1024);
     const Pb__ReadResolveResult *r = NULL;
     const char *srs_sender = NULL;
-    bool gone = false;
     enum err err = smtp_lookup_rcpt(s, to, mode, &arena, &r, &srs_sender);
     if (err == OK && mode != RESOLVE_FRESH && has_unchecked_accounts(s, smtp_lookup_follow(s, r))) {
         err = smtp_lookup_rcpt(s, to, RESOLVE_FRESH, &arena, &r, &srs_sender);
@@ -146,12 +186,13 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
+    struct rcpt_attempt attempt = {s, to, srs_sender, options, smtp_lookup_follow(s, r), mode, &arena, false};
     struct smtp_status st = smtp_lists_rcpt(s, r);
     if (st.code >= 500 && mode == RESOLVE_FRESH) { /* the try that counts */
         smtp_metric_add(s->role, SMTP_METRIC_SENDERS_BLOCKED, 1);
     }
     if (st.code == 250) {
-        st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), mode, &arena, &gone);
+        st = rcpt_accept(&attempt);
     }
     if (st.code == 250) {
         s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;
@@ -160,7 +201,7 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
     for (size_t i = 0; i < r->n_targets && st.code != 250; i++) {
         smtp_log_accounts_add(out_refused, r->targets[i]->account);
     }
-    *out_doubtful = gone || (st.code >= 500 && r->n_targets > 0);
+    *out_doubtful = attempt.gone || (st.code >= 500 && r->n_targets > 0);
     return st;
 }
 

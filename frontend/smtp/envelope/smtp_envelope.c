@@ -3,7 +3,12 @@
 #include <string.h>
 
 #include "frontend/smtp/envelope/smtp_envelope_internal.h"
+#include "proto/base/minmax.h"
 #include "proto/mail/queue.h"
+
+#define TARGET_BYTES 32 /* What the row of a target takes beside its texts. */
+/* Aliases leave room for the RCPTs that follow, because a relay can expand them instead. */
+#define ALIASES_BYTES_MAX (SMTP_TARGET_BYTES_MAX / 4 * 3)
 
 /* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards are committed
  * separately, so each keeps its own target. */
@@ -129,7 +134,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
         return ERR_LIMIT;
     }
     n.first = in_shard == 0;
-    TRY(smtp_envelope_charge(e, strlen(mailbox) + strlen(r->address) + strlen(r->dsn.orcpt) + 32));
+    TRY(smtp_envelope_charge(e, strlen(mailbox) + strlen(r->address) + strlen(r->dsn.orcpt) + TARGET_BYTES));
     TRY(smtp_envelope_grow(e, (void **)&e->targets, &e->cap_targets, e->n_targets + 1, sizeof(*e->targets)));
     TRY(copy_texts(e->arena, t, mailbox, &n));
     e->targets[e->n_targets] = n;
@@ -188,6 +193,7 @@ static enum err add_answering(struct smtp_envelope *e, const struct smtp_rcpt *r
 static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
 {
     size_t reached = 0;
+    bool answered = false;
     for (size_t i = 0; i < to->n_targets; i++) {
         if (to->targets[i]->account != 0 || e->relays) {
             reached++;
@@ -195,7 +201,8 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
     }
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
-        if (r->n + r->n_remotes > 0) { /* one target answers for the success of an alias (RFC 3461, 5.2.7.3) */
+        const uint32_t before = r->n + r->n_remotes;
+        if (answered) { /* one target answers for the success of an alias (RFC 3461, 5.2.7.3) */
             r->dsn.notify = queue_notify_without_success(r->dsn.notify);
         }
         if (t->account == 0) {
@@ -204,6 +211,7 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
             TRY(add_target(e, t, r, e->copies_wait && reached > 1, &r->targets[r->n]));
             r->n++;
         }
+        answered = answered || (r->n + r->n_remotes > before && submit_owner_of(t, e->private_forwards).account == 0);
     }
     for (size_t i = 0; i < to->n_nobody; i++) {
         TRY(add_missed(e, r, to->nobody[i], false));
@@ -230,25 +238,88 @@ static bool rows_fit(const struct smtp_envelope *e, const struct smtp_rcpt *r)
     for (uint32_t i = 0; i < e->n_rcpts && e->n_missed > 0; i++) {
         missed += e->rcpts[i].commit_shard == r->commit_shard ? e->rcpts[i].n_missed : 0;
     }
-    return count_rows(e, r->commit_shard) + missed <= SMTP_COMMIT_SHARD_TARGETS_MAX;
+    uint32_t rows = count_rows(e, r->commit_shard);
+    if (e->n_reserved > 0) { /* The reserved rows may be needed in any shard. */
+        rows = u32_max(rows, e->n_targets) + e->n_reserved;
+    }
+    return rows + missed <= SMTP_COMMIT_SHARD_TARGETS_MAX;
 }
 
-static enum err add_rcpt(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
-                         const Pb__ReadResolveResult *to)
+static bool is_among_targets(const Pb__ReadResolveResult *to, uint64_t account)
 {
-    struct smtp_rcpt r = {.dsn.notify = options->notify};
-    r.targets = arena_calloc(e->arena, 2 * to->n_targets, sizeof(*r.targets));
-    r.missed = arena_calloc(e->arena, to->n_targets + to->n_nobody, sizeof(*r.missed));
+    for (size_t i = 0; i < to->n_targets; i++) {
+        if (to->targets[i]->account == account) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err reserve_for_forwarders(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
+{
+    r->forwards = to->n_forwarders > 0;
+    for (size_t i = 0; i < to->n_forwarders; i++) {
+        e->forwarder_has_senders = e->forwarder_has_senders || to->forwarders[i]->has_senders;
+        if (e->large_lists && !is_among_targets(to, to->forwarders[i]->account)) {
+            e->n_reserved++;
+            TRY(smtp_envelope_charge(e, strlen(r->address) + strlen(r->dsn.orcpt) + TARGET_BYTES));
+        }
+    }
+    return OK;
+}
+
+/* Gives the RCPT empty arrays with room for this answer, or for the one remote of a large list. */
+static enum err rcpt_allocate(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
+{
+    uint32_t *indexes = arena_calloc(e->arena, 2 * to->n_targets + 1, sizeof(*indexes));
+    struct smtp_missed *missed = arena_calloc(e->arena, to->n_targets + to->n_nobody + 1, sizeof(*missed));
+    TRY_ALLOC(indexes);
+    TRY_ALLOC(missed);
+    r->targets = indexes;
+    r->remotes = indexes + to->n_targets;
+    r->missed = missed;
+    r->n = r->n_remotes = r->n_missed = 0;
+    return OK;
+}
+
+static enum err rcpt_expand(struct smtp_envelope *e, struct smtp_rcpt *r, bool queues, const Pb__ReadResolveResult *to)
+{
+    TRY(rcpt_allocate(e, r, to));
+    TRY(choose_commit_shard(e, to, queues, &r->commit_shard));
+    TRY(add_all(e, r, to));
+    TRY(reserve_for_forwarders(e, r, to));
+    if (r->n + r->n_remotes == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (e->large_lists && to->n_targets > 1 && e->bytes > ALIASES_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+static enum err rcpt_leave_to_relay(struct smtp_envelope *e, struct smtp_rcpt *r, const char *name)
+{
+    static const Pb__ReadResolveResult no_targets = PB__READ_RESOLVE_RESULT__INIT;
+    TRY(rcpt_allocate(e, r, &no_targets));
+    TRY(choose_commit_shard(e, &no_targets, true, &r->commit_shard));
+    return smtp_envelope_add_list_remote(e, r, name);
+}
+
+/* list_name is NULL unless a relay is to expand the address. */
+static enum err add_rcpt(struct smtp_envelope *e, const char *address, const char *list_name,
+                         const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to)
+{
+    struct smtp_rcpt r = {.dsn.notify = options->notify, .position = e->n_rcpts};
     r.address = arena_strdup(e->arena, address);
+    r.domain = arena_strdup(e->arena, to->domain);
     r.dsn.orcpt = arena_slice_str(e->arena, options->orcpt);
-    if (r.targets == NULL || r.missed == NULL || r.address == NULL || r.dsn.orcpt == NULL) {
+    if (r.address == NULL || r.domain == NULL || r.dsn.orcpt == NULL) {
         return ERR_NOMEM;
     }
-    r.remotes = r.targets + to->n_targets;
-    TRY(choose_commit_shard(e, to, smtp_envelope_needs_queue(e, options), &r.commit_shard));
-    TRY(add_all(e, &r, to));
-    if (r.n + r.n_remotes == 0) {
-        return ERR_NOTFOUND;
+    if (list_name != NULL) {
+        TRY(rcpt_leave_to_relay(e, &r, list_name));
+    } else {
+        TRY(rcpt_expand(e, &r, smtp_envelope_needs_queue(e, options), to));
     }
     if (e->n_rcpts >= e->targets_max || !rows_fit(e, &r)) {
         return ERR_LIMIT;
@@ -258,8 +329,8 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const str
     return OK;
 }
 
-enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
-                           const Pb__ReadResolveResult *to)
+enum err smtp_envelope_add_list(struct smtp_envelope *e, const char *address, const char *name,
+                                const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to)
 {
     const struct smtp_envelope before = *e;
     struct smtp_commit_shard first = {0}; /* a submission's may move */
@@ -267,7 +338,7 @@ enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const s
         first = e->commit_shards[0];
     }
     e->to_pending = e->to_pending || to->pending;
-    enum err err = add_rcpt(e, address, options, to);
+    enum err err = add_rcpt(e, address, name, options, to);
     if (err != OK) {
         *e = before;
         if (e->n_commit_shards > 0) {
@@ -275,4 +346,39 @@ enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const s
         }
     }
     return err;
+}
+
+enum err smtp_envelope_add(struct smtp_envelope *e, const char *address, const struct smtp_rcpt_options *options,
+                           const Pb__ReadResolveResult *to)
+{
+    return smtp_envelope_add_list(e, address, NULL, options, to);
+}
+
+/* --- stopped forwards --- */
+
+static void drop_answering_of(struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < e->n_answering; i++) {
+        if (e->answering[i].address != r->address) {
+            e->answering[n++] = e->answering[i];
+        }
+    }
+    e->n_answering = n;
+}
+
+/* RCPT has reserved the room for the new targets, so the limits do not count them again. */
+enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to)
+{
+    struct smtp_rcpt r = e->rcpts[rcpt];
+    const size_t bytes = e->bytes;
+    e->n_missed -= r.n_missed;
+    e->targets_max += (uint32_t)to->n_forwarders;
+    e->bytes = 0;
+    drop_answering_of(e, &r);
+    TRY(rcpt_allocate(e, &r, to));
+    TRY(add_all(e, &r, to));
+    e->bytes = bytes;
+    e->rcpts[rcpt] = r;
+    return OK;
 }

@@ -7,12 +7,16 @@
  * with targets in other shards has handoffs.
  *
  * Addresses at other servers are remotes. Each belongs to a mail (struct smtp_mail), which is queued by the entry of
- * its commit shard. A submission that needs the queue commits in the shard of its user. */
+ * its commit shard. A submission that needs the queue commits in the shard of its user.
+ *
+ * A RCPT whose targets do not fit into the entry is a large list. Its address is its only remote, and a relay expands
+ * it after the reply. The lists of one commit shard share a mail, so that a member of several gets one copy. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "frontend/mail/submit_rcpt.h"
 #include "frontend/smtp/syntax/smtp_options.h"
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -55,6 +59,7 @@ struct smtp_target {
     bool has_sieve;        /* it may have scripts */
     bool has_vacation;     /* it may have a vacation reply */
     bool junk;             /* its copy goes to Junk */
+    bool blocked;          /* The account has blocked the sender. */
     bool waits;            /* after delivery: storage keeps the copy */
     bool queued;           /* after delivery: the account is remote or frozen, and the queue has the copy */
     bool handed_off;       /* after delivery: a handoff has the copy, and may find the mailbox full */
@@ -75,6 +80,8 @@ struct smtp_mail {
     bool relayed;       /* a stranger's, for the server of a relayed domain */
     uint32_t passes;    /* Relayed-For fields of the header that name the originator */
     bool loops;         /* the header says that it has come this way before, so the mail is left out */
+    bool list;          /* Its remotes are large lists. */
+    bool passed_on;     /* A user has submitted it, and other customers' aliases or forwards have chosen its remotes. */
 };
 
 struct smtp_remote {
@@ -83,6 +90,8 @@ struct smtp_remote {
     char *domain;  /* the end of the address, as DNS spells it */
     char *alias;   /* that names it, "" without */
     uint32_t mail; /* index into mails */
+    uint32_t rcpt; /* The index of the first RCPT that leads here. */
+    struct submit_owner owner;
     bool logged;
 };
 
@@ -96,6 +105,7 @@ struct smtp_rcpt {
     char *address;
     const char *srs_sender; /* whom the address stands for if it is one of our SRS addresses, else NULL */
     struct smtp_dsn dsn;
+    uint32_t position; /* Its index in the envelope. */
     uint32_t commit_shard;
     uint32_t *targets; /* indexes */
     uint32_t n;
@@ -103,7 +113,9 @@ struct smtp_rcpt {
     uint32_t n_remotes;
     struct smtp_missed *missed;
     uint32_t n_missed;
-    bool full; /* a submission has accepted it although all its mailboxes were full */
+    bool full;     /* a submission has accepted it although all its mailboxes were full */
+    char *domain;  /* The domain of the address, as the directory stores it. Empty if it is not ours. */
+    bool forwards; /* It follows the forward of some user. */
 };
 
 struct smtp_commit_shard {
@@ -137,9 +149,14 @@ struct smtp_envelope {
     Pb__TraceAuthor *author; /* likewise, with FEATURE_TRACE_USERS */
     char *held;              /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
-    bool per_rcpt;      /* LMTP */
-    bool copies_wait;   /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
-    bool skips_removed; /* aliases pass over targets that nobody has (FEATURE_REMOVED_TARGETS) */
+    bool per_rcpt;              /* LMTP */
+    bool copies_wait;           /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
+    bool skips_removed;         /* aliases pass over targets that nobody has (FEATURE_REMOVED_TARGETS) */
+    bool large_lists;           /* The cluster has FEATURE_LARGE_LISTS. */
+    bool private_forwards;      /* The cluster has FEATURE_PRIVATE_FORWARDS. */
+    bool forwarder_has_senders; /* A user whose forward is followed has lists of senders. */
+    uint32_t n_lists;
+    uint32_t n_reserved; /* Rows for users who forward without a copy. They become targets if the message is junk. */
     uint32_t targets_max;
     struct smtp_target *targets;
     uint32_t n_targets, cap_targets;
@@ -164,6 +181,13 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
  * ERR_NOMEM. The same mailbox or address twice is delivered once. */
 MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *address,
                                       const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
+/* The same for an address that a relay is to expand. name: the address as the directory takes it. */
+MUST_CHECK enum err smtp_envelope_add_list(struct smtp_envelope *e, const char *address, const char *name,
+                                           const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
+/* Gives a RCPT the targets that screen_forwards has left. After an error the envelope must not be committed. */
+MUST_CHECK enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to);
+/* Call this after the last replacement. It removes what no RCPT leads to any more. ERR_NOMEM. */
+MUST_CHECK enum err smtp_envelope_prune(struct smtp_envelope *e);
 
 /* The message has a Delivered-To field with this value: that RCPT does not forward it again. Or it has a Relayed-For
  * field with this "@domain": after a few of them the message is not relayed for that domain again. */

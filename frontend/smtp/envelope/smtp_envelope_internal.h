@@ -17,3 +17,5 @@ MUST_CHECK enum err smtp_envelope_add_user_mail(struct smtp_envelope *e);
 /* *out: its index. ERR_INVAL: no mail can be sent to such an address. */
 MUST_CHECK enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r,
                                              const Pb__ResolvedTarget *t, uint32_t *out);
+/* Makes a large list the only remote of its RCPT. */
+MUST_CHECK enum err smtp_envelope_add_list_remote(struct smtp_envelope *e, struct smtp_rcpt *r, const char *name);

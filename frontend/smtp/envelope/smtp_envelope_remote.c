@@ -14,6 +14,7 @@
 /* What the entry needs beside the texts. */
 #define REMOTE_BYTES 12
 #define PARCEL_BYTES 16
+#define OWNER_BYTES 20
 #define MAIL_BYTES 160
 #define USER_MAIL_BYTES 3072 /* signatures, limits */
 
@@ -45,11 +46,13 @@ static bool may_have_own_mail(const struct smtp_envelope *e, const struct smtp_r
     return e->n_mails <= USER_ALIAS_MAILS_MAX || e->mails[e->n_mails - 1].delivered_to == r->address;
 }
 
-/* What a user sends through an alias is queued and counted as that user's. */
+/* What a user sends through an alias is queued as that user's. What other customers pass on has a mail of its own,
+ * because it is counted differently. */
 static struct smtp_mail users_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
                                    const Pb__ResolvedTarget *t)
 {
     struct smtp_mail m = e->mails[0];
+    m.passed_on = t->other_owner;
     if (t->alias[0] != '\0' && may_have_own_mail(e, r)) {
         m.delivered_to = r->address;
     }
@@ -78,14 +81,13 @@ static struct smtp_mail unauthenticated_mail(const struct smtp_envelope *e, cons
 static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
 {
     return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->commit_shard == b->commit_shard &&
-           a->relayed == b->relayed && (a->delivered_to != NULL || strcmp(a->originator, b->originator) == 0);
+           a->relayed == b->relayed && a->list == b->list && a->passed_on == b->passed_on &&
+           (a->delivered_to != NULL || a->list || strcmp(a->originator, b->originator) == 0);
 }
 
-/* Finds or adds the mail for a target of a RCPT. */
-static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
-                          struct smtp_remote *io)
+/* Puts the remote into an equal mail, or into a new one. */
+static enum err mail_join(struct smtp_envelope *e, struct smtp_mail m, struct smtp_remote *io)
 {
-    struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, io->domain);
     TRY_ALLOC(m.originator);
     for (io->mail = 0; io->mail < e->n_mails; io->mail++) {
         if (mail_same(&e->mails[io->mail], &m)) {
@@ -127,31 +129,66 @@ static uint32_t find_domain(const struct smtp_envelope *e, uint32_t mail, const 
     return i;
 }
 
+static enum err remote_append(struct smtp_envelope *e, const struct smtp_remote *remote)
+{
+    if (e->n_remotes == QUEUE_SEND_PARCELS_MAX) {
+        return ERR_LIMIT;
+    }
+    if (remote->owner.account != 0 || e->mails[remote->mail].list) { /* It has a parcel of its own. */
+        TRY(smtp_envelope_charge(e, strlen(remote->domain) + PARCEL_BYTES + OWNER_BYTES));
+    } else if (find_domain(e, remote->mail, remote->domain) == e->n_remotes) {
+        TRY(smtp_envelope_charge(e, strlen(remote->domain) + PARCEL_BYTES));
+    }
+    TRY(smtp_envelope_charge(e, strlen(remote->address) + strlen(remote->dsn.orcpt) + REMOTE_BYTES));
+    TRY(smtp_envelope_grow(e, (void **)&e->remotes, &e->cap_remotes, e->n_remotes + 1, sizeof(*e->remotes)));
+    e->remotes[e->n_remotes++] = *remote;
+    return OK;
+}
+
 enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
                                   uint32_t *out)
 {
-    struct smtp_remote remote = {.dsn = r->dsn};
+    struct smtp_remote remote = {.dsn = r->dsn, .rcpt = r->position, .owner = submit_owner_of(t, e->private_forwards)};
     TRY(remote_parse(e->arena, t->remote_address, &remote));
     *out = find_address(e, r->commit_shard, slice_str(remote.address));
     if (*out < e->n_remotes) {
+        if (remote.owner.account ==
+            0) { /* No mailbox has a copy for this path, so the sender must hear of a failure. */
+            e->remotes[*out].owner = remote.owner;
+        }
         return smtp_envelope_merge_dsn(e, &e->remotes[*out].dsn, r);
     }
-    if (e->n_targets + e->n_remotes >= e->targets_max || e->n_remotes == QUEUE_SEND_PARCELS_MAX) {
+    if (e->n_targets + e->n_remotes >= e->targets_max) {
         return ERR_LIMIT;
     }
-    TRY(mail_find(e, r, t, &remote));
+    TRY(mail_join(e, e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, remote.domain), &remote));
     if (t->forwarder != 0 && e->mails[remote.mail].delivered_to == NULL && remote.dsn.orcpt[0] == '\0') {
         TRY(orcpt_of_address(e->arena, r->address, &remote.dsn.orcpt)); /* nothing else says whose forward it is */
     }
-    if (find_domain(e, remote.mail, remote.domain) == e->n_remotes) {
-        TRY(smtp_envelope_charge(e, strlen(remote.domain) + PARCEL_BYTES));
-    }
-    TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(remote.dsn.orcpt) + REMOTE_BYTES));
-    TRY(smtp_envelope_grow(e, (void **)&e->remotes, &e->cap_remotes, e->n_remotes + 1, sizeof(*e->remotes)));
     remote.alias = arena_strdup(e->arena, t->alias);
     TRY_ALLOC(remote.alias);
-    e->remotes[e->n_remotes++] = remote;
-    return OK;
+    return remote_append(e, &remote);
+}
+
+/* The mail waits in the shard's own queue, because a hold of its sender must not delay the local members. */
+enum err smtp_envelope_add_list_remote(struct smtp_envelope *e, struct smtp_rcpt *r, const char *name)
+{
+    struct submit_rcpt list;
+    TRY(submit_rcpt_list(name, r->domain, e->arena, &list));
+    struct smtp_remote remote = {
+        .dsn = r->dsn, .address = list.address, .domain = list.domain, .alias = list.address, .rcpt = r->position};
+    struct smtp_mail m = {.commit_shard = r->commit_shard,
+                          .shard = e->commit_shards[r->commit_shard].shard,
+                          .originator = list.address,
+                          .list = true};
+    if (e->user != NULL) {
+        m.originator = e->user;
+        remote.alias = "";
+    }
+    r->remotes[r->n_remotes++] = e->n_remotes;
+    e->n_lists++;
+    TRY(mail_join(e, m, &remote));
+    return remote_append(e, &remote);
 }
 
 static bool address_same(struct slice x, const char *y)

@@ -18,6 +18,19 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
     return arena_strdup(arena, none ? "" : t->detail);
 }
 
+enum err smtp_folder_find_all(struct backend *b, const struct smtp_envelope *e, const Pb__ReadResolveResult *r,
+                              struct arena *arena)
+{
+    for (size_t i = 0; e->detail_folders && i < r->n_targets; i++) {
+        Pb__ResolvedTarget *t = r->targets[i];
+        if (t->account != 0 && t->detail[0] != '\0') {
+            t->detail = smtp_folder_find(b, t, arena);
+            TRY_ALLOC(t->detail);
+        }
+    }
+    return OK;
+}
+
 enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t)
 {
     static char usual[] = "Junk";

@@ -4,6 +4,7 @@
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender.h"
 #include "frontend/smtp/checks/smtp_srs.h"
+#include "frontend/smtp/message/smtp_sieve.h"
 #include "frontend/smtp/message/smtp_verdict.h"
 #include "frontend/smtp/syntax/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -134,7 +135,8 @@ void smtp_content_begin(struct smtp_content *c)
     }
     if (s->envelope.n_remotes > 0) {
         c->head.delivered_to = record_delivered_to;
-        c->head.checks_id = s->envelope.n_targets == 0; /* A mailbox gets the bytes that were sent. */
+        c->head.checks_id =
+            s->envelope.n_targets + s->envelope.n_lists == 0; /* A mailbox gets the bytes that were sent. */
     }
     refuse_on_error(c, smtp_body_begin(&c->body, s));
     if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
@@ -358,7 +360,8 @@ static enum err write_spooled(struct smtp_content *c)
 
 static enum err check_spooled(struct smtp_content *c)
 {
-    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies) {
+    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies &&
+        !smtp_inspect_has_sender_lists(&c->session->envelope)) {
         return write_spooled(c);
     }
     TRY(smtp_inspect_finish(&c->inspect));
@@ -370,6 +373,7 @@ static enum err check_spooled(struct smtp_content *c)
     if (conn_gone(c->session->conn)) { /* the client can hear no reply, and will send the message again */
         return ERR_CLOSED;
     }
+    c->body.spools = c->body.spools || smtp_sieve_wanted(c->session); /* A stopped forward adds a target. */
     if (smtp_session_from_outside(c->session)) {
         TRY(spooled_end_cut_header(&c->inspect.mail));
     }

@@ -6,27 +6,27 @@
 
 #define CHECKS_BYTES_MAX (4 * 1024 * 1024)
 
-bool smtp_inspect_wanted(const struct smtp_session *s)
+bool smtp_inspect_has_sender_lists(const struct smtp_envelope *e)
 {
-    const struct smtp_envelope *e = &s->envelope;
-    if (s->cfg->spool == NULL || s->role == SMTP_ROLE_SUBMISSION) {
-        return false;
-    }
-    if ((s->cfg->verify_dns != NULL || s->cfg->filters != NULL) && smtp_session_from_outside(s)) {
-        return true;
-    }
     for (uint32_t i = 0; i < e->n_targets; i++) {
         if (e->targets[i].has_senders) {
             return true;
         }
     }
-    return false;
+    return e->forwarder_has_senders;
+}
+
+bool smtp_inspect_wanted(const struct smtp_session *s)
+{
+    const bool checked = s->role != SMTP_ROLE_SUBMISSION && (s->cfg->verify_dns != NULL || s->cfg->filters != NULL) &&
+                         smtp_session_from_outside(s);
+    return s->cfg->spool != NULL && (checked || smtp_inspect_has_sender_lists(&s->envelope));
 }
 
 bool smtp_inspect_may_verify_submission(const struct smtp_session *s)
 {
-    return s->role == SMTP_ROLE_SUBMISSION && s->envelope.n_targets > 0 && s->cfg->verify_dns != NULL &&
-           s->cfg->spool != NULL;
+    return s->role == SMTP_ROLE_SUBMISSION && s->envelope.n_targets + s->envelope.n_lists > 0 &&
+           s->cfg->verify_dns != NULL && s->cfg->spool != NULL;
 }
 
 void smtp_inspect_init(struct smtp_inspect *in, struct smtp_session *s)

@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_send.h"
 
+#include "frontend/mail/list_origin.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
 #include "proto/base/minmax.h"
@@ -114,6 +115,63 @@ static enum err find_forwarded_for(struct smtp_session *s, struct arena *arena, 
     return OK;
 }
 
+/* --- lists --- */
+
+static enum err describe_list_origin(const struct submit *m, const struct smtp_session *s, struct submit_mail *io)
+{
+    Pb__ListOrigin origin = PB__LIST_ORIGIN__INIT;
+    origin.spam = s->envelope.junk;
+    origin.client_name = (char *)(uintptr_t)s->xclient.name;
+    if (!s->authenticated) {
+        origin.client_ip = (char *)(uintptr_t)conn_peer_ip(s->conn);
+    }
+    TRY(list_origin_save(m->content, s->cfg->trusted_sealers, m->arena, &origin));
+    io->list_origin = arena_dup(m->arena, &origin, sizeof(origin));
+    TRY_ALLOC(io->list_origin);
+    return OK;
+}
+
+/* The request's own recipients must not get a second copy as members of its large lists. */
+static enum err name_served(const struct smtp_envelope *e, uint32_t commit_shard, struct arena *arena, Pb__ListStep *io)
+{
+    io->members = arena_calloc(arena, e->n_targets + e->n_remotes, sizeof(*io->members));
+    TRY_ALLOC(io->members);
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].commit_shard == commit_shard) {
+            io->members[io->n_members++] = e->targets[i].account.v;
+        }
+    }
+    for (uint32_t i = 0; i < e->n_remotes; i++) {
+        const struct smtp_mail *mail = &e->mails[e->remotes[i].mail];
+        if (mail_leaves_from(mail, commit_shard) && !mail->list) {
+            io->members[io->n_members++] = queue_member_of(e->remotes[i].address);
+        }
+    }
+    return OK;
+}
+
+/* Another customer's alias costs its writer one recipient, as an address at another server would. The alias's domain
+ * is charged for the others. */
+static enum err charge_passed_on(const struct submit *m, const struct smtp_envelope *e, uint32_t index,
+                                 struct submit_mail *io)
+{
+    io->passed_on = true;
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        uint32_t n = 0;
+        for (uint32_t i = 0; i < r->n_remotes; i++) {
+            n += e->remotes[r->remotes[i]].mail == index && e->remotes[r->remotes[i]].rcpt == r->position;
+        }
+        const struct send_passed_on others = {r->domain, &m->charged, (uint32_t)u64_minus(n, 1)};
+        TRY(send_limits_take_passed_on(m->cfg->backend, &m->cfg->limits, others, m->arena, &io->hold));
+        io->uncounted += others.recipients;
+    }
+    io->uncounted =
+        u32_min(io->uncounted, (uint32_t)io->n_rcpts - 1); /* An alias may have two spellings of an address. */
+    return OK;
+}
+
+/* --- mails --- */
+
 /* rcpts: room for all remotes of the envelope. */
 static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t index, struct submit_rcpt *rcpts)
 {
@@ -130,8 +188,13 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
     for (uint32_t i = 0; i < e->n_remotes; i++) {
         const struct smtp_remote *r = &e->remotes[i];
         if (r->mail == index) {
-            rcpts[mail.n_rcpts++] = (struct submit_rcpt){
-                .address = r->address, .domain = r->domain, .orcpt = r->dsn.orcpt, .notify = r->dsn.notify};
+            rcpts[mail.n_rcpts++] = (struct submit_rcpt){.address = r->address,
+                                                         .domain = r->domain,
+                                                         .orcpt = r->dsn.orcpt,
+                                                         .notify = r->dsn.notify,
+                                                         .local = from->list,
+                                                         .list = from->list,
+                                                         .owner = r->owner};
         }
     }
     m->kept = false;
@@ -140,6 +203,12 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
     }
     const size_t first = m->n_mails;
     TRY(find_forwarded_for(s, m->arena, &mail));
+    if (from->list) {
+        TRY(describe_list_origin(m, s, &mail));
+    }
+    if (from->passed_on) {
+        TRY(charge_passed_on(m, e, index, &mail));
+    }
     TRY(submit_add(m, &mail));
     rows_set_forwarder(m, first, e, index);
     return OK;
@@ -185,7 +254,7 @@ static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb
     smtp_envelope_settle(e, commit_shard, OK, &local);
     e->commit_shards[commit_shard].queued = true;
     const char *held = result->held[0] != '\0' ? result->held : op->mails[0]->hold;
-    if (held[0] != '\0' && e->n_remotes > 0) {
+    if (held[0] != '\0' && e->n_remotes > e->n_lists) {
         e->held = arena_strdup(e->arena, held);
     }
 }
@@ -196,7 +265,12 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
     SCOPED_REPLY(reply);
+    Pb__ListStep named = PB__LIST_STEP__INIT;
     TRY(add_mails(&m, s, commit_shard));
+    if (s->envelope.n_lists > 0) {
+        TRY(name_served(&s->envelope, commit_shard, arena, &named));
+        op.list_step = &named;
+    }
     take_delivery(delivery, &op);
     TRY(smtp_sent_add(s, arena, &op));
     TRY(submit_commit(&m, &op, upload, commit_shard, &reply));

@@ -79,6 +79,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         .address = t->address,
         .mailbox = t->mailbox,
         .junk = t->junk,
+        .blocked = t->blocked,
         .commit_shard = {.shard = commit_shard->shard, .account = commit_shard->account, .stays = true},
         .alone = alone && !commit_shard->queues, /* else Sent or a DSN has it too */
         .refusable = alone,
@@ -117,13 +118,13 @@ static void defer_commit_shard(struct smtp_session *s, const struct smtp_target 
 static enum err answer_for(struct smtp_session *s, const struct script_mail *m, const struct smtp_target *t)
 {
     struct script_recipient r = {.account = {.id = t->account, .shard = t->shard}, .address = t->address};
-    enum smtp_listed listed = SMTP_LISTED_NOT;
+    enum sender_listed listed = SENDER_LISTED_NOT;
     if (t->has_senders) {
         TRY(smtp_sender_lists_check(s, t, buf_slice(&m->content->header), m->verdicts, &listed));
     }
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
     r.junk =
-        listed == SMTP_LISTED_BLOCKED || (s->envelope.junk && listed != SMTP_LISTED_ALLOWED) ||
+        listed == SENDER_LISTED_BLOCKED || (s->envelope.junk && listed != SENDER_LISTED_ALLOWED) ||
         (m->verdicts != NULL && dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE);
     return script_answer(m, &r);
 }

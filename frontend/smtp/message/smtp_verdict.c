@@ -1,12 +1,18 @@
 #include "frontend/smtp/message/smtp_verdict.h"
 
 #include "frontend/filter/filter.h"
+#include "frontend/mail/screen.h"
 #include "frontend/net/peer.h"
+#include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender_lists.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/message/smtp_policy.h"
+#include "frontend/verify/dmarc/dmarc_disposition.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+
+#define LOOKUP_BYTES_MAX (2 * 1024 * 1024)
 
 /* What became of a message. */
 enum disposition {
@@ -97,19 +103,66 @@ static enum err query_filters(struct decision *j)
     return OK;
 }
 
+static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, uint32_t rcpt, bool *io_stopped)
+{
+    const Pb__ReadResolveResult *followed;
+    SCOPED_ARENA(arena, LOOKUP_BYTES_MAX);
+    TRY(smtp_lookup_again(s, &s->envelope.rcpts[rcpt], RESOLVE_CACHED, &arena, &followed));
+    const Pb__ReadResolveResult *screened = followed;
+    screen.address = s->envelope.rcpts[rcpt].address;
+    TRY(screen_forwards(&screen, &arena, &screened));
+    if (screened == followed) {
+        return OK;
+    }
+    *io_stopped = true;
+    TRY(smtp_folder_find_all(s->cfg->backend, &s->envelope, screened, &arena));
+    TRY(smtp_lookup_mark_passed_on(s, screened));
+    return smtp_envelope_replace(&s->envelope, rcpt, screened);
+}
+
+/* Users for whom the message must stay in Junk become targets, in place of the targets of their forwards. */
+static enum err stop_forwards(struct decision *j)
+{
+    struct smtp_envelope *e = &j->s->envelope;
+    struct screen screen = {.cfg = &j->s->cfg->submit,
+                            .from = {e->reverse_path, buf_slice(&j->mail->header), j->verdicts},
+                            .spam = j->filtered.action == FILTER_JUNK};
+    bool stopped = false;
+    if (j->verdicts != NULL) {
+        screen.asked = dmarc_disposition_of(j->verdicts, j->s->cfg->trusted_sealers).policy;
+    }
+    if (!screen_keeps(screen.cfg, screen.spam || screen.asked != DMARC_POLICY_NONE, e->forwarder_has_senders)) {
+        return OK;
+    }
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        if (e->rcpts[i].forwards) {
+            TRY(stop_forwards_of(j->s, screen, i, &stopped));
+        }
+    }
+    if (!stopped) {
+        return OK;
+    }
+    if (j->verdicts != NULL) { /* This marks the new targets. The reply is decided already. */
+        struct smtp_policy unused;
+        TRY(smtp_policy_apply(j->s, j->verdicts, &unused));
+    }
+    return smtp_envelope_prune(e);
+}
+
 static enum err apply_lists(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
     j->allowed_by_all = e->n_remotes == 0;
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
-        enum smtp_listed listed = SMTP_LISTED_NOT;
+        enum sender_listed listed = SENDER_LISTED_NOT;
         if (t->has_senders) {
             TRY(smtp_sender_lists_check(j->s, t, buf_slice(&j->mail->header), j->verdicts, &listed));
         }
-        bool spam = j->filtered.action == FILTER_JUNK && listed != SMTP_LISTED_ALLOWED;
-        t->junk = t->junk || spam || listed == SMTP_LISTED_BLOCKED;
-        j->allowed_by_all = j->allowed_by_all && listed == SMTP_LISTED_ALLOWED;
+        bool spam = j->filtered.action == FILTER_JUNK && listed != SENDER_LISTED_ALLOWED;
+        t->blocked = listed == SENDER_LISTED_BLOCKED;
+        t->junk = t->junk || spam || t->blocked;
+        j->allowed_by_all = j->allowed_by_all && listed == SENDER_LISTED_ALLOWED;
     }
     return OK;
 }
@@ -155,6 +208,7 @@ static enum err follow_filters(struct decision *j)
         j->s->envelope.discarded = true;
         return OK;
     }
+    TRY(stop_forwards(j));
     TRY(apply_lists(j));
     if (j->filtered.action == FILTER_GREYLIST && !j->allowed_by_all) {
         j->status = smtp_abuse_greylist(j->s);

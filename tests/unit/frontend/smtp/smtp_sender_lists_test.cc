@@ -10,21 +10,21 @@ extern "C" {
 namespace
 {
 
-constexpr auto kNot = SMTP_LISTED_NOT, kBlocked = SMTP_LISTED_BLOCKED, kAllowed = SMTP_LISTED_ALLOWED;
+constexpr auto kNot = SENDER_LISTED_NOT, kBlocked = SENDER_LISTED_BLOCKED, kAllowed = SENDER_LISTED_ALLOWED;
 
 struct Lists {
     std::vector<const char *> blocked, allowed;
 
-    enum smtp_listed of(const char *sender, const std::string &header = "", const struct verdicts *v = nullptr)
+    enum sender_listed of(const char *sender, const std::string &header = "", const struct verdicts *v = nullptr)
     {
         Pb__Senders lists = PB__SENDERS__INIT;
-        enum smtp_listed listed = kNot;
+        enum sender_listed listed = kNot;
         lists.blocked = const_cast<char **>(blocked.data());
         lists.n_blocked = blocked.size();
         lists.allowed = const_cast<char **>(allowed.data());
         lists.n_allowed = allowed.size();
-        const struct smtp_lists all = {&lists, nullptr, ""};
-        EXPECT_EQ(smtp_lists_match(&all, sender, slice_str(header.c_str()), v, &listed), OK);
+        const struct sender_lists all = {&lists, nullptr, ""};
+        EXPECT_EQ(sender_lists_match(&all, sender, slice_str(header.c_str()), v, &listed), OK);
         return listed;
     }
 };
@@ -40,19 +40,19 @@ TEST(SmtpLists, TheMostSpecificEntryCounts)
 {
     Lists l = {{"@a.test", "@bad.good.a.test", "x@good.a.test", "friend+ads@a.test"},
                {"@good.a.test", "friend@a.test"}};
-    const std::pair<const char *, enum smtp_listed> cases[] = {{"y@A.test", kBlocked},
-                                                               {"y@sub.a.test", kBlocked},
-                                                               {"y@aa.test", kNot},
-                                                               {"y@good.a.test", kAllowed},
-                                                               {"y@bad.good.a.test", kBlocked},
-                                                               {"X+tag@good.a.test", kBlocked},
-                                                               {"\"x\"@good.a.test", kBlocked},
-                                                               {"xy@good.a.test", kAllowed},
-                                                               {"friend+news@a.test", kAllowed},
-                                                               {"friend@sub.a.test", kBlocked},
-                                                               {"friend+ads@a.test", kBlocked},
-                                                               {"", kNot},
-                                                               {"a.test", kNot}};
+    const std::pair<const char *, enum sender_listed> cases[] = {{"y@A.test", kBlocked},
+                                                                 {"y@sub.a.test", kBlocked},
+                                                                 {"y@aa.test", kNot},
+                                                                 {"y@good.a.test", kAllowed},
+                                                                 {"y@bad.good.a.test", kBlocked},
+                                                                 {"X+tag@good.a.test", kBlocked},
+                                                                 {"\"x\"@good.a.test", kBlocked},
+                                                                 {"xy@good.a.test", kAllowed},
+                                                                 {"friend+news@a.test", kAllowed},
+                                                                 {"friend@sub.a.test", kBlocked},
+                                                                 {"friend+ads@a.test", kBlocked},
+                                                                 {"", kNot},
+                                                                 {"a.test", kNot}};
     for (const auto &[sender, listed] : cases) {
         EXPECT_EQ(l.of(sender), listed) << sender;
     }

@@ -313,6 +313,9 @@ class MethodFailure : public ::testing::Test
             Pb__ReadResolve q = PB__READ_RESOLVE__INIT;
             q.address = const_cast<char *>(who);
             add(METHOD_RESOLVE, ask(&directory, METHOD_RESOLVE, q));
+            Pb__ReadListMembers members = PB__READ_LIST_MEMBERS__INIT;
+            members.address = q.address;
+            add(METHOD_LIST_MEMBERS, ask(&directory, METHOD_LIST_MEMBERS, members));
         }
         for (const char *name : {"", "alice@example.test"}) {
             Pb__ReadSettings q = PB__READ_SETTINGS__INIT;

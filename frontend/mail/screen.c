@@ -1,0 +1,162 @@
+#include "frontend/mail/screen.h"
+
+#include <stdlib.h>
+
+#include "frontend/mail/local_dmarc.h"
+#include "proto/base/compare.h"
+
+enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out)
+{
+    struct backend *b = s->cfg->backend;
+    enum sender_listed listed = SENDER_LISTED_NOT;
+    enum dmarc_policy addressed = DMARC_POLICY_NONE;
+    enum dmarc_policy own = DMARC_POLICY_NONE;
+    if (user->has_senders) {
+        TRY(sender_lists_check(b, user->name, (struct account_id){user->account}, &s->from, &listed));
+    }
+    if (s->asked != DMARC_POLICY_NONE) {
+        TRY(local_dmarc_setting(b, s->address, &addressed));
+        TRY(local_dmarc_setting(b, user->name, &own));
+    }
+    out->blocked = listed == SENDER_LISTED_BLOCKED;
+    out->junk = out->blocked || (s->spam && listed != SENDER_LISTED_ALLOWED) || addressed != DMARC_POLICY_NONE ||
+                own != DMARC_POLICY_NONE;
+    return OK;
+}
+
+/* --- forwards --- */
+
+struct forward_edge {
+    struct forward_node *to;
+    struct forward_edge *next;
+};
+
+/* The state of one of ReadResolveResult.forwarders. */
+struct forward_node {
+    struct forward_edge *edges; /* The forwarders that this one leads to. */
+    bool reached;               /* The message gets to this user. */
+    bool passes;                /* The user's forward passes the message on. */
+    struct forward_node *next_to_visit;
+};
+
+struct forward_walk {
+    const Pb__ReadResolveResult *answer;
+    struct arena *arena;
+    struct forward_node *nodes;
+    struct forward_node *to_visit;
+    uint64_t *stopped; /* The accounts that keep the message. They are sorted after the walk. */
+    size_t n_stopped;
+};
+
+static void walk_reach(struct forward_walk *w, struct forward_node *node)
+{
+    if (!node->reached) {
+        node->reached = true;
+        node->next_to_visit = w->to_visit;
+        w->to_visit = node;
+    }
+}
+
+static bool walk_has_position(const struct forward_walk *w, uint32_t via)
+{
+    return via > 0 && via <= w->answer->n_forwarders;
+}
+
+static enum err walk_link(struct forward_walk *w, size_t index)
+{
+    const Pb__ResolvedTarget *f = w->answer->forwarders[index];
+    if (f->n_via == 0) {
+        walk_reach(w, &w->nodes[index]);
+    }
+    for (size_t i = 0; i < f->n_via; i++) {
+        if (!walk_has_position(w, f->via[i])) {
+            return ERR_HERE(ERR_CORRUPT);
+        }
+        struct forward_node *from = &w->nodes[f->via[i] - 1];
+        from->edges = arena_dup(w->arena, &(struct forward_edge){&w->nodes[index], from->edges}, sizeof(*from->edges));
+        TRY_ALLOC(from->edges);
+    }
+    return OK;
+}
+
+static enum err walk_forwards(struct forward_walk *w, const struct screen *s)
+{
+    while (w->to_visit != NULL) {
+        struct forward_node *node = w->to_visit;
+        const Pb__ResolvedTarget *user = w->answer->forwarders[node - w->nodes];
+        struct screen_result result;
+        w->to_visit = node->next_to_visit;
+        TRY(screen_user(s, user, &result));
+        node->passes = !s->stops_all && !screen_keeps(s->cfg, result.junk, result.blocked);
+        if (!node->passes) {
+            w->stopped[w->n_stopped++] = user->account;
+        }
+        for (const struct forward_edge *e = node->edges; e != NULL && node->passes; e = e->next) {
+            walk_reach(w, e->to);
+        }
+    }
+    qsort(w->stopped, w->n_stopped, sizeof(*w->stopped), compare_u64s);
+    return OK;
+}
+
+/* Whether the message still reaches a target, other than as a stopped forwarder. */
+static bool walk_retains(const struct forward_walk *w, const Pb__ResolvedTarget *t)
+{
+    bool reached = t->n_via == 0;
+    for (size_t i = 0; i < t->n_via; i++) {
+        reached = reached || (walk_has_position(w, t->via[i]) && w->nodes[t->via[i] - 1].passes);
+    }
+    return reached && bsearch(&t->account, w->stopped, w->n_stopped, sizeof(*w->stopped), compare_u64s) == NULL;
+}
+
+/* Replaces the array by a filtered copy, which has room for the stopped forwarders. */
+static enum err walk_filter(const struct forward_walk *w, Pb__ResolvedTarget ***io_targets, size_t *io_n)
+{
+    Pb__ResolvedTarget **retained = arena_calloc(w->arena, *io_n + w->n_stopped, sizeof(Pb__ResolvedTarget *));
+    size_t n = 0;
+    TRY_ALLOC(retained);
+    for (size_t i = 0; i < *io_n; i++) {
+        if (walk_retains(w, (*io_targets)[i])) {
+            retained[n++] = (*io_targets)[i];
+        }
+    }
+    *io_targets = retained;
+    *io_n = n;
+    return OK;
+}
+
+static enum err walk_answer(const struct forward_walk *w, const Pb__ReadResolveResult **out)
+{
+    Pb__ReadResolveResult *r = arena_dup(w->arena, w->answer, sizeof(*r));
+    TRY_ALLOC(r);
+    TRY(walk_filter(w, &r->targets, &r->n_targets));
+    TRY(walk_filter(w, &r->answering, &r->n_answering));
+    for (size_t i = 0; i < r->n_forwarders; i++) {
+        if (w->nodes[i].reached && !w->nodes[i].passes) {
+            r->targets[r->n_targets++] = r->forwarders[i];
+        }
+    }
+    *out = r;
+    return OK;
+}
+
+enum err screen_forwards(const struct screen *s, struct arena *arena, const Pb__ReadResolveResult **io)
+{
+    const size_t n = (*io)->n_forwarders;
+    if (n == 0) {
+        return OK;
+    }
+    struct forward_walk w = {.answer = *io, .arena = arena};
+    w.nodes = arena_calloc(arena, n, sizeof(*w.nodes));
+    w.stopped = arena_calloc(arena, n, sizeof(*w.stopped));
+    TRY_ALLOC(w.nodes);
+    TRY_ALLOC(w.stopped);
+    for (size_t i = 0; i < n; i++) {
+        TRY(walk_link(&w, i));
+    }
+    TRY(walk_forwards(&w, s));
+    if (w.n_stopped == 0) {
+        return OK;
+    }
+    return walk_answer(&w, io);
+}

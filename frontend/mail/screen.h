@@ -1,0 +1,32 @@
+/* Decides whether a message is junk for a user, and stops the forwards of users for whom it must stay in the mailbox.
+ * Calls block the fiber, and fail as backend_call does. */
+#pragma once
+
+#include "frontend/mail/sender_lists.h"
+#include "frontend/mail/submit_config.h"
+
+struct screen {
+    const struct submit_config *cfg;
+    struct sender_claims from;
+    bool spam;               /* A filter has classified the message as likely spam. */
+    enum dmarc_policy asked; /* What the author's domain requests for this message. */
+    const char *address;     /* The address that the sender has named. It is read only if `asked` is set. */
+    bool stops_all;          /* No forward may be followed. */
+};
+
+struct screen_result {
+    bool junk;
+    bool blocked; /* The user has blocked the sender. The message is junk then. */
+};
+
+/* Whether the message must be neither forwarded nor redirected. */
+static inline bool screen_keeps(const struct submit_config *cfg, bool junk, bool blocked)
+{
+    return blocked || (junk && cfg->keeps_junk);
+}
+
+MUST_CHECK enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out);
+
+/* *io is an answer of the directory with forwards followed. If some forwarders must keep the message, it is replaced
+ * by an answer in the arena, which has those users as targets and lacks what only their forwards lead to. */
+MUST_CHECK enum err screen_forwards(const struct screen *s, struct arena *arena, const Pb__ReadResolveResult **io);

@@ -1,0 +1,70 @@
+/* The state of one attempt at a large list, which the files of this folder share. All calls block the fiber, and fail
+ * as backend_call does. */
+#pragma once
+
+#include "frontend/mail/screen.h"
+#include "frontend/mail/submit.h"
+#include "frontend/relay/state/relay_parcel.h"
+#include "frontend/sieve_host/script_decide.h"
+
+/* A step's rows travel in one log entry, beside an inline body and its record. */
+#define LIST_STEP_BYTES_MAX (64 * 1024)
+#define LIST_STEP_ARENA_BYTES (4 * 1024 * 1024)
+
+/* A member that has not been served yet. */
+struct list_member {
+    uint64_t key; /* Its value in ListStep.members. */
+    const Pb__ResolvedTarget *target;
+    Pb__Failure *failure; /* Set if no mail can go to the member. */
+
+    /* For a member at another server: */
+    struct submit_rcpt rcpt;
+    uint64_t account; /* The account in whose queue its mail waits. 0: the shard's own queue. */
+    uint32_t shard;
+    const char *originator;
+    bool passed_on; /* The list's domain is charged for it, instead of the sender. */
+};
+
+struct list_expansion {
+    struct relay_parcel *parcel;
+    const Pb__QueueWork *work;
+    struct backend *backend;
+    struct arena *arena;
+    char *address;      /* The list's address as the sender has named it. */
+    const char *domain; /* The list's domain, as the directory stores it. */
+
+    struct script_mail mail;
+    struct screen screen;
+    struct submit_content *content;
+    struct submit submit; /* Each step begins with a copy of this. */
+
+    const Pb__ReadResolveResult *answer;
+    struct list_member *mailboxes, *remotes; /* `mailboxes` also has the members with a failure. */
+    size_t n_mailboxes, n_remotes;
+    uint32_t next_step;
+
+    enum err deferred;           /* Why some member was left for the next attempt. OK: none was. */
+    const char *status, *reason; /* The attempt's result, if it is more precise than the error. */
+};
+
+/* One log entry in the making. */
+struct list_step {
+    struct submit submit;
+    Pb__OpSend op;
+    Pb__ListStep served;
+    uint64_t members[LIST_STEP_MEMBERS_MAX];
+    size_t bytes;
+};
+
+/* list_members.c: sets the domain, the answer, both arrays of members and next_step. */
+MUST_CHECK enum err list_members_read(struct list_expansion *x);
+
+/* list_step.c. ERR_SHUTDOWN: the relay must give the parcel back. */
+MUST_CHECK enum err list_step_begin(const struct list_expansion *x, struct arena *arena, struct list_step *out);
+/* Does nothing for a step without members. */
+MUST_CHECK enum err list_step_commit(struct list_expansion *x, struct list_step *step);
+struct upload_commit_shard list_commit_shard(const struct list_expansion *x);
+
+/* list_mailboxes.c and list_remotes.c commit the steps for their members. */
+MUST_CHECK enum err list_mailboxes_serve(struct list_expansion *x);
+MUST_CHECK enum err list_remotes_serve(struct list_expansion *x);

@@ -1,0 +1,37 @@
+/* Begins and commits one step of an expansion. */
+#include "frontend/relay/lists/list_expansion.h"
+#include "frontend/relay/sending/relay_scheduler.h"
+
+struct upload_commit_shard list_commit_shard(const struct list_expansion *x)
+{
+    return (struct upload_commit_shard){.shard = {x->work->shard}, .account = {x->work->ref->account}, .stays = true};
+}
+
+enum err list_step_begin(const struct list_expansion *x, struct arena *arena, struct list_step *out)
+{
+    const Pb__QueueMessage *m = x->work->message;
+    if (relay_scheduler_must_release(x->parcel)) {
+        return ERR_SHUTDOWN;
+    }
+    *out = (struct list_step){.submit = x->submit, .op = PB__OP_SEND__INIT, .served = PB__LIST_STEP__INIT};
+    out->submit.arena = arena;
+    out->served.ref = x->work->ref;
+    out->served.number = x->next_step;
+    out->served.members = out->members;
+    out->op.list_step = &out->served;
+    out->op.reverse_path = m->reverse_path;
+    out->op.message_id = m->message_id;
+    out->op.author = m->author;
+    return submit_add_queued(&out->submit, m, x->mail.content);
+}
+
+enum err list_step_commit(struct list_expansion *x, struct list_step *step)
+{
+    const struct upload_commit_shard at = list_commit_shard(x);
+    if (step->served.n_members == 0) {
+        return OK;
+    }
+    TRY(submit_commit_spooled(&step->submit, &step->op, &at, x->mail.content));
+    x->next_step++;
+    return OK;
+}

@@ -1,0 +1,145 @@
+#include "frontend/relay/lists/relay_list.h"
+
+#include <stdio.h>
+
+#include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/list_origin.h"
+#include "frontend/relay/lists/list_expansion.h"
+#include "proto/base/scope.h"
+
+#define EXPANSION_ARENA_BYTES (16 * LIST_ANSWER_BYTES_MAX)
+/* These flags describe the message or its MAIL command, so they also apply to the members' copies. */
+#define INHERITED_FLAGS                                                                                                \
+    (QUEUE_FLAG_UTF8 | QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_BY_RETURN | \
+     QUEUE_FLAG_BY_TRACE | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_MX | QUEUE_FLAG_PENDING)
+
+/* Finds the user whose limits and hold apply. Another customer's redirect must not get that user held. */
+static enum err list_find_submitter(struct list_expansion *x)
+{
+    const Pb__QueueMessage *m = x->work->message;
+    const Pb__ReadResolveResult *r;
+    bool same_customer;
+    if (m->submitter[0] == '\0') {
+        return OK;
+    }
+    TRY(backend_same_customer(x->backend, m->submitter, m->originator, &same_customer));
+    TRY(backend_resolve_queued(x->backend, m->submitter, x->work->accepted_ms, x->arena, &r));
+    if (!same_customer || r->n_targets != 1 || r->targets[0]->account == 0) {
+        return OK;
+    }
+    const Pb__ResolvedTarget *user = r->targets[0];
+    if (m->author != NULL && m->author->account != 0 && m->author->account != user->account) {
+        return OK; /* The user was removed, and somebody else has the address. */
+    }
+    x->submit.charged = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
+    (void)snprintf(x->submit.charged.name, sizeof(x->submit.charged.name), "%s", user->name);
+    return OK;
+}
+
+/* The message of a user who was removed meanwhile is passed on as mail from outside is, without our signature. */
+static enum err list_restore_session(struct list_expansion *x, const Pb__ListOrigin *origin)
+{
+    TRY(list_origin_restore(origin, buf_slice(&x->mail.content->header), x->arena, x->content));
+    if (x->submit.charged.id.v != 0) {
+        x->submit.kind = SUBMIT_USER;
+        x->mail.login = x->mail.submitter = x->submit.submitter = x->submit.charged.name;
+    } else {
+        x->content->signing_domain = NULL;
+    }
+    x->mail.remote_host = origin->client_name;
+    x->mail.remote_ip = x->content->client_ip = origin->client_ip;
+    x->mail.signing_domain = x->content->signing_domain;
+    x->mail.verdicts = x->content->verdicts;
+    x->mail.results = x->content->results;
+    x->screen.spam = x->submit.junk = origin->spam;
+    if (x->mail.verdicts != NULL) { /* The session has already considered the trusted sealers. */
+        x->screen.asked = dmarc_disposition_of(x->mail.verdicts, "").policy;
+    }
+    return OK;
+}
+
+/* A redirected message is checked once for all members. The list's domain decides about a refusal. */
+static enum err list_check_redirect(struct list_expansion *x)
+{
+    const Pb__QueueMessage *m = x->work->message;
+    struct local_dmarc_outcome outcome;
+    if ((m->flags & QUEUE_FLAG_PENDING) != 0) { /* The members may belong to other customers. */
+        x->mail.flags |= QUEUE_FLAG_UNVERIFIED;
+    }
+    const struct local_dmarc_mail mail = {x->mail.content, x->mail.flags, m->originator, x->address};
+    TRY(local_dmarc_check(x->backend, &x->mail.cfg->dmarc, &mail, &outcome));
+    x->screen.asked = outcome.asked;
+    x->submit.junk = (m->flags & QUEUE_FLAG_EXPENDABLE) != 0;
+    x->status = outcome.reply.status;
+    x->reason = outcome.reply.text;
+    if (x->status != NULL) {
+        return ERR_AUTH;
+    }
+    return OK;
+}
+
+static void list_describe_message(struct list_expansion *x, struct spooled_message *mail)
+{
+    const struct relay_config *config = &x->parcel->relay->config;
+    const Pb__QueueMessage *m = x->work->message;
+    const bool proven = (m->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
+    x->screen = (struct screen){.cfg = config->submit, .address = x->address};
+    x->mail = (struct script_mail){.cfg = config->scripts,
+                                   .content = mail,
+                                   .id = m->id,
+                                   .reverse_path = m->reverse_path,
+                                   .login = "",
+                                   .submitter = m->submitter,
+                                   .remote_host = "",
+                                   .remote_ip = "",
+                                   .vouched = proven,
+                                   .flags = m->flags};
+    x->submit = (struct submit){.cfg = config->submit,
+                                .kind = SUBMIT_FORWARD,
+                                .content = x->content,
+                                .id = m->id,
+                                .reverse_path = m->reverse_path,
+                                .sender_proven = proven,
+                                .flags = m->flags & INHERITED_FLAGS,
+                                .envid = m->envid,
+                                .priority = m->priority,
+                                .deliver_by_ms = m->deliver_by_ms,
+                                .seal_bytes_max = SIZE_MAX};
+}
+
+static enum err list_attempt(struct list_expansion *x)
+{
+    TRY(list_find_submitter(x));
+    if (x->work->message->list_origin != NULL) {
+        TRY(list_restore_session(x, x->work->message->list_origin));
+    } else {
+        TRY(list_check_redirect(x));
+    }
+    x->screen.from =
+        (struct sender_claims){x->mail.reverse_path, buf_slice(&x->mail.content->header), x->mail.verdicts};
+    TRY(list_members_read(x));
+    TRY(list_mailboxes_serve(x));
+    TRY(list_remotes_serve(x));
+    return x->deferred;
+}
+
+enum err relay_list_expand(struct relay_parcel *p, struct spooled_message *mail, const char **out_status,
+                           const char **out_reason)
+{
+    SCOPED_ARENA(arena, EXPANSION_ARENA_BYTES);
+    SCOPED(submit_content_fini) struct submit_content content = {.cfg = NULL};
+    submit_content_init(&content, p->relay->config.submit);
+    struct list_expansion x = {.parcel = p,
+                               .work = p->work,
+                               .backend = p->relay->config.backend,
+                               .arena = &arena,
+                               .address = p->work->parcel->rcpts[0]->address,
+                               .content = &content};
+    list_describe_message(&x, mail);
+    const enum err e = list_attempt(&x);
+    if (x.status != NULL) {
+        *out_status = x.status;
+        *out_reason = x.reason;
+    }
+    return e;
+}

@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+"""Lists that do not fit into one log entry: each member gets the message once, as if it had been sent to that member alone."""
+# Covers: frontend/relay/lists frontend/smtp/envelope storage/directory
+
+import case
+from dkim_verify import chains, verify
+from list_case import PROVEN, ListCase, far
+from polling import eventually
+from sending import make_message, transact
+
+LARGE = 410  # A frontend resolves up to 400 addresses itself.
+
+
+class Delivery(ListCase):
+    def test_members_of_overlapping_lists_and_named_recipients_get_one_copy(self):
+        users, remotes = self.people("staff", LARGE), far("once", 600)
+        inner = self.alias("inner", *users[200:], *remotes[:300])
+        everybody = self.alias("all", *users[:250], inner, *remotes[250:])
+        forwarder = self.alias(self.new_user("announcer"), everybody)
+        self.send("smtp", users[0], everybody, self.alias("few", remotes[0], users[1]), inner, forwarder)
+        self.lmtp().sendmail(PROVEN, [everybody], make_message(PROVEN, body="A staged body.\r\n" * 12_000))
+        self.drain()
+        self.assertEqual((self.counts(users), self.counts([forwarder])), ({2: LARGE}, {0: 1}))
+        self.assertEqual([self.left("smtp"), self.left("a letter")], [sorted(remotes)] * 2)
+
+    def test_members_keep_their_rules_forwards_blocklists_and_quotas(self):
+        filer, redirector, keeper, away, blocker, full, removed = members = self.people("own", 7)
+        self.script(filer, 'fileinto "Archive";')
+        self.script(redirector, 'redirect "redirected@far.test";')
+        self.alias(keeper, keeper, "keeper@far.test")
+        self.alias(away, "away@far.test")
+        self.alias(blocker, "blocker@far.test")
+        self.server.ctl("vacation", "set", away, "--subject", "away", "--text", "I am away.")
+        self.server.ctl("sender", "block", blocker, "@proven.test")
+        self.fill(full)
+        address = self.alias("habits", *members, *far("habit", LARGE))
+        self.server.ctl("user", "remove", removed)
+        self.send("habits", address, sender="habits@proven.test", fields=f"Cc: {away}\r\n")
+        eventually(lambda: self.queued("--state", "quota"), "the copy for the full mailbox")
+        self.server.ctl("user", "quota", full, "1GiB")
+        self.drain()
+        passed = ["away@far.test", "keeper@far.test", "redirected@far.test"]
+        self.assertEqual(self.left("habits"), sorted(passed + far("habit", LARGE)))
+        self.assertIn(b"I am away.", self.left_for("habits@proven.test").data)
+        for user, folder in (filer, "Archive"), (keeper, "INBOX"), (blocker, "Junk"), (full, "INBOX"):
+            self.assertEqual(self.stored(user, 1, folder)[0]["Return-Path"], "<habits@proven.test>")
+        self.assertEqual(self.counts([redirector, away]), {0: 2})
+        copies = [self.left_for(to) for to in (*passed, "habit0@far.test")]
+        self.assertEqual((chains([m.data for m in copies], self.keys), {m.sender[:5] for m in copies}), (["pass"] * 4, {"SRS0="}))
+
+    def test_spam_and_dmarc_are_judged_for_each_member(self):
+        self.server.ctl("domain", "set", "careful.test", "--dmarc", "quarantine")
+        plain, friend = self.people("judged", 2)
+        careful, = self.people("judged", 1, "careful.test")
+        self.server.ctl("sender", "allow", friend, "@proven.test", "@unproven.test")
+        address = self.alias("judged", plain, friend, careful, *far("judged", LARGE))
+        self.send("proven", address, spam=True)
+        self.send("unproven", address, sender="a@unproven.test", spam=True)
+        self.send("forged", address, sender="a@strict.test")
+        self.drain()
+        for user, junk in (plain, ["proven", "unproven"]), (friend, ["unproven"]), (careful, ["forged", "proven", "unproven"]):
+            self.assertEqual(sorted(m["Subject"] for m in self.stored(user, len(junk), "Junk")), junk)
+
+    def test_a_submission_is_signed_and_its_failures_reach_the_writer(self):
+        writer, member = self.people("signing", 2)
+        self.script(member, 'redirect "signed-redirect@far.test";')
+        self.send("signed", self.alias("signed", member, "gone@far.test", *far("signed", LARGE)), sender=writer)
+        self.drain()
+        copies = [self.left_for(to) for to in ("signed0@far.test", "signed-redirect@far.test")]
+        self.assertEqual([(m.sender, bool(keys)) for m, keys in zip(copies, verify([m.data for m in copies], self.keys))], [(writer, True)] * 2)
+        self.assertIn("gone@far.test", self.stored(writer, 1)[0].as_string())
+
+    def test_a_rule_redirects_to_a_list_and_a_members_forward_to_it_causes_no_loop(self):
+        owner, member = self.people("passing", 2)
+        address = self.alias("passing", member, *far("passing", LARGE))
+        self.alias(member, address)
+        self.script(owner, f'redirect "{address}";')
+        self.send("passing", owner)
+        self.drain()
+        self.assertEqual((self.left("passing"), self.counts([member]), self.counts([owner])), (sorted(far("passing", LARGE)), {1: 1}, {0: 1}))
+
+    def test_a_message_that_comes_back_is_not_passed_on_again(self):
+        address = self.alias("circle", *far("circle", LARGE))
+        self.send("circle", address)
+        self.assertRegex(transact(self.smtp(), "circle@proven.test", [address], self.left_for("circle0@far.test").data), "^250 ")
+        self.assertIn(b"5.4.6", self.left_for("circle@proven.test").data)
+        self.drain()
+        self.assertEqual(self.left("circle"), sorted(far("circle", LARGE)))
+
+    def test_the_sender_is_told_if_the_list_is_removed_before_its_expansion(self):
+        address = self.alias("brief", *far("brief", LARGE))
+        self.server.ctl("queue", "stop")
+        self.send("brief", address, sender="brief@proven.test")
+        self.server.ctl("alias", "remove", address)
+        self.server.ctl("queue", "start")
+        self.assertIn(b"the list was removed", self.left_for("brief@proven.test").data)
+
+    def test_recipients_that_exceed_one_entry_get_no_temporary_refusal(self):
+        users = self.people("crowd", 600)
+        long = far("x" * 200, 390)
+        self.send("long", self.alias("long", *long))
+        self.send("named", *users[1:], sender=users[0])
+        self.drain()
+        self.assertEqual((self.left("long"), self.counts(users[1:])), (sorted(long), {1: 599}))
+
+
+class Charges(ListCase):
+    settings = {"limits.user_recipients_hour": "3", "limits.list_recipients_day": "1000"}
+
+    def test_another_customers_list_costs_one_recipient_and_none_of_its_failures(self):
+        club = self.customer("club")
+        writer = self.new_user("writer")
+        self.server.ctl("limit", "set", writer, "--recipients-hour", "63")
+        small = self.alias(f"small@{club}", *far("gone", 60))
+        self.send("own", *far("own", 60), sender=writer)
+        self.send("small", small, sender=writer)
+        self.send("nested", self.alias("nested", small), sender=writer)
+        self.send("large", self.alias(f"large@{club}", *far("gone", LARGE)), sender=writer)
+        self.drain()
+        self.assertNotIn(writer, self.held_accounts())
+        self.assertIn("but held", self.send("one too many", small, sender=writer))
+        self.server.ctl("queue", "drop", "--from", writer)
+
+    def test_an_own_list_counts_and_a_hold_stops_only_what_leaves(self):
+        writer, member, redirector = self.people("held", 3)
+        address = self.alias("own", member, *far("held", LARGE))
+        self.script(redirector, f'redirect "{address}";')
+        self.send("held", address, sender=writer)
+        self.wait_queued(far("held", LARGE))
+        self.assertIn(writer, self.held_accounts())
+        self.send("held", address, sender=writer)
+        self.send("held", redirector, sender=writer)
+        self.stored(member, 3)
+        self.wait_queued(far("held", LARGE) * 3)
+        self.assertEqual(self.left("held"), [])
+        self.server.ctl("queue", "release", "--from", writer)
+        self.drain()
+        self.assertEqual(self.left("held"), sorted(far("held", LARGE) * 3))
+
+    def test_members_forwards_do_not_get_a_colleague_held(self):
+        writer, *members = self.people("firm", LARGE + 1)
+        for member, target in zip(members, far("home", 5)):
+            self.alias(member, target)
+        self.send("news", self.alias("firm", *members), sender=writer)
+        self.drain()
+        self.assertEqual(self.left("news"), far("home", 5))
+
+    def test_a_domains_limit_delays_its_lists_but_holds_none_of_its_users(self):
+        shop = self.customer("shop")
+        owner, = self.people("owner", 1, shop)
+        members = far("buyer", 1100)
+        address = self.alias(f"buyers@{shop}", owner, *members)
+        self.send("offer", address)
+        eventually(lambda: "the lists of shop.test" in self.server.ctl("queue", "list").stdout, "the list to be deferred")
+        self.wait_queued([address])
+        served = self.left("offer")
+        self.assertEqual(len(served), 1000)
+        writer = self.new_user("guest")
+        self.assertIn("held: the lists of shop.test", self.send("few", self.alias(f"few@{shop}", *far("few", 3)), sender=writer))
+        self.assertNotIn("held", self.send("own", "supplier@far.test", sender=owner) + self.send("own", "friend@far.test", sender=writer))
+        self.server.ctl("queue", "drop", "--from", writer, "--state", "held")
+
+        # The expansion continues after a crash, with a list that has changed its order and its members.
+        leaver = min(set(members) - set(served))
+        members.remove(leaver)
+        self.server.ctl("alias", "add", address, "newcomer@far.test", *reversed(members), owner)
+        self.wait_queued([address])
+        self.server.kill9()
+        self.server.restart()
+        self.server.ctl("limit", "set", shop, "--total", "--recipients-day", "none")
+        self.drain()
+        self.assertEqual((self.left("offer"), self.counts([owner])), (sorted([*members, "newcomer@far.test"]), {1: 1}))
+
+
+if __name__ == "__main__":
+    case.main()

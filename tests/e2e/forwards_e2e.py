@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Forwards and redirects respect the mailbox: blocked senders, spam, private targets and leavers."""
+# Covers: frontend/mail frontend/smtp/message frontend/sieve_host
+
+import case
+from list_case import PROVEN, ListCase, far
+
+
+def home(user):
+    return user.replace("example.test", "far.test")
+
+
+class ForwardCase(ListCase):
+    def passers(self, name):
+        """Users who pass their mail on: by a forward and by a redirect, each with and without a copy."""
+        users = self.people(name, 4)
+        self.alias(users[0], users[0], home(users[0]))
+        self.alias(users[1], home(users[1]))
+        self.script(users[2], f'redirect :copy "{home(users[2])}";')
+        self.script(users[3], f'redirect "{home(users[3])}";')
+        return users
+
+    def assert_only_in_junk(self, users, count):
+        self.assertEqual(self.counts(users), {count: len(users)})
+        for user in users:
+            self.stored(user, count, "Junk")
+
+
+class Defaults(ForwardCase):
+    def test_spam_is_still_passed_on(self):
+        users = self.passers("spam")
+        self.send("spam", *users, spam=True)
+        self.drain()
+        self.assertEqual(self.left("spam"), [home(user) for user in users])
+
+    def test_a_blocked_senders_mail_stays_in_junk_however_it_comes(self):
+        users = self.passers("picky")
+        colleague, redirector = self.people("other", 2)
+        for user in users:
+            self.server.ctl("sender", "block", user, "@blocked.test", colleague)
+        team = self.alias("team", *users, "open@far.test")
+        self.script(redirector, f'redirect "{team}";')
+        self.send("blocked", *users, author="a@blocked.test")
+        self.send("blocked", team, sender="a@blocked.test", author=PROVEN)
+        self.send("blocked", team, sender="a@blocked.test", client=self.lmtp())
+        self.send("blocked", redirector, sender="a@blocked.test")
+        self.send("blocked", team, sender=colleague)
+        self.drain()
+        self.assertEqual(self.left("blocked"), ["open@far.test"] * 4)
+        self.assert_only_in_junk(users, 5)
+
+    def test_a_block_stops_only_the_paths_through_that_user(self):
+        first, blocker, behind, shared, other = self.people("chain", 5)
+        self.alias(behind, "behind@far.test")
+        self.alias(blocker, behind, shared, "shared@far.test")
+        self.alias(first, blocker, "first@far.test")
+        self.alias(other, shared, "shared@far.test")
+        self.script(blocker, 'fileinto "Trash";')
+        self.server.ctl("sender", "block", blocker, PROVEN)
+        self.send("chain", self.alias("chain", first, other))
+        self.drain()
+        self.assertEqual((self.left("chain"), self.counts([first, behind, other])), (["first@far.test", "shared@far.test"], {0: 3}))
+        self.stored(blocker, 1, "Trash")
+        self.stored(shared, 1)
+
+    def test_only_the_owner_hears_of_a_broken_forward_with_a_copy_and_only_once(self):
+        forwarder, _, redirector, _ = self.passers("gone")
+        colleague = self.new_user("colleague")
+        large = self.alias("large", forwarder, redirector, *far("large", 410))
+        for sender in colleague, "private@proven.test":
+            self.send("private", forwarder, redirector, sender=sender)
+            self.send("private", large, sender=sender)
+        self.drain()
+        self.assertEqual((self.remote.messages_to("private@proven.test"), self.counts([colleague])), ([], {0: 1}))
+        for user in forwarder, redirector:
+            notice, = (m for m in self.stored(user, 5) if m["Subject"] != "private")
+            self.assertIn(home(user), notice.as_string())
+
+    def test_a_forward_behind_a_copy_tells_its_owner_of_every_message(self):
+        manager, assistant, writer = self.people("behind", 3)
+        self.alias(assistant, "gone-assistant@far.test")
+        self.alias(manager, manager, assistant)
+        self.send("behind", manager, sender=writer)
+        self.send("behind", manager, sender="behind@proven.test")
+        self.drain()
+        self.assertEqual((self.remote.messages_to("behind@proven.test"), self.counts([writer]), self.counts([manager, assistant])), ([], {0: 1}, {2: 2}))
+
+    def test_a_notice_of_success_comes_from_the_copy(self):
+        user, writer = self.people("success", 2)
+        self.alias(user, "a-secret@far.test", user)
+        self.submission(writer).sendmail(writer, [user], f"From: {writer}\r\n\r\n", rcpt_options=["NOTIFY=SUCCESS,FAILURE"])
+        self.assertEqual(self.left_for("a-secret@far.test").rcpt_parameters["a-secret@far.test"]["NOTIFY"], "NEVER")
+        self.assertNotIn("secret", self.stored(writer, 1)[0].as_string())
+
+    def test_a_leavers_forward_passes_on_only_her_own_mail(self):
+        self.server.add_domain("left.test")
+        leaver, boss, ruler, member = self.people("person", 4, "left.test")
+        self.server.ctl("user", "leave", leaver, "--forward", "ann@far.test")
+        self.server.ctl("domain", "set", "second.test", "--alias-of", "left.test")
+        own = self.alias("ann.smith@left.test", leaver)
+        self.alias("@left.test", leaver)
+        self.alias(boss, own)
+        self.script(ruler, f'redirect "{own}";')
+        lists = [self.alias("board@left.test", own, member), self.alias("all@left.test", leaver, *far("all", 410))]
+        for address in *lists, boss, ruler, "unknown@left.test":
+            self.send("others", address)
+        for address in leaver, own, "ann.smith+shop@second.test":
+            self.send("hers", address)
+        self.drain()
+        self.assertEqual((self.left("hers"), self.left("others")), (["ann@far.test"] * 3, sorted(far("all", 410))))
+        self.assertEqual(self.counts([boss, member]), {1: 2})
+        self.assertIn("others", [m["Subject"] for m in self.stored(ruler, 2)])
+
+
+class KeepingJunk(ForwardCase):
+    settings = {"rspamd.forward_junk": "false"}
+
+    def test_spam_stays_in_junk_unless_there_is_no_mailbox_or_the_sender_is_allowed(self):
+        users = self.passers("spam")
+        friend = self.alias(self.new_user("friend"), "friend@far.test")
+        self.server.ctl("sender", "allow", friend, PROVEN)
+        self.send("named", *users, friend, self.alias("plain", "plain@far.test"), spam=True)
+        self.send("alone", users[1], spam=True)
+        self.send("alone", self.alias("rest", users[0], *users[2:]), spam=True)
+        self.send("listed", self.alias("large", *users, *far("large", 410)), spam=True)
+        self.drain()
+        self.assertEqual([self.left(s) for s in ("named", "alone", "listed")], [["friend@far.test", "plain@far.test"], [], sorted(far("large", 410))])
+        self.assert_only_in_junk(users, 3)
+        self.send("good", *users)
+        self.drain()
+        self.assertEqual(self.left("good"), [home(user) for user in users])
+
+    def test_mail_that_dmarc_quarantines_stays_too(self):
+        self.server.ctl("domain", "dmarc", "example.test", "quarantine")
+        users = self.passers("forged")
+        self.send("forged", *users, sender="a@strict.test")
+        self.drain()
+        self.assertEqual(self.left("forged"), [])
+        self.assert_only_in_junk(users, 1)
+
+
+if __name__ == "__main__":
+    case.main()
