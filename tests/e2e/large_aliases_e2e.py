@@ -67,6 +67,13 @@ class Case(tokens_e2e.Case):
 
 
 class Sizes(Case):
+    api_settings = {**Case.api_settings, "api.url": "http://mail.example.test"}
+
+    def test_a_large_list_is_no_recovery_address(self):
+        self.put(self.all, people(450))
+        refusal = self.provider.post(f"/users/{self.ann}/recovery", {"to": self.all, "password": tokens_e2e.PASSWORD}, 422)
+        self.assertIn("large list", refusal["detail"])
+
     def test_a_full_list_is_stored_edited_listed_and_removed(self):
         members = people(10000)
         for local in "a", "z":
@@ -150,7 +157,7 @@ class Nested(Case):
         east, west = self.at("east"), self.at("west")
         lists = {self.all: [east, west], east: people(5000), west: people(5001, 5000)}
         for write in self.table_import, self.apply:
-            self.assertIn(f"{self.all} {TOO_MANY}", write(lists)[1])
+            self.assertIn(f"the list {TOO_MANY}", write(lists)[1])
             self.assertEqual(self.admin.items("/aliases"), [])
         self.assertEqual(self.table_import({**lists, east: people(4999)})[0], 0)
         self.assertIn(TOO_MANY, self.table_import({east: people(5000)}, "--update")[1])

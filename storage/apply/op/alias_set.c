@@ -23,7 +23,7 @@ static bool is_whole_domain(const char *address)
     return strrchr(address, '@') == address;
 }
 
-static enum err check_addresses(const struct dir_targets *targets, bool alias_domain)
+static enum err check_target_syntax(const struct dir_targets *targets, bool alias_domain)
 {
     for (size_t i = 0; i < targets->n; i++) {
         struct slice t = targets->list[i];
@@ -47,7 +47,7 @@ static enum err check_targets(struct op_context *ox, const Pb__OpAliasSet *req, 
     }
     p->targets.n = req->n_targets;
     TRY(op_strings(ox, req->targets, req->n_targets, &p->targets.list));
-    return check_addresses(&p->targets, alias_domain);
+    return check_target_syntax(&p->targets, alias_domain);
 }
 
 static enum err splice_append(struct dir_targets *io, const struct dir_targets *source, size_t from, size_t to)
@@ -79,7 +79,7 @@ static enum err splice_assemble(struct op_context *ox, struct alias_set_plan *p)
     }
     TRY(splice_append(&all, &p->targets, 0, p->targets.n));
     TRY(splice_append(&all, &p->old, p->old.n - splice->keep_last, p->old.n));
-    TRY(check_addresses(&all, all.n == 1 && p->targets.n == 1)); /* check_targets has accepted a lone target */
+    TRY(check_target_syntax(&all, all.n == 1 && p->targets.n == 1)); /* check_targets has accepted a lone target */
     p->targets = all;
     return OK;
 }

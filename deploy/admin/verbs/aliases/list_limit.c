@@ -64,6 +64,10 @@ static struct list_size list_estimate(struct list_graph *g, struct list_node *li
 static const char *excess_text(struct verb *v, const struct list_node *list)
 {
     const char *name = "a list in another of the tenant's domains";
+    if (list->change != NULL && list->change->grows && list->size.members > DIR_LIST_MEMBERS_MAX) {
+        return arena_printf(&v->arena, "the list would have more than %d members, counting its inner lists",
+                            DIR_LIST_MEMBERS_MAX);
+    }
     if (list->change != NULL || verb_member_is_visible(v, list->address, list->stored)) {
         name = verb_safe(&v->arena, list->address);
     }
