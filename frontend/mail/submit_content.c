@@ -11,6 +11,7 @@
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
 #include "proto/message/author.h"
+#include "proto/message/delivery_fields.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -157,6 +158,9 @@ enum err submit_content_take(struct submit_content *c, const struct spooled_mess
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     c->skip = return_path_bytes(buf_slice(&mail->header));
+    if (c->skip > 0) { /* A stored message leaves without its delivery fields, which may name a blind address. */
+        c->skip += (uint32_t)delivery_fields_scan(slice_sub(buf_slice(&mail->header), c->skip, mail->header.len));
+    }
     for (uint64_t at = c->skip; at < spooled_bytes(mail); at += piece.n) {
         TRY(spooled_read(mail, at, &scratch, &piece));
         TRY(submit_content_write(c, piece));

@@ -145,6 +145,9 @@ static enum err rcpts_add_target(struct submit_rcpts *list, struct backend *b, c
         return rcpts_add_remote(list, t->remote_address, to, arena);
     }
     TRY(rcpt_of_account(b, t, arena, &r));
+    if (!slice_ieq_str(slice_str(r.address), to->address)) { /* The relay takes X-Original-To from ORCPT. */
+        TRY(orcpt_of_address(arena, to->address, &r.orcpt));
+    }
     return rcpts_append(list, r, to);
 }
 

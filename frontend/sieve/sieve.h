@@ -60,6 +60,8 @@ struct sieve_message {
      * SIEVE_PIECE_BYTES, or elsewhere, until the next call. */
     enum err (*read)(void *user, uint64_t offset, struct buf *scratch, struct slice *out);
     void *user;
+    /* Storage adds these fields to the recipient's copies. Tests see them, but the headers of actions omit them. */
+    struct slice delivery_fields;
 };
 
 enum sieve_occasion {

@@ -29,6 +29,7 @@ struct deciding {
     struct script_host host;
     struct sieve_script scripts[SCRIPT_CHAIN_MAX];
     struct sieve_message message;
+    uint8_t delivery_fields[DELIVERY_FIELDS_BYTES_MAX];
     struct sieve_facts facts;
     struct sieve_job job;
     struct sieve_result result;
@@ -55,6 +56,8 @@ static void deciding_init(struct deciding *d)
     d->pending_ids = (struct script_pending){.plan = &d->plan, .run = rng_u64(rng_system()), .out = &d->decision};
     (void)snprintf(d->unique, sizeof(d->unique), "%016" PRIx64, d->pending_ids.run);
     d->message = script_message_of(m->content);
+    d->message.delivery_fields =
+        recipient_fields_format(d->recipient->fields, d->recipient->address, d->account.name, d->delivery_fields);
     d->facts = script_host_facts(&d->host);
     d->facts.from = m->reverse_path;
     d->facts.to = d->recipient->address;

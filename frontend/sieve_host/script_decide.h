@@ -3,6 +3,7 @@
  * effect unless the caller's request names it. Only on a fiber. */
 #pragma once
 
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/upload.h"
 #include "frontend/sieve_host/script_config.h"
 
@@ -27,6 +28,7 @@ struct script_mail {
 
 struct script_recipient {
     struct account_ref account;
+    struct recipient_fields fields;
     const char *address;               /* as it was named */
     const char *const *more_addresses; /* by which the same transaction has named it too */
     uint32_t n_more_addresses;

@@ -43,6 +43,9 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     row.special_use = folders_use_to_request(cfg->backend, d->junk ? SPECIAL_USE_JUNK : SPECIAL_USE_NONE);
     row.notice = d->notice;
     row.expendable = d->expendable;
+    if (backend_has(cfg->backend, FEATURE_DELIVERED_TO)) {
+        recipient_fields_fill(d->fields, delivery_fields_offset(buf_slice(&mail->header)), &row);
+    }
     script_decision_fill(decision, &row);
     op.outcomes = decision->ran;
     op.id = (char *)(uintptr_t)d->id;
@@ -94,6 +97,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     m.submitter = d->submitter;
     m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
     const struct script_recipient r = {.account = d->account,
+                                       .fields = d->fields,
                                        .address = d->address,
                                        .mailbox = d->mailbox,
                                        .junk = d->junk,

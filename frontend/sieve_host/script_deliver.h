@@ -2,6 +2,7 @@
  * on a fiber. Calls fail as backend_call does. */
 #pragma once
 
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/upload.h"
 #include "frontend/sieve_host/script_config.h"
 #include "proto/schema/queue.pb-c.h"
@@ -13,6 +14,7 @@ struct script_delivery {
     uint32_t flags;           /* QUEUE_FLAG_* with which it was queued */
     const char *submitter;    /* likewise; may be NULL */
     struct account_ref account;
+    struct recipient_fields fields;
     bool has_sieve;                          /* of its ResolvedTarget; without it no script is looked for */
     const char *mailbox;                     /* of a keep; "": INBOX */
     bool junk;                               /* that is the Junk folder */

@@ -68,6 +68,19 @@ static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, co
     return upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply);
 }
 
+/* A copy in another user's shared folder also names the script's owner, to whom the message was delivered. */
+static void request_delivery_fields(const struct script_plan *p, const struct spooled_message *content,
+                                    Pb__Recipient *io)
+{
+    struct recipient_fields fields = p->recipient->fields;
+    if (fields.delivered_to == NULL) {
+        fields.delivered_to = p->host->account->name;
+    }
+    if (backend_has(p->host->backend, FEATURE_DELIVERED_TO)) {
+        recipient_fields_fill(fields, delivery_fields_offset(buf_slice(&content->header)), io);
+    }
+}
+
 /* Whose outcome it is. */
 struct outcome_owner {
     const struct account_ref *account;
@@ -95,6 +108,9 @@ static enum err commit_outcome(const struct script_pending *pending_ids, struct 
     row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
     row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
+    if (kind != SUBMIT_REPLY) {
+        request_delivery_fields(p, content, &row);
+    }
     op.recipients = (Pb__Recipient *[]){&row};
     op.n_recipients = 1;
     op.reverse_path = (char *)(uintptr_t)p->mail->reverse_path;

@@ -119,6 +119,7 @@
 #define LEVEL_OWNERSHIP 11      /* Buckets record which running cluster owns them, and backups record their history. */
 #define LEVEL_ARCHIVE_DAMAGE 11 /* Lost packs count as damage, and a restore repairs their messages. */
 #define LEVEL_SERVICES 11       /* The directory records the protocols that the cluster has served. */
+#define LEVEL_DELIVERED_TO 11   /* Each delivered copy has its own X-Original-To and Delivered-To fields. */
 #define LEVEL_EXACT_RULES 11    /* Rules can match whole addresses, in all their spellings. */
 #define LEVEL_LARGE_LISTS 11    /* An alias can have 10,000 targets, and relays expand it in steps. */
 #define LEVEL_LEAVER_FORWARD 11 /* A forward can be restricted to mail that is addressed to its owner. */

@@ -195,6 +195,15 @@ enum err msg_record_write(const struct msg_record *r, struct buf *out)
     return o.err;
 }
 
+void msg_part_rows_grow_header(uint8_t *rows, uint32_t n_parts, uint32_t bytes)
+{
+    put_le32(rows + 8, get_le32(rows + 8) + bytes);
+    for (size_t i = 1; i < n_parts; i++) {
+        uint8_t *header_off = rows + i * RECORD_PART_BYTES + 4;
+        put_le32(header_off, get_le32(header_off) + bytes);
+    }
+}
+
 /* The charset's name: a length byte and the bytes, behind the rows. */
 static bool decode_charset(const struct msg_record *r, uint16_t off, char out[MSG_CHARSET_BYTES])
 {

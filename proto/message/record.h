@@ -33,3 +33,5 @@ struct msg_summary {
 MUST_CHECK enum err msg_record_encode(const struct msg_summary *s, const struct msg_tree *t, struct buf *out);
 /* The reverse of msg_record_decode: appends the record that has these fields. Errors as above. */
 MUST_CHECK enum err msg_record_write(const struct msg_record *r, struct buf *out);
+/* Changes the rows of a part table for a message whose main header has grown by `bytes`. */
+void msg_part_rows_grow_header(uint8_t *rows, uint32_t n_parts, uint32_t bytes);

@@ -6,6 +6,7 @@
 enum err archive_holes_find(const struct store *s, const struct email_row *email, struct msg_attachments *out)
 {
     struct email_row row;
+    struct slice stored;
     struct msg_record record;
     out->n = 0;
     out->bytes = 0;
@@ -14,7 +15,8 @@ enum err archive_holes_find(const struct store *s, const struct email_row *email
     }
     SCOPED(email_reader_close) struct email_reader reader = {.store = NULL};
     TRY(email_reader_open(&reader, s, email->account));
-    TRY(email_reader_record(&reader, email->number, PACK_NEED_ALL, &row, &record));
+    TRY(email_reader_stored(&reader, email->number, &row, &stored));
+    TRY(email_record_decode(&row, stored, PACK_NEED_ALL, &reader.sections, NULL, &record));
     if (record.size_bytes != email->body_bytes) {
         return ERR_HERE(ERR_CORRUPT);
     }

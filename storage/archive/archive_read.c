@@ -105,7 +105,7 @@ enum err archive_read(struct archive_reader *r, const struct store *s, const str
 {
     const size_t before = out->len;
     if (!may_touch_holes(email, want)) {
-        return content_read(s, email, want.offset, want.bytes, out);
+        return content_shared_read(s, email, want.offset, want.bytes, out);
     }
     const enum err e = spans_read(r, s, email, want, out);
     if (e != OK) {

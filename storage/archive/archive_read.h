@@ -26,7 +26,7 @@ struct archive_reader {
     uint32_t damaged_offset;     /* of that frame in the pack */
 };
 
-/* Octets that lie within the mail. */
+/* Octets that lie within the mail. The archive's offsets do not count an email's delivery fields. */
 struct archive_octets {
     uint32_t offset;
     uint32_t bytes;

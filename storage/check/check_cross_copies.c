@@ -59,7 +59,7 @@ static enum err email_count(struct check_account *a, uint64_t number)
     refs->refs++;
     TRY(check_found(email_get(&a->run->store, a->id, number, &email), &found));
     if (found) { /* else check_emails reports it */
-        refs->value = email.body_bytes;
+        refs->value = email_bytes(&email);
     }
     return OK;
 }

@@ -41,7 +41,7 @@ static enum err check_email_record(struct email_walk *w, const struct key *prefi
     TRY(check_found(email_reader_record(&w->reader, email, PACK_NEED_ALL, &row, &m), &found));
     if (!found) {
         check_problem_row(w->a->run, prefix, rest, "an email whose record cannot be read");
-    } else if (m.size_bytes != row.body_bytes) {
+    } else if (m.size_bytes != email_bytes(&row)) {
         check_problem_row(w->a->run, prefix, rest, "an email of another size than its record");
     }
     return OK;
@@ -63,7 +63,7 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     } else {
         refs->seen = true;
     }
-    if (refs != NULL && refs->value != row.body_bytes) {
+    if (refs != NULL && refs->value != email_bytes(&row)) {
         check_problem_row(a->run, prefix, rest, "an email of another size than its messages");
     }
     TRY(check_email_record(w, prefix, rest, email));

@@ -156,7 +156,10 @@ static enum err make_add(const struct driving *x, uint32_t uid, uint64_t number,
     op.uid = x->d->adding = uid;
     op.body = &body;
     op.record = pb_bytes(record);
-    op.packed = staged_index == 0 ? email.packed : email.packed & PACKED_RECORD;
+    op.packed = email.packed & (staged_index == 0 ? PACKED_ALL : PACKED_RECORD);
+    if (email_has_fields(&email)) {
+        op.fields = pb_bytes(delivery_fields_stored(&email.fields));
+    }
     if ((email.packed & PACKED_RECORD) != 0) {
         op.threading = pb_bytes(slice_make(threading, threading_bytes));
     }

@@ -166,8 +166,8 @@ static enum err stub_offset_find(const struct store *s, const struct email_row *
     return OK;
 }
 
-enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
-                      struct buf *out)
+enum err content_shared_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
+                             struct buf *out)
 {
     if (email_is_archived(email) && offset + bytes > email->first_hole) {
         if (bytes == 0) {
@@ -176,6 +176,24 @@ enum err content_read(const struct store *s, const struct email_row *email, uint
         TRY(stub_offset_find(s, email, &offset, bytes));
     }
     return store_required(content_body_read(s, email_body(email), offset, bytes, out));
+}
+
+struct stored_email {
+    const struct store *store;
+    const struct email_row *row;
+};
+
+static enum err stored_email_read(const void *ctx, uint32_t offset, uint32_t bytes, struct buf *out)
+{
+    const struct stored_email *email = ctx;
+    return content_shared_read(email->store, email->row, offset, bytes, out);
+}
+
+enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
+                      struct buf *out)
+{
+    const struct shared_body body = {stored_email_read, &(struct stored_email){s, email}};
+    return delivery_fields_read(&email->fields, body, (uint32_t)offset, (uint32_t)bytes, out);
 }
 
 enum err content_body_bytes(const struct store *s, struct body_ref body, uint64_t *out_bytes)

@@ -15,6 +15,9 @@
  * (storage/archive/archive_read.h). */
 MUST_CHECK enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
                                  struct buf *out);
+/* Reads like content_read, but as if the email had no delivery fields. The range lies within `body_bytes`. */
+MUST_CHECK enum err content_shared_read(const struct store *s, const struct email_row *email, uint64_t offset,
+                                        size_t bytes, struct buf *out);
 /* The same for a body. ERR_NOTFOUND: they are missing. ERR_CORRUPT: they are damaged. */
 MUST_CHECK enum err content_body_read(const struct store *s, struct body_ref body, uint64_t offset, size_t bytes,
                                       struct buf *out);

@@ -2,6 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/record.h"
 #include "replication/volume.h"
 #include "storage/mailbox/archive_location.h"
 
@@ -97,6 +98,9 @@ static size_t first_chunk_room(const struct email_row *row)
 
 static uint32_t version_of(const struct email_row *row)
 {
+    if (email_has_fields(row)) {
+        return EMAIL_VERSION_FIELDS;
+    }
     if (email_is_archived(row)) {
         return EMAIL_VERSION_ARCHIVED;
     }
@@ -182,13 +186,18 @@ enum err email_ref_take(const struct store *s, struct account_id a, uint64_t ema
 bool email_row_parse(struct slice value, struct email_row *out)
 {
     const size_t short_bytes = offsetof(struct email_row, stub_bytes);
+    const size_t long_bytes = offsetof(struct email_row, fields);
     if (value.n < short_bytes) {
         return false;
     }
     memcpy(out, value.p, short_bytes);
-    memset((uint8_t *)out + short_bytes, 0, sizeof(*out) - short_bytes);
+    memset((uint8_t *)out + short_bytes, 0, offsetof(struct email_row, fields.addresses) - short_bytes);
+    out->account.v = out->number = 0;
     if (email_is_archived(out)) {
-        memcpy(out, value.p, size_min(value.n, email_row_bytes(out)));
+        memcpy(out, value.p, size_min(value.n, long_bytes));
+    }
+    if (email_has_fields(out)) {
+        return delivery_fields_parse(slice_sub(value, long_bytes, value.n), out->body_bytes, &out->fields);
     }
     return value.n >= email_row_bytes(out);
 }
@@ -197,8 +206,8 @@ static enum err email_decode(struct slice value, struct account_id a, uint64_t e
 {
     if (!email_row_parse(value, out) || out->version != version_of(out) ||
         value.n != email_row_bytes(out) + size_min(out->record_bytes, first_chunk_room(out)) ||
-        (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED)) != 0 ||
-        out->record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - sizeof(*out)) {
+        (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED | PACKED_FIELDS)) != 0 ||
+        out->record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - email_row_bytes(out)) {
         return ERR_HERE(ERR_CORRUPT);
     }
     out->account = a;
@@ -278,6 +287,7 @@ enum err email_reader_open(struct email_reader *r, const struct store *s, struct
     r->page = NULL;
     buf_init(&r->long_record, (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES);
     buf_init(&r->sections, PACK_RECORD_RAW_MAX);
+    buf_init(&r->adjusted, PACK_RECORD_RAW_MAX);
     buf_init(&r->plain, PACK_RECORD_RAW_MAX);
     key_account(&prefix, s, a, ACCOUNT_EMAILS);
     return scan_open(&r->scan, s, &prefix);
@@ -288,6 +298,7 @@ void email_reader_close(struct email_reader *r)
     scan_close(&r->scan);
     buf_fini(&r->long_record);
     buf_fini(&r->sections);
+    buf_fini(&r->adjusted);
     buf_fini(&r->plain);
 }
 
@@ -383,26 +394,41 @@ enum err email_reader_stored(struct email_reader *r, uint64_t email, struct emai
     return OK;
 }
 
+enum err email_record_decode(const struct email_row *row, struct slice stored, enum pack_need need,
+                             struct buf *sections, struct buf *adjusted, struct msg_record *out)
+{
+    const bool is_packed = (row->packed & PACKED_RECORD) != 0;
+    TRY(is_packed ? pack_record_unpack(stored, need, sections, out) : msg_record_decode(stored, out));
+    if (adjusted == NULL || !email_has_fields(row)) {
+        return OK;
+    }
+    if (is_packed && need < PACK_NEED_HEADERS) {
+        delivery_fields_adjust_sizes(&row->fields, out);
+        return OK;
+    }
+    return delivery_fields_adjust_record(&row->fields, adjusted, out);
+}
+
 enum err email_reader_record(struct email_reader *r, uint64_t email, enum pack_need need, struct email_row *out,
                              struct msg_record *out_record)
 {
     struct slice stored;
     TRY(email_reader_stored(r, email, out, &stored));
-    if ((out->packed & PACKED_RECORD) == 0) {
-        return msg_record_decode(stored, out_record);
-    }
-    return pack_record_unpack(stored, need, &r->sections, out_record);
+    return email_record_decode(out, stored, need, &r->sections, &r->adjusted, out_record);
 }
 
 enum err email_reader_get(struct email_reader *r, uint64_t email, struct email_row *out, struct slice *out_record)
 {
     struct slice record;
     TRY(email_reader_stored(r, email, out, &record));
-    if ((out->packed & PACKED_RECORD) != 0) {
-        buf_reset(&r->plain);
+    buf_reset(&r->plain);
+    if (email_has_fields(out)) {
+        struct msg_record decoded;
+        TRY(email_record_decode(out, record, PACK_NEED_ALL, &r->sections, &r->adjusted, &decoded));
+        TRY(msg_record_write(&decoded, &r->plain));
+    } else if ((out->packed & PACKED_RECORD) != 0) {
         TRY(pack_record_expand(record, &r->sections, &r->plain));
-        record = buf_slice(&r->plain);
     }
-    *out_record = record;
+    *out_record = r->plain.len > 0 ? buf_slice(&r->plain) : record;
     return OK;
 }

@@ -34,7 +34,7 @@ MUST_CHECK enum err email_get(const struct store *s, struct account_id a, uint64
 
 /* The same for a number that may be gone: ERR_EXPUNGED. */
 MUST_CHECK enum err email_find(const struct store *s, struct account_id a, uint64_t email, struct email_row *out);
-/* Takes the fixed part from the start of a value, unchecked. False: that is too short. */
+/* Takes the fixed part from the start of a value, unchecked. False: that is too short or malformed. */
 bool email_row_parse(struct slice value, struct email_row *out);
 
 /* Walks emails as their numbers come: ascending ones are one cursor step each. */
@@ -44,6 +44,7 @@ struct email_reader {
     struct scan scan;
     struct buf long_record; /* a record in several chunks is put together here */
     struct buf sections;    /* of a packed record, decoded */
+    struct buf adjusted;    /* The sections of a record that delivery fields have changed. */
     struct buf plain;       /* a packed record in the plain layout */
     uint64_t at;            /* email the cursor stands at, 0 = none */
     const uint8_t *page;    /* of memory, that was prefetched last */
@@ -56,7 +57,7 @@ void email_reader_close(struct email_reader *r);
 
 /* Only the fixed part. */
 MUST_CHECK enum err email_reader_row(struct email_reader *r, uint64_t email, struct email_row *out);
-/* With the record as it is stored. */
+/* With the record as it is stored, which describes the body without the delivery fields. */
 MUST_CHECK enum err email_reader_stored(struct email_reader *r, uint64_t email, struct email_row *out,
                                         struct slice *out_record);
 /* The next two call a codec, so apply must not use them. A record that was stored packed has no hashes for threads.
@@ -66,6 +67,11 @@ MUST_CHECK enum err email_reader_record(struct email_reader *r, uint64_t email, 
 /* With the whole record in the plain layout. */
 MUST_CHECK enum err email_reader_get(struct email_reader *r, uint64_t email, struct email_row *out,
                                      struct slice *out_record);
+
+/* Decodes the result of email_reader_stored, as far as `need` says. `sections` is the scratch of proto/pack/record.h.
+ * `adjusted` is the scratch for adding the delivery fields; if it is NULL, the record describes only the body. */
+MUST_CHECK enum err email_record_decode(const struct email_row *row, struct slice stored, enum pack_need need,
+                                        struct buf *sections, struct buf *adjusted, struct msg_record *out);
 
 /* --- threads (thread.c) --- */
 

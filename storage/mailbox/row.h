@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "proto/message/delivery_fields.h"
 #include "storage/mailbox/key.h"
 
 #define ROW_VERSION 1
@@ -91,9 +92,11 @@ struct message_row {
 #define PACKED_BODY 2u /* the body is one blob. The pieces of a staged body each say what they are */
 #define PACKED_ALL (PACKED_RECORD | PACKED_BODY)
 #define PACKED_ARCHIVED 4u /* only in rows: the body is a stub (archive_location.h) */
+#define PACKED_FIELDS 8u   /* Only rows have this bit. The email has delivery fields. */
 
 #define EMAIL_VERSION_PACKED 2 /* of an email_row in which `packed` is not 0 */
 #define EMAIL_VERSION_ARCHIVED 3
+#define EMAIL_VERSION_FIELDS 4
 
 /* Before the message record in an email's first chunk. Only OpArchiveEmail changes it. */
 struct email_row {
@@ -102,15 +105,17 @@ struct email_row {
     uint64_t body_index;
     uint16_t body_ordinal;
     uint16_t packed;     /* PACKED_RECORD, PACKED_BODY */
-    uint32_t body_bytes; /* octets of the mail */
+    uint32_t body_bytes; /* octets of the mail, without its delivery fields */
     uint8_t emailid[16];
     uint8_t threadid[16];
     uint64_t thread_subject; /* the thread index rows that this email holds a reference to: */
     uint64_t thread_own;     /* hash of its Message-ID, 0 = none */
     uint64_t thread_parent;  /* hash of what it answers, 0 = none */
-    /* Stored only with PACKED_ARCHIVED: */
+    /* Stored only with PACKED_ARCHIVED or PACKED_FIELDS: */
     uint32_t stub_bytes;
-    uint32_t first_hole; /* its offset in the mail */
+    uint32_t first_hole; /* its offset in the body */
+    /* Stored only with PACKED_FIELDS: */
+    struct delivery_fields fields;
     /* Not stored, but taken from the key: */
     struct account_id account;
     uint64_t number;
@@ -121,10 +126,24 @@ static inline bool email_is_archived(const struct email_row *row)
     return (row->packed & PACKED_ARCHIVED) != 0;
 }
 
+static inline bool email_has_fields(const struct email_row *row)
+{
+    return (row->packed & PACKED_FIELDS) != 0;
+}
+
+/* Returns the size of the mail as clients see it, which includes its delivery fields. */
+static inline uint32_t email_bytes(const struct email_row *row)
+{
+    return row->body_bytes + delivery_fields_bytes(&row->fields);
+}
+
 /* How much of the row is stored. */
 static inline size_t email_row_bytes(const struct email_row *row)
 {
-    return email_is_archived(row) ? offsetof(struct email_row, account) : offsetof(struct email_row, stub_bytes);
+    if (email_has_fields(row)) {
+        return offsetof(struct email_row, fields) + delivery_fields_stored(&row->fields).n;
+    }
+    return email_is_archived(row) ? offsetof(struct email_row, fields) : offsetof(struct email_row, stub_bytes);
 }
 
 struct body_ref {
@@ -146,7 +165,7 @@ static inline struct body_ref email_body(const struct email_row *row)
 
 static_assert(sizeof(struct account_row) == 112 && sizeof(struct mailbox_row) == 112 &&
                   sizeof(struct message_row) == 56 && offsetof(struct email_row, stub_bytes) == 80 &&
-                  offsetof(struct email_row, account) == 88,
+                  offsetof(struct email_row, fields) == 88 && offsetof(struct delivery_fields, addresses) == 6,
               "rows are on disk");
 
 /* An account in any state. */

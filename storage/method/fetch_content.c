@@ -8,7 +8,7 @@ static struct msg_range asked_range(const Pb__FetchSection *s, const struct emai
                                     const struct msg_record *record)
 {
     const struct msg_section_path path = {s->part, s->n_part, (enum msg_section_kind)s->kind};
-    struct msg_range whole = {0, email->body_bytes};
+    struct msg_range whole = {0, email_bytes(email)};
     if ((path.n_part > 0 || path.kind != MSG_SECTION_ALL) &&
         (record == NULL || msg_section_range(record, path, &whole) != OK)) {
         whole.length = 0;
@@ -39,12 +39,13 @@ static struct msg_range range_around_sections(const Pb__ReadFetch *req, const st
 struct msg_range fetch_content_range(const Pb__ReadFetch *req, const struct email_row *email,
                                      const struct msg_record *record)
 {
-    struct msg_range range = {0, email->body_bytes};
+    struct msg_range range = {0, email_bytes(email)};
     if (req->n_sections > 0) {
         range = range_around_sections(req, email, record);
     }
     const uint32_t end = range.from + range.length;
-    if (end > email->body_bytes || (email_is_archived(email) && end > email->first_hole)) {
+    if (end > email_bytes(email) ||
+        (email_is_archived(email) && delivery_fields_body_offset(&email->fields, end) > email->first_hole)) {
         return (struct msg_range){0, 0};
     }
     return range;

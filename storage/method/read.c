@@ -16,10 +16,10 @@ enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbo
 enum err method_body_range(const struct store *s, const struct email_row *email, uint32_t offset, uint32_t length,
                            struct buf *out)
 {
-    if (offset >= email->body_bytes || length == 0) {
+    if (offset >= email_bytes(email) || length == 0) {
         return OK;
     }
-    uint32_t n = u32_min(u32_min(length, BODY_REPLY_MAX), email->body_bytes - offset);
+    uint32_t n = u32_min(u32_min(length, BODY_REPLY_MAX), email_bytes(email) - offset);
     return content_read(s, email, offset, n, out);
 }
 

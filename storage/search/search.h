@@ -82,6 +82,7 @@ struct search {
     uint64_t serial;
     struct buf sections;      /* of a packed record, */
     struct msg_record record; /* decoded */
+    struct buf adjusted;      /* The sections of `record` that delivery fields have changed. */
     struct buf header;
     struct buf raw;
     struct buf decoded;

@@ -324,6 +324,7 @@ void search_init(struct search *s)
     s->spent = 0;
     s->progress = false;
     s->serial = 0;
+    buf_init(&s->adjusted, PACK_RECORD_RAW_MAX);
     buf_init(&s->sections, PACK_RECORD_RAW_MAX);
     buf_init(&s->header, SEARCH_HEADER_BYTES_MAX);
     buf_init(&s->raw, SIZE_MAX / 2);
@@ -360,6 +361,7 @@ void search_fini(struct search *s)
     text_query_free(s->query);
     s->query = NULL;
     uidset_fini(&s->narrow);
+    buf_fini(&s->adjusted);
     buf_fini(&s->sections);
     buf_fini(&s->header);
     buf_fini(&s->raw);

@@ -10,7 +10,7 @@
 
 enum err search_read(const struct search *s, const struct search_message *m, uint32_t off, uint32_t n, struct buf *out)
 {
-    if (off > m->email->body_bytes || n > m->email->body_bytes - off) {
+    if (off > email_bytes(m->email) || n > email_bytes(m->email) - off) {
         return ERR_HERE(ERR_CORRUPT); /* the record names bytes past the message's end */
     }
     return content_read(s->store, m->email, off, n, out);

@@ -1,5 +1,6 @@
 /* The record of a message, as far as a search needs it. If it lacks some of the parts (proto/message/message.h), the
  * message is parsed again. */
+#include "storage/mailbox/email.h"
 #include "storage/search/search_internal.h"
 
 #include "proto/base/minmax.h"
@@ -21,13 +22,8 @@ enum err search_unpack(struct search *s, struct search_message *m, enum pack_nee
     if (m->record != NULL && m->unpacked >= need) {
         return OK;
     }
-    if ((m->email->packed & PACKED_RECORD) != 0) {
-        TRY(pack_record_unpack(m->stored, need, &s->sections, &s->record));
-        m->unpacked = need;
-    } else {
-        TRY(msg_record_decode(m->stored, &s->record));
-        m->unpacked = PACK_NEED_ALL;
-    }
+    TRY(email_record_decode(m->email, m->stored, need, &s->sections, &s->adjusted, &s->record));
+    m->unpacked = (m->email->packed & PACKED_RECORD) != 0 ? need : PACK_NEED_ALL;
     m->record = &s->record;
     return OK;
 }
@@ -44,8 +40,8 @@ enum err search_load_parts(struct search *s, struct search_message *m)
         return OK;
     }
     TRY(msg_parser_new(&limits, &p));
-    while (msg_parser_at(p) < m->email->body_bytes) {
-        uint32_t left = m->email->body_bytes - msg_parser_at(p);
+    while (msg_parser_at(p) < email_bytes(m->email)) {
+        uint32_t left = email_bytes(m->email) - msg_parser_at(p);
         buf_reset(&s->raw);
         TRY(search_read(s, m, msg_parser_at(p), u32_min(left, RANGE_BYTES), &s->raw));
         TRY(msg_parser_feed(p, buf_slice(&s->raw)));

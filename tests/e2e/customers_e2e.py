@@ -8,6 +8,7 @@ import smtplib
 import case
 import dkim_sign
 from dns_lab import DnsLab
+from mail import delivery_fields
 from polling import eventually
 from queue_case import QueueCase
 
@@ -180,7 +181,7 @@ class Customers(QueueCase):
         self.assertEqual(self.send(self.smtp(), "a@far.test", [self.user(script=f'redirect "{passer}";')], make_message("a@signs.test")), "250")
         self.wait_queued([])
         self.assertEqual((self.stored(strict), self.stored(careful)), ([], []))
-        self.assertRegex(self.stored(careful, "Junk")[0], rb"(?s)^Return-Path: <a@far.test>\r\n" + OURS + rb".*dmarc=fail")
+        self.assertRegex(self.stored(careful, "Junk")[0], rb"(?s)^Return-Path: <a@far.test>\r\n" + delivery_fields(careful) + OURS + rb".*dmarc=fail")
         self.assertRegex(self.stored(passer)[0], rb"(?s)Status: 5.7.26.*Hello.")
 
     def test_honest_redirects_arrive_and_changed_ones_bounce(self) -> None:

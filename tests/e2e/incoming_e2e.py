@@ -13,6 +13,7 @@ import case
 import dkim_sign
 import pillarbox
 from dns_lab import DnsLab
+from mail import DELIVERY_FIELDS
 from polling import eventually
 
 OURS = b"Authentication-Results: mx.example.test;"
@@ -35,8 +36,8 @@ def make_message(author="teller@bank.test", head="", body=b"Hello.\r\n"):
 
 
 def results(octets):
-    """Of our field, which must stand right below Return-Path: {"spf": "pass smtp.mailfrom=bank.test", ...}."""
-    field = re.match(rb"Return-Path: .*\r\n" + OURS + rb"((?:\r\n\t.*)+)\r\nReceived: ", octets)[1].decode()
+    """Of our field, which must stand right below Return-Path and the delivery fields: {"spf": "pass smtp.mailfrom=bank.test", ...}."""
+    field = re.match(rb"Return-Path: .*\r\n" + DELIVERY_FIELDS + OURS + rb"((?:\r\n\t.*)+)\r\nReceived: ", octets)[1].decode()
     return dict(line.strip().rstrip(";").split("=", 1) for line in field.strip().splitlines())
 
 

@@ -139,10 +139,12 @@ class Filing(SieveCase):
             self.smtp().sendmail(STRANGER, [*editors[1:], plain], b"X-Old: 1\r\n" + mail.dense(2, size + 600))
             self.deliver(editors[0], b"X-Old: 1\r\n" + mail.dense(2, size + 600))
         for user in editors:
+            fields = mail.delivery_fields(user)
             for before, after in zip(self.octets(user, "Archive"), self.octets(user), strict=True):
-                self.assertEqual(after, before.replace(b"X-Old: 1\r\n", b"").replace(b">\r\n", b">\r\nX-Mine: yes\r\n", 1))
+                self.assertEqual(after, before.replace(b"X-Old: 1\r\n", b"").replace(fields, fields + b"X-Mine: yes\r\n"))
             self.assertEqual(self.where(user), {"Archive": 2, "INBOX": 2})
-        self.assertEqual(self.octets(plain), self.octets(editors[1], "Archive"))
+        self.assertEqual(self.octets(plain), [octets.replace(mail.delivery_fields(editors[1]), mail.delivery_fields(plain))
+                                              for octets in self.octets(editors[1], "Archive")])
 
     def test_of_duplicates_one_is_kept_also_when_they_come_at_once(self):
         user = self.ruled(DUPLICATES)

@@ -71,7 +71,8 @@ class Receiving(case.ServerCase):
         user = self.new_user("trace")
         self.assertEqual(self.smtp().sendmail("sender@example.org", [user], mail.made(1)), {})
         got = self.body_of(self.imap("trace", "INBOX"), 1)
-        self.assertRegex(got, rb"\AReturn-Path: <sender@example.org>\r\nAuthentication-Results: mail.example.test;"
+        self.assertRegex(got, rb"\AReturn-Path: <sender@example.org>\r\n" + mail.delivery_fields(user) +
+                              rb"Authentication-Results: mail.example.test;"
                               rb"(\r\n\t.*)+\r\nReceived: from client.example.test ")
         self.assertIn(b"by mail.example.test with ESMTP", got)
         self.assertIn(b"for <trace@example.test>", got)

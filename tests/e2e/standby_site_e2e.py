@@ -215,6 +215,9 @@ class Page(SitesCase):
         said = second.says(*command, status=1)
         self.assertRegex(said, r"account 4\tdave@\S+\t1 left\t.*\n3 of 3 shards read: 5 stored, 1 held in the queue, 1 scheduled, 0 already there, 1 left")
         self.assertEqual([second.subjects(user) for user in ("bob", "carol", "dave", "erin")], [["saved", "waiting"], ["due-at-both", "waiting"], [], []])
+        for user, subject in ("alice", "late"), ("carol", "waiting"):
+            [octets] = (m for m in inbox(second, user, "INBOX") if subjects_of([m]) == [subject])
+            self.assertEqual(octets.count(f"\r\nDelivered-To: {address(user)}\r\n".encode()), 1)
         self.assertEqual((second.queue()["late@remote.test"], len(second.queue())), ("held", 2))
         with second.imap("alice") as c:
             c.must("SELECT New")

@@ -1,7 +1,8 @@
-/* Any bytes as a blob, as a packed record, and as a mail that is compressed and must come back. */
+/* Any bytes as a blob, as a packed record, as delivery fields, and as a mail that is compressed and must come back. */
 #include <cstdlib>
 
 extern "C" {
+#include "proto/message/delivery_fields.h"
 #include "proto/message/record.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
@@ -74,6 +75,17 @@ void as_body(slice octets)
     must(pack_blob_decode(decoder, buf_slice(&blob.b), &again.b) == OK && slice_eq(buf_slice(&again.b), octets));
 }
 
+void as_delivery_fields(slice bytes)
+{
+    delivery_fields f;
+    uint8_t text[DELIVERY_FIELDS_BYTES_MAX];
+    must(delivery_fields_offset(bytes) <= bytes.n && delivery_fields_scan(bytes) <= bytes.n);
+    if (delivery_fields_parse(bytes, UINT32_MAX, &f)) {
+        must(slice_eq(delivery_fields_stored(&f), slice_sub(bytes, 0, delivery_fields_stored(&f).n)));
+        must(delivery_fields_format(&f, text).n <= sizeof(text));
+    }
+}
+
 void as_mail(slice octets)
 {
     Buf record(PACK_RECORD_RAW_MAX), packed(PACK_RECORD_RAW_MAX), threading(PACK_THREADING_BYTES_MAX);
@@ -98,6 +110,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     slice bytes = slice_make(data, size);
     as_blob(bytes);
+    as_delivery_fields(bytes);
     as_record(bytes);
     std::string sealed = Forged(bytes).sealed(); /* no mutation would get past the checksums */
     as_record(slice_make(sealed.data(), sealed.size()));

@@ -7,6 +7,7 @@ import re
 from pillarbox import ROOT
 
 CORPUS = os.path.join(ROOT, "tests", "data", "mail")
+DELIVERY_FIELDS = rb"X-Original-To: [^\r\n]+\r\nDelivered-To: [^\r\n]+\r\n"
 
 
 def corpus():
@@ -44,6 +45,11 @@ def dense(number: int, size: int, marker: str = "m") -> bytes:
     return made(number, 0, marker) + b"".join(lines)
 
 
+def delivery_fields(original_to: str, delivered_to: str | None = None) -> bytes:
+    """Returns the fields that a delivered copy has below its Return-Path."""
+    return f"X-Original-To: {original_to}\r\nDelivered-To: {delivered_to or original_to}\r\n".encode()
+
+
 def without_trace(octets):
     """A delivered message without the Return-Path and Received fields that the delivery put before it: only those at the
     top, so that a message's own stay. (How many were put there is the caller's to say: see strip_trace.)"""
@@ -51,8 +57,9 @@ def without_trace(octets):
 
 
 def strip_trace(octets, fields):
-    """Our Authentication-Results, right below Return-Path, goes too and is not counted."""
-    rest = re.sub(rb"\A(Return-Path:[^\r\n]*\r\n)Authentication-Results:[^\r\n]*\r\n(?:\t[^\r\n]*\r\n)*", rb"\1", octets)
+    """Our delivery fields and Authentication-Results, right below Return-Path, are removed too and are not counted."""
+    rest = re.sub(rb"\A(Return-Path:[^\r\n]*\r\n)" + DELIVERY_FIELDS, rb"\1", octets)
+    rest = re.sub(rb"\A(Return-Path:[^\r\n]*\r\n)Authentication-Results:[^\r\n]*\r\n(?:\t[^\r\n]*\r\n)*", rb"\1", rest)
     for _ in range(fields):
         m = re.match(rb"(?i)(return-path|received|delivered-to):[^\r\n]*\r\n(?:[ \t][^\r\n]*\r\n)*", rest)
         if not m:

@@ -14,7 +14,7 @@
 #define STEP_HANDOFFS_MAX 32          /* This bounds how long other mail waits behind the handoffs of one step. */
 #define STEP_MS_MAX 5000              /* Slow scripts end a step early, long before pending deliveries expire. */
 #define MEMBER_ROOM_BYTES (16 * 1024) /* A step takes another member only while this much room is left. */
-#define ROW_BYTES_MAX 6144            /* The longest row of a recipient, without its outcome. */
+#define ROW_BYTES_MAX 7168            /* The longest row of a recipient, without its outcome. */
 
 struct mailbox_step {
     struct list_step step;
@@ -89,6 +89,8 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
     struct script_recipient r;
     TRY(mailbox_describe(x, t, &r));
     TRY(mailbox_find_folder(x, t->detail, &r, arena, io));
+    TRY(recipient_fields_choose(t, x->address, "", arena, &r.fields));
+    recipient_fields_fill(r.fields, delivery_fields_offset(buf_slice(&x->mail.content->header)), io);
     r.mailbox = io->mailbox;
     r.room_bytes = LIST_STEP_BYTES_MAX - ROW_BYTES_MAX - s->step.bytes;
     if (t->has_sieve) {

@@ -145,6 +145,9 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .notify = queue_notify_without_success(work->parcel->rcpts[0]->notify),
     };
     snprintf(delivery.account.name, sizeof(delivery.account.name), "%s", d->target->name);
+    /* A parcel without a domain has the address of the RCPT command, and an ORCPT that the sender chose. */
+    const char *orcpt = work->parcel->domain[0] != '\0' ? work->parcel->rcpts[0]->orcpt : "";
+    TRY(recipient_fields_choose(d->target, delivery.address, orcpt, d->arena, &delivery.fields));
     TRY(d->junk ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));
     enum err e = script_deliver(d->parcel->relay->config.scripts, &delivery, mail, d->arena, &d->reason);
     if (e == ERR_PERM) {

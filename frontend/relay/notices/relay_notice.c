@@ -228,6 +228,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
     if (dsn.for_owner) {
         d.address = dsn.to = d.account.name;
     }
+    TRY(recipient_fields_of_account(d.account.name, d.address, arena, &d.fields));
     dsn.brand = settings_brand(scripts->backend, d.account.name, arena);
     d.notice = tells_failure(&dsn);
     d.expendable = !d.notice;

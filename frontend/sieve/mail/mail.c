@@ -54,7 +54,8 @@ static enum err own_fields_read(struct sieve_mail *mail)
     if (mail->fields.buckets != NULL) {
         return OK;
     }
-    return sieve_fields_read(&mail->fields, mail->message->header);
+    TRY(sieve_fields_read(&mail->fields, mail->message->header));
+    return sieve_fields_add_detached(&mail->fields, mail->message->delivery_fields);
 }
 
 enum err sieve_mail_field(struct sieve_mail *mail, uint32_t part, struct slice name, struct sieve_field **out)
@@ -291,6 +292,9 @@ enum err sieve_mail_append(struct sieve_mail *mail, struct slice field)
 
 enum err sieve_mail_delete(struct sieve_mail *mail, struct sieve_field *field)
 {
+    if (field->detached) {
+        return OK;
+    }
     TRY(sieve_fields_remove(&mail->fields, field));
     mail->header_bytes -= field->line_bytes;
     mail->header_is_stale = true;

@@ -152,18 +152,37 @@ enum err sieve_fields_find(struct sieve_fields *fields, struct slice name, struc
     return OK;
 }
 
-enum err sieve_fields_insert(struct sieve_fields *fields, struct sieve_field *above, struct slice line)
+/* Takes a field from *io_rest, and makes it the first of its name. */
+static enum err field_take_as_first(struct sieve_fields *fields, struct slice *io_rest, struct sieve_field **out)
 {
     struct sieve_field *field;
     struct sieve_field_group *entry;
-    TRY(field_take(fields, &line, &field));
+    TRY(field_take(fields, io_rest, &field));
     TRY(field_name_enter(fields, field, &entry));
     if (entry->first == NULL) {
         entry->last = field;
     }
     field->next = entry->first;
     entry->first = field;
+    *out = field;
+    return OK;
+}
+
+enum err sieve_fields_insert(struct sieve_fields *fields, struct sieve_field *above, struct slice line)
+{
+    struct sieve_field *field;
+    TRY(field_take_as_first(fields, &line, &field));
     field_put_below(fields, above, field);
+    return OK;
+}
+
+enum err sieve_fields_add_detached(struct sieve_fields *fields, struct slice block)
+{
+    while (block.n > 0) {
+        struct sieve_field *field;
+        TRY(field_take_as_first(fields, &block, &field));
+        field->detached = true;
+    }
     return OK;
 }
 

@@ -18,6 +18,7 @@ struct sieve_field {
     uint32_t value_off; /* in the line */
     uint32_t value_bytes;
     bool deleted;
+    bool detached;             /* It is found by its name, but is not part of the header. */
     bool in_part;              /* it is not of the message's own header */
     struct sieve_field *below; /* in the header; deleted fields stay in this list */
     struct sieve_field *next;  /* with the same name */
@@ -43,4 +44,6 @@ MUST_CHECK enum err sieve_fields_find(struct sieve_fields *fields, struct slice 
  * that is NULL; no field from the top to `above` may have its name. */
 MUST_CHECK enum err sieve_fields_insert(struct sieve_fields *fields, struct sieve_field *above, struct slice line);
 MUST_CHECK enum err sieve_fields_append(struct sieve_fields *fields, struct slice line);
+/* Adds the fields of a block as detached ones. Each becomes the first field of its name. */
+MUST_CHECK enum err sieve_fields_add_detached(struct sieve_fields *fields, struct slice block);
 MUST_CHECK enum err sieve_fields_remove(struct sieve_fields *fields, struct sieve_field *field);

@@ -126,6 +126,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
                             .has_vacation = t->has_vacation};
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
+        TRY(smtp_envelope_merge_fields(e, r, t, &e->targets[*out]));
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
@@ -137,6 +138,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
     TRY(smtp_envelope_charge(e, strlen(mailbox) + strlen(r->address) + strlen(r->dsn.orcpt) + TARGET_BYTES));
     TRY(smtp_envelope_grow(e, (void **)&e->targets, &e->cap_targets, e->n_targets + 1, sizeof(*e->targets)));
     TRY(copy_texts(e->arena, t, mailbox, &n));
+    TRY(smtp_envelope_choose_fields(e, r, t, &n));
     e->targets[e->n_targets] = n;
     *out = e->n_targets++;
     return OK;
@@ -316,6 +318,8 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const cha
     if (r.address == NULL || r.domain == NULL || r.dsn.orcpt == NULL) {
         return ERR_NOMEM;
     }
+    r.lmtp_orcpt = e->per_rcpt && options->given_orcpt.n > 0 ? arena_slice_str(e->arena, options->given_orcpt) : "";
+    TRY_ALLOC(r.lmtp_orcpt);
     if (list_name != NULL) {
         TRY(rcpt_leave_to_relay(e, &r, list_name));
     } else {

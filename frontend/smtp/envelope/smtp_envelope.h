@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "frontend/mail/submit_rcpt.h"
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/smtp/syntax/smtp_options.h"
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
@@ -44,6 +45,7 @@ struct smtp_dsn {
 };
 
 struct smtp_target {
+    struct recipient_fields fields;
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
@@ -103,6 +105,7 @@ struct smtp_missed {
 
 struct smtp_rcpt {
     char *address;
+    const char *lmtp_orcpt; /* It is "" unless an LMTP client, which is trusted, has named the original address. */
     const char *srs_sender; /* whom the address stands for if it is one of our SRS addresses, else NULL */
     struct smtp_dsn dsn;
     uint32_t position; /* Its index in the envelope. */
@@ -158,6 +161,8 @@ struct smtp_envelope {
     uint32_t n_lists;
     uint32_t n_reserved; /* Rows for users who forward without a copy. They become targets if the message is junk. */
     uint32_t targets_max;
+    bool adds_fields;       /* Storage can add delivery fields to each copy (FEATURE_DELIVERED_TO). */
+    uint16_t fields_offset; /* Their position in the message, which is known once the upload has begun. */
     struct smtp_target *targets;
     uint32_t n_targets, cap_targets;
     struct smtp_rcpt *rcpts;

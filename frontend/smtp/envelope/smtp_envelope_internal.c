@@ -46,3 +46,31 @@ enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, 
     dsn->orcpt = r->dsn.orcpt;
     return OK;
 }
+
+enum err smtp_envelope_choose_fields(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                                     struct smtp_target *io)
+{
+    struct recipient_fields fields;
+    TRY(recipient_fields_choose(t, r->address, r->lmtp_orcpt, e->arena, &fields));
+    if (fields.original_to == NULL && r->address != io->address) {
+        fields.original_to = r->address;
+    }
+    TRY(smtp_envelope_charge(e, recipient_fields_request_bytes(fields)));
+    io->fields = fields;
+    return OK;
+}
+
+/* A forward that keeps a copy is an alias with the account's own name. */
+static bool is_named_directly(const char *name, const char *alias)
+{
+    return alias[0] == '\0' || strcmp(alias, name) == 0;
+}
+
+enum err smtp_envelope_merge_fields(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                                    struct smtp_target *io)
+{
+    if (is_named_directly(io->name, io->alias) || !is_named_directly(t->name, t->alias)) {
+        return OK;
+    }
+    return smtp_envelope_choose_fields(e, r, t, io);
+}

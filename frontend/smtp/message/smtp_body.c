@@ -114,6 +114,8 @@ static enum err parse_and_upload(struct smtp_body *b, struct slice bytes)
 {
     if (b->parser == NULL) {
         TRY(msg_parser_new(&msg_limits_default, &b->parser));
+        b->session->envelope.adds_fields = backend_has(b->session->cfg->backend, FEATURE_DELIVERED_TO);
+        b->session->envelope.fields_offset = delivery_fields_offset(bytes);
     }
     TRY(msg_parser_feed(b->parser, bytes));
     b->upload_failed = upload_write(b->upload, bytes) != OK;

@@ -204,6 +204,13 @@ static enum smtp_head_kind submitted_kind(struct slice name)
     return SMTP_HEAD_PLAIN;
 }
 
+/* A Delivered-To directly below X-Original-To records a delivery to a mailbox, from which the message has been resent.
+ * The field that our forward adds is never in that place, because the next server puts its Received above it. */
+static bool records_forward(const struct smtp_head *h, struct slice name)
+{
+    return slice_ieq_str(name, "Relayed-For") || (slice_ieq_str(name, "Delivered-To") && !h->in_original_to);
+}
+
 /* The name stands in `field`, before its colon. */
 static void field_begin(struct smtp_head *h)
 {
@@ -224,7 +231,7 @@ static void field_begin(struct smtp_head *h)
     } else if (h->hostname.n > 0 && slice_ieq_str(name, "Authentication-Results")) {
         h->kind = SMTP_HEAD_AUTHRES;
         memset(&h->authres, 0, sizeof(h->authres));
-    } else if (h->delivered_to != NULL && (slice_ieq_str(name, "Delivered-To") || slice_ieq_str(name, "Relayed-For"))) {
+    } else if (h->delivered_to != NULL && records_forward(h, name)) {
         h->kind = SMTP_HEAD_DELIVERED_TO;
     } else if (h->delivered_to != NULL && slice_ieq_str(name, "TLS-Required")) {
         h->kind = SMTP_HEAD_TLS_REQUIRED;
@@ -233,6 +240,7 @@ static void field_begin(struct smtp_head *h)
     } else if (h->sender != NULL) {
         h->kind = submitted_kind(name);
     }
+    h->in_original_to = slice_ieq_str(name, "X-Original-To");
 }
 
 static enum err authres_settle(struct smtp_head *h, enum msg_authres_verdict v, struct buf *out)

@@ -60,7 +60,8 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     /* NULL: this is no submission. Otherwise it is called once, with the message's fields that name people, as they
      * came. It appends the Sender: field that replaces the message's own, or nothing if those are good. */
     enum err (*sender)(void *user, const struct smtp_head_people *people, struct buf *out);
-    /* NULL: the message does not leave. Otherwise it is called for each Delivered-To: and Relayed-For: field. */
+    /* NULL: the message does not leave. Otherwise it is called for each Relayed-For: field, and for each Delivered-To:
+     * field that records a forward. */
     void (*delivered_to)(void *user, struct slice address);
     void *user;
     bool keeps_bcc; /* in `bcc` */
@@ -73,6 +74,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_message_id; /* The message has one that stays. */
     bool id_signed;      /* A signature covers Message-ID. It is looked for with `checks_id` or `delivered_to`. */
     bool has_field;
+    bool in_original_to; /* The latest field is X-Original-To. */
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
     bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */

@@ -207,7 +207,7 @@ static bool take_orcpt(struct parsing *p, struct slice value)
         !is_xtext(slice_sub(value, end + 1, value.n), (p->offer->what & SMTP_OFFER_UTF8) != 0)) {
         return may_ignore(p);
     }
-    p->rcpt->orcpt = value;
+    p->rcpt->orcpt = p->rcpt->given_orcpt = value;
     return true;
 }
 

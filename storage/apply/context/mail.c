@@ -156,10 +156,15 @@ enum err op_body_decline(struct op_context *ox, uint64_t account, const Pb__Body
     return stage_kill(ox, body->staged_index, &row);
 }
 
+uint32_t op_mail_bytes(const struct op_mail *mail)
+{
+    return mail->body.ref.bytes + (mail->delivery_fields != NULL ? delivery_fields_bytes(mail->delivery_fields) : 0);
+}
+
 enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
                      struct email_row row)
 {
-    row.packed = mail->packed;
+    row.packed = (uint16_t)(mail->packed | (delivery_fields_bytes(&row.fields) > 0 ? PACKED_FIELDS : 0));
     email_body_set(&row, mail->body.ref);
     TRY(op_body_use(ox, &mail->body));
     return email_put(&ox->store, a, email, &row, mail->record);
@@ -185,6 +190,9 @@ enum err op_mail_email(struct op_context *ox, struct op_mail *mail, struct op_ac
     TRY(thread_find(&ox->store, a->id, &mail->fields, &fresh, row.threadid, &row.thread_parent));
     row.thread_own = mail->fields.message_id;
     row.thread_subject = mail->fields.base_subject;
+    if (mail->delivery_fields != NULL) {
+        row.fields = *mail->delivery_fields;
+    }
     TRY(thread_take(&ox->store, a->id, &row));
     TRY(email_add(ox, mail, a, &row, out_email));
     memcpy(out_emailid, row.emailid, sizeof(row.emailid));

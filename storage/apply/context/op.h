@@ -215,11 +215,15 @@ struct op_mail {
     struct op_body body;
     uint16_t packed; /* what is compressed, by the request and the entry's level */
     struct slice record;
-    struct slice threading;   /* empty unless the record is packed */
-    struct msg_record fields; /* of a packed record only the hashes for threads */
-    char *message_id;         /* for the trace; NULL: none */
-    Pb__TraceAuthor *author;  /* likewise */
+    struct slice threading;                        /* empty unless the record is packed */
+    struct msg_record fields;                      /* of a packed record only the hashes for threads */
+    char *message_id;                              /* for the trace; NULL: none */
+    Pb__TraceAuthor *author;                       /* likewise */
+    const struct delivery_fields *delivery_fields; /* op_mail_email adds them to the email, unless this is NULL. */
 };
+
+/* Returns the size of the message that op_mail_email stores. */
+uint32_t op_mail_bytes(const struct op_mail *mail);
 
 /* The fields by which a request brings a mail. */
 struct op_mail_request {

@@ -1,5 +1,6 @@
 #include "storage/apply/delivery/delivery.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/mail/flags.h"
 #include "proto/mail/trace_id.h"
@@ -203,7 +204,7 @@ static enum err deliver_copy(struct op_context *ox, struct op_mail *mail, struct
     struct op_mailbox *m;
     struct flagset flags;
     uint8_t emailid[16];
-    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = mail->body.ref.bytes};
+    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = op_mail_bytes(mail)};
     TRY(find_mailbox(ox, a, r, &m));
     TRY(op_uid_room(m, 1));
     struct mailbox_work w = op_work(ox, m);
@@ -225,6 +226,25 @@ static bool is_post(const struct delivery *d, size_t recipient)
     return d->outcomes != NULL && d->req->recipients[recipient]->post != NULL;
 }
 
+/* Unusable values never refuse a copy, because a handoff has been acknowledged already. */
+static enum err set_delivery_fields(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
+{
+    const Pb__Recipient *r = d->req->recipients[recipient];
+    const char *delivered_to = r->delivered_to;
+    d->mail.delivery_fields = NULL;
+    if (!r->adds_fields || ox->head.level < LEVEL_DELIVERED_TO ||
+        r->fields_offset >= u32_min(d->mail.body.ref.bytes, UINT16_MAX)) {
+        return OK;
+    }
+    if (delivered_to[0] == '\0') {
+        TRY(delivery_account_name(ox, d, recipient, a->id, &delivered_to));
+    }
+    delivery_fields_init(&d->fields, (uint16_t)r->fields_offset,
+                         r->original_to[0] != '\0' ? r->original_to : r->address, delivered_to);
+    d->mail.delivery_fields = &d->fields;
+    return OK;
+}
+
 static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
 {
     const Pb__Recipient *r = d->req->recipients[recipient];
@@ -238,7 +258,7 @@ static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_
     }
     if (is_sent_copy(r)) {
         TRY(quota_check(a, 1, d->mail.body.ref.bytes));
-    } else if (!d->exempt && quota_check_delivery(ox, a, 1, d->mail.body.ref.bytes) != OK) {
+    } else if (!d->exempt && quota_check_delivery(ox, a, 1, op_mail_bytes(&d->mail)) != OK) {
         TRY(short_notice_admit(ox, a, r, d->mail.body.ref.bytes));
     }
     return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
@@ -287,6 +307,7 @@ static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t re
         return deliver_to_queue(ox, d, a, recipient);
     }
     a->addressed = a->addressed || (!is_sent_copy(r) && !d->exempt);
+    TRY(set_delivery_fields(ox, d, a, recipient));
     enum err e = deliver_to(ox, d, a, recipient);
     d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
     return e;
@@ -299,6 +320,7 @@ static enum err deliver_fallback(struct op_context *ox, struct delivery *d, size
     const uint32_t shard = r->post->shard;
     struct op_account *a;
     TRY(outcome_fallback(ox->arena, r, r));
+    d->names[recipient] = NULL;
     TRY(outcome_unpack(ox->arena, r, d->mail.body.ref.bytes, &d->outcomes[recipient]));
     enum err e = op_account_any(ox, r->account, &a);
     if (e == OK && a->row.state == ACCOUNT_LIVE) {

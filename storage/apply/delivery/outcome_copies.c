@@ -238,7 +238,7 @@ enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struc
                               const struct guest *guest, const Pb__Outcome *o, Pb__DeliverStatus *status)
 {
     struct copies_plan p = {.ox = ox, .account = a, .outcome = o, .guest = guest};
-    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = mail->body.ref.bytes};
+    struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = op_mail_bytes(mail)};
     uint8_t emailid[16];
     TRY(plan_copies(&p, row.size));
     if (p.n_targets == 0) {

@@ -78,7 +78,8 @@ static enum err archive_email_commit(struct op_context *ox, const void *request,
     }
     ox->changed = true;
     TRY(archive_location_del(&ox->store, p->email.account, req->email));
-    p->email.packed &= PACKED_RECORD;
+    p->email.packed &= PACKED_RECORD | PACKED_FIELDS;
+    p->email.stub_bytes = p->email.first_hole = 0;
     if (req->location != NULL) {
         TRY(archive_location_put(&ox->store, p->email.account, req->location));
         p->email.packed |= PACKED_ARCHIVED;

@@ -20,7 +20,7 @@ static enum err stub_check(struct op_context *ox, const Pb__OpArriveEmail *req, 
     p->mail =
         (struct op_mail){.body.ref = email_body(&p->row), .packed = p->row.packed, .record = pb_slice(req->record)};
     if (ox->head.level < LEVEL_ARCHIVE || req->body == NULL || req->body->size != p->row.stub_bytes ||
-        (p->row.packed & ~PACKED_ALL) != PACKED_ARCHIVED || req->record.len > MESSAGE_RECORD_MAX) {
+        (p->row.packed & ~(PACKED_ALL | PACKED_FIELDS)) != PACKED_ARCHIVED || req->record.len > MESSAGE_RECORD_MAX) {
         return ERR_INVAL;
     }
     p->mail.body.ref.ordinal = 0;
@@ -40,13 +40,14 @@ static enum err arrive_email_prepare(struct op_context *ox, const void *request,
         return ERR_STALE;
     }
     if (!email_row_parse(pb_slice(req->row), &p->row) || req->row.len != email_row_bytes(&p->row) || req->email == 0 ||
-        req->email == UINT64_MAX) {
+        req->email == UINT64_MAX || (email_has_fields(&p->row) && ox->head.level < LEVEL_DELIVERED_TO)) {
         return ERR_INVAL;
     }
     if (email_is_archived(&p->row)) {
         return stub_check(ox, req, p);
     }
-    const struct op_mail_request mail = {.body = req->body, .record = req->record, .packed = p->row.packed};
+    const struct op_mail_request mail = {
+        .body = req->body, .record = req->record, .packed = p->row.packed & ~PACKED_FIELDS};
     return op_mail_check(ox, mail, &req->account, 1, &p->mail);
 }
 
@@ -74,7 +75,11 @@ static uint8_t arrive_email_level(struct slice request)
         return LEVEL_NOW;
     }
     const Pb__OpArriveEmail *req = (const void *)m;
-    if (email_row_parse(pb_slice(req->row), &row) && email_is_archived(&row)) {
+    const bool parsed = email_row_parse(pb_slice(req->row), &row);
+    if (parsed && email_has_fields(&row)) {
+        return LEVEL_DELIVERED_TO;
+    }
+    if (parsed && email_is_archived(&row)) {
         return LEVEL_ARCHIVE;
     }
     if (row.packed != 0) {

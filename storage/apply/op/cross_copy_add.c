@@ -8,6 +8,7 @@
 struct cross_copy_add_plan {
     struct receipt_work work;
     struct op_mail mail;
+    struct delivery_fields fields;
     bool stores;
 };
 
@@ -20,7 +21,7 @@ static enum err check_room(struct op_context *ox, const struct cross_copy_add_pl
         return ERR_LIMIT;
     }
     TRY(receipt_destination(ox, &p->work, &to, &rights));
-    return quota_check_copy(ox, to, row->emails + 1, row->bytes + p->mail.body.ref.bytes);
+    return quota_check_copy(ox, to, row->emails + 1, row->bytes + op_mail_bytes(&p->mail));
 }
 
 static enum err cross_copy_add_prepare(struct op_context *ox, const void *request, void *plan)
@@ -39,6 +40,12 @@ static enum err cross_copy_add_prepare(struct op_context *ox, const void *reques
         return e;
     }
     TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->mail));
+    if (req->fields.len > 0 && ox->head.level >= LEVEL_DELIVERED_TO) {
+        if (!delivery_fields_parse(pb_slice(req->fields), p->mail.body.ref.bytes, &p->fields)) {
+            return ERR_INVAL;
+        }
+        p->mail.delivery_fields = &p->fields;
+    }
     TRY(receipt_checked(&p->work, check_room(ox, p)));
     p->stores = p->work.refusal == OK;
     return OK;
@@ -54,7 +61,7 @@ static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req
     receipt_email_key(&k, &ox->store, &p->work.name, req->uid);
     TRY(store_put_row(&ox->store, &k, &email, sizeof(email)));
     row->emails++;
-    row->bytes += p->mail.body.ref.bytes;
+    row->bytes += op_mail_bytes(&p->mail);
     TRY(copy_step_touch(ox, p->work.name.account, row->copy_id));
     return receipt_put(ox, &p->work.name, row);
 }
@@ -71,11 +78,16 @@ static enum err cross_copy_add_commit(struct op_context *ox, const void *request
     return receipt_work_end(ox, &p->work, result);
 }
 
+static uint8_t cross_copy_add_level(struct slice request)
+{
+    return op_highest_field(request) >= 8 ? LEVEL_DELIVERED_TO : LEVEL_CROSS_COPY; /* Field 8 is `fields`. */
+}
+
 STORAGE_OP(cross_copy_add) = {
     .method = METHOD_CROSS_COPY_ADD,
     .grows = true,
     .takes_body = true,
-    .level = LEVEL_CROSS_COPY,
+    .level_of = cross_copy_add_level,
     .plan_bytes = sizeof(struct cross_copy_add_plan),
     .prepare = cross_copy_add_prepare,
     .commit = cross_copy_add_commit,

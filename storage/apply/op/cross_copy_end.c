@@ -44,7 +44,7 @@ static enum err message_row_make(struct op_context *ox, const struct cross_key *
     }
     TRY(e);
     TRY(email_get(&ox->store, name->account, out->email, &email));
-    out->size = email.body_bytes;
+    out->size = email_bytes(&email);
     return OK;
 }
 

@@ -22,6 +22,7 @@ struct late_item {
     uint32_t bytes;                   /* of the whole message, which late_item_read gives */
     struct body_ref body;             /* all zero if it is archived */
     const struct email_row *archived; /* else NULL */
+    const struct delivery_fields *fields;
     struct archive_window *archive;
 };
 

@@ -1,4 +1,5 @@
-/* The octets and the digest of a late message. Both are the same whether or not the old site has archived it. */
+/* The octets and the digest of a late message. Both are the same whether or not the old site has archived it.
+ * The digest omits the delivery fields, so a stored copy has the digest of the handoff that brought it. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/archive/archive_window.h"
@@ -17,8 +18,15 @@ static enum err missed_fetch(struct archive_window *w, struct buf *why)
     return e;
 }
 
-enum err late_item_read(const struct late_item *item, uint32_t offset, uint32_t bytes, struct buf *out, struct buf *why)
+struct late_body {
+    const struct late_item *item;
+    struct buf *why;
+};
+
+static enum err late_body_read(const void *ctx, uint32_t offset, uint32_t bytes, struct buf *out)
 {
+    const struct late_body *body = ctx;
+    const struct late_item *item = body->item;
     const struct archive_octets want = {offset, bytes};
     enum err e;
     if (item->archived == NULL) {
@@ -28,9 +36,15 @@ enum err late_item_read(const struct late_item *item, uint32_t offset, uint32_t 
         return ERR_COLD;
     }
     while ((e = archive_read(&item->archive->reader, item->store, item->archived, want, out)) == ERR_COLD) {
-        TRY(missed_fetch(item->archive, why));
+        TRY(missed_fetch(item->archive, body->why));
     }
     return store_required(e);
+}
+
+enum err late_item_read(const struct late_item *item, uint32_t offset, uint32_t bytes, struct buf *out, struct buf *why)
+{
+    const struct shared_body body = {late_body_read, &(struct late_body){item, why}};
+    return delivery_fields_read(item->fields, body, offset, bytes, out);
 }
 
 void late_message_attach(const struct late_shard *s, const struct late_message *m, struct late_item *io)
@@ -38,22 +52,24 @@ void late_message_attach(const struct late_shard *s, const struct late_message *
     io->store = &s->store;
     io->archive = s->cfg->archive;
     io->body = m->body;
-    io->bytes = m->body.bytes;
-    if (email_is_archived(&m->archived)) {
-        io->archived = &m->archived;
-        io->bytes = m->archived.body_bytes;
+    io->fields = &m->email.fields;
+    io->bytes = m->body.bytes + delivery_fields_bytes(io->fields);
+    if (email_is_archived(&m->email)) {
+        io->archived = &m->email;
+        io->bytes = email_bytes(&m->email);
     }
 }
 
 static enum err archived_digest(const struct late_shard *s, struct late_message *io)
 {
     struct late_item item = {.archived = NULL};
+    const struct late_body body = {&item, s->search->why};
     struct u128 digest = {{0}};
     SCOPED_BUF(octets, SIZE_MAX / 2);
     late_message_attach(s, io, &item);
-    for (uint32_t at = 0; at < item.bytes; at += CUT_DIGEST_STEP_BYTES) {
+    for (uint32_t at = 0; at < io->email.body_bytes; at += CUT_DIGEST_STEP_BYTES) {
         buf_reset(&octets);
-        TRY(late_item_read(&item, at, u32_min(item.bytes - at, CUT_DIGEST_STEP_BYTES), &octets, s->search->why));
+        TRY(late_body_read(&body, at, u32_min(io->email.body_bytes - at, CUT_DIGEST_STEP_BYTES), &octets));
         digest = cut_digest_extend(digest, buf_slice(&octets));
     }
     io->digest = digest;
@@ -77,9 +93,10 @@ enum err late_message_read(const struct late_shard *s, struct body_ref body, str
 
 enum err late_email_read(const struct late_shard *s, const struct email_row *email, struct late_message *out)
 {
+    *out = (struct late_message){.email = *email};
     if (!email_is_archived(email)) {
-        return late_message_read(s, email_body(email), out);
+        out->body = email_body(email);
+        return status_set(out, cut_digest_of(&s->store, out->body, &out->digest));
     }
-    *out = (struct late_message){.archived = *email};
     return status_set(out, archived_digest(s, out));
 }

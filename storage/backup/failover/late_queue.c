@@ -158,6 +158,18 @@ static enum err scheduled_give(const struct late_shard *s, const struct handoff 
     return late_item_give(s, &h->message, 0, &item);
 }
 
+/* A handoff rarely has the account's name, so the recipient's address stands in for it. */
+static struct late_message with_delivery_fields(const struct handoff *h, const Pb__Recipient *r)
+{
+    struct late_message m = h->message;
+    if (r->adds_fields && r->fields_offset < m.body.bytes) {
+        delivery_fields_init(&m.email.fields, (uint16_t)r->fields_offset,
+                             r->original_to[0] != '\0' ? r->original_to : r->address,
+                             r->delivered_to[0] != '\0' ? r->delivered_to : r->address);
+    }
+    return m;
+}
+
 /* The scripts have run when the message was accepted. A post goes to its own user, whose rights may have changed. */
 static enum err recipient_give(const struct late_shard *s, const struct handoff *h, Pb__Recipient *r)
 {
@@ -170,18 +182,19 @@ static enum err recipient_give(const struct late_shard *s, const struct handoff 
         return scheduled_give(s, h, r);
     }
     const struct late_item item = item_of(r->account, r->address);
+    const struct late_message delivered = with_delivery_fields(h, r);
     if (!h->copies.outcomes || !r->has_outcome) {
         copy.mailbox = r->mailbox;
         copy.flags = r->flags;
         copy.special_use = r->special_use;
         copy.by_use = r->special_use != SPECIAL_USE_NONE;
-        return copies_give(s, &h->message, item, &(Pb__OutcomeCopy *){&copy}, 1, h->due.entry_ms);
+        return copies_give(s, &delivered, item, &(Pb__OutcomeCopy *){&copy}, 1, h->due.entry_ms);
     }
     TRY(outcome_unpack(s->arena, r, h->due.body.bytes, &outcome));
     for (size_t i = 0; i < outcome->n_mails; i++) {
         TRY(mail_give(s, &h->message, item, outcome->mails[i]));
     }
-    return copies_give(s, &h->message, item, outcome->copies, outcome->n_copies, h->due.entry_ms);
+    return copies_give(s, &delivered, item, outcome->copies, outcome->n_copies, h->due.entry_ms);
 }
 
 static enum err handoff_give(const struct late_shard *s, const struct handoff_due *due, struct slice packed)

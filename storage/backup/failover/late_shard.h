@@ -42,8 +42,8 @@ MUST_CHECK enum err late_cut_find(const struct late_shard *s, struct shard_id sh
 struct late_message {
     struct body_ref body;
     struct u128 digest;
-    struct email_row archived; /* in the place of `body`; else all zero */
-    enum err status;           /* OK, ERR_CORRUPT or ERR_COLD */
+    struct email_row email; /* It replaces `body` if it is archived. Of a handoff, only its `fields` can be set. */
+    enum err status;        /* OK, ERR_CORRUPT or ERR_COLD */
 };
 MUST_CHECK enum err late_message_read(const struct late_shard *s, struct body_ref body, struct late_message *out);
 MUST_CHECK enum err late_email_read(const struct late_shard *s, const struct email_row *email,

@@ -99,7 +99,7 @@ static enum err email_strip(struct filter *f, const struct load_row *row)
     key_bytes(&k, f->store.prefix, STORE_PREFIX_BYTES);
     key_bytes(&k, row->key.p, row->key.n);
     TRY(store_put_row(&f->store, &k, &email, email_row_bytes(&email)));
-    return commit_some(f, k.n + sizeof(email));
+    return commit_some(f, k.n + email_row_bytes(&email));
 }
 
 static bool table_is_needed(const struct filter *f, uint8_t table)

@@ -30,31 +30,46 @@ static enum err known_damage_check(const struct read_context *rc, const struct s
 static uint32_t reply_octets(const struct read_context *rc, const struct email_row *email, const Pb__ReadBody *req)
 {
     const uint32_t most = rc->is_large ? LARGE_CONTENT_MAX : BODY_REPLY_MAX;
-    return u32_min(u32_min(req->length, most), email->body_bytes - req->offset);
+    return u32_min(u32_min(req->length, most), email_bytes(email) - req->offset);
+}
+
+struct archived_email {
+    struct archive_reader *reader;
+    const struct store *store;
+    const struct email_row *row;
+};
+
+static enum err archived_email_read(const void *ctx, uint32_t offset, uint32_t bytes, struct buf *out)
+{
+    const struct archived_email *email = ctx;
+    return archive_read(email->reader, email->store, email->row, (struct archive_octets){offset, bytes}, out);
 }
 
 static enum err archived_range(const struct read_context *rc, const struct store *s, const struct email_row *email,
                                const Pb__ReadBody *req, struct buf *out)
 {
-    const uint32_t left = email->body_bytes - req->offset;
-    struct archive_octets want = {req->offset, reply_octets(rc, email, req)};
+    const struct delivery_fields *fields = &email->fields;
+    const struct shared_body body = {archived_email_read, &(struct archived_email){rc->archive, s, email}};
+    const uint32_t from = delivery_fields_body_offset(fields, req->offset);
+    const uint32_t end = (uint32_t)u64_min(req->end, email_bytes(email));
+    uint32_t bytes = reply_octets(rc, email, req);
     if (req->until_hole) {
         Pb__ArchiveLocation *l;
         TRY(archive_location_get(s, email, rc->arena, &l));
-        const struct archive_span span = archive_location_span(l, email->body_bytes, want.offset);
-        want.bytes = u32_min(want.bytes, span.offset + span.bytes - want.offset);
+        const struct archive_span span = archive_location_span(l, email->body_bytes, from);
+        bytes = u32_min(bytes, span.offset + span.bytes + delivery_fields_bytes(fields) - req->offset);
     }
-    const struct archive_octets all = {want.offset, (uint32_t)u64_min(u64_minus(req->end, want.offset), left)};
-    if (all.bytes > want.bytes) {
+    if (end > req->offset + bytes) {
+        const struct archive_octets all = {from, delivery_fields_body_offset(fields, end) - from};
         TRY(archive_read_check(rc->archive, s, email, all));
     }
-    return archive_read(rc->archive, s, email, want, out);
+    return delivery_fields_read(fields, body, req->offset, bytes, out);
 }
 
 static enum err range_read(const struct read_context *rc, const struct store *s, const struct email_row *email,
                            const Pb__ReadBody *req, struct buf *out)
 {
-    if (req->offset >= email->body_bytes || req->length == 0) {
+    if (req->offset >= email_bytes(email) || req->length == 0) {
         return OK;
     }
     if (!email_is_archived(email)) {
@@ -92,7 +107,7 @@ static enum err requested_email_find(const struct store *s, const Pb__ReadBody *
         return e;
     }
     TRY(email_find(s, a, req->email, out));
-    return out->body_bytes == req->size ? OK : e;
+    return email_bytes(out) == req->size ? OK : e;
 }
 
 static enum err body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
@@ -104,11 +119,11 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
     rc->is_large = rc->carries_large && req->large;
     TRY(requested_email_find(&s, req, &email));
     TRY(range_read(rc, &s, &email, req, attach));
-    if (req->offset + attach->len < email.body_bytes) {
+    if (req->offset + attach->len < email_bytes(&email)) {
         TRY(known_damage_check(rc, &s, email_body(&email)));
     }
-    answer.size = email.body_bytes;
     answer.email = email.number;
+    answer.size = email_bytes(&email);
     return pb_pack(&answer.base, meta);
 }
 

@@ -15,7 +15,7 @@ static enum err message_digest(struct email_reader *reader, uint64_t seed, const
     struct slice record;
     uint8_t key[16];
     TRY(email_reader_stored(reader, row->email, &email, &record));
-    put_le64(key, seed ^ email.body_bytes);
+    put_le64(key, seed ^ email_bytes(&email));
     put_le64(key + 8, (uint64_t)row->internal_s);
     *out = siphash24(key, record.p, record.n);
     return OK;

@@ -110,6 +110,12 @@ static enum pack_need need_of(uint32_t columns)
 static enum err record_of(struct fetch *f, uint64_t email, struct email_row *out_row, struct slice *out_record,
                           struct msg_record *out)
 {
+    struct slice stored;
+    /* Delivery fields change neither ENVELOPE nor BODYSTRUCTURE. */
+    if ((f->req->columns & (FETCH_COL_RECORD | FETCH_COL_HEADERS | FETCH_COL_PREVIEW)) == 0) {
+        TRY(email_reader_stored(&f->emails, email, out_row, &stored));
+        return email_record_decode(out_row, stored, need_of(f->req->columns), &f->emails.sections, NULL, out);
+    }
     if ((f->req->columns & FETCH_COL_RECORD) == 0) {
         return email_reader_record(&f->emails, email, need_of(f->req->columns), out_row, out);
     }
@@ -219,7 +225,7 @@ static enum err add_content(struct fetch *f, const struct email_row *email, stru
     column_le32(&f->columns[FETCH_LENS], (uint32_t)(f->attach->len - before));
     if (f->content_offsets.p != NULL) {
         column_le32(&f->content_offsets, range.from);
-        page_spend(f, sizeof(uint32_t) + u32_min(email->body_bytes - range.length, SECTION_COST_BYTES));
+        page_spend(f, sizeof(uint32_t) + u32_min(email_bytes(email) - range.length, SECTION_COST_BYTES));
     }
     return OK;
 }

@@ -104,7 +104,7 @@ static enum err read_fields(struct sort_keys_page *p, uint64_t wanted, struct ms
     if ((p->record.headers_cut & wanted) == 0) {
         return OK;
     }
-    size_t bytes = size_min(u32_min(p->record.header_bytes, p->email.body_bytes), HEADER_BYTES_MAX);
+    size_t bytes = size_min(u32_min(p->record.header_bytes, email_bytes(&p->email)), HEADER_BYTES_MAX);
     buf_reset(&p->header);
     TRY(content_read(p->store, &p->email, 0, bytes, &p->header));
     /* The record may have fields that lie behind what was read. */

@@ -64,6 +64,27 @@ static struct sieve_facts trial_facts(const struct verb *v, const struct script_
     return facts;
 }
 
+/* Returns the X-Original-To and Delivered-To fields that a delivery to the address would add. */
+static enum err trial_delivery_fields(struct verb *v, const struct verb_sieve *s, const char *to, struct slice *out)
+{
+    const Pb__ReadResolveResult *found = NULL;
+    struct recipient_fields fields;
+    uint8_t *text = arena_alloc(&v->arena, DELIVERY_FIELDS_BYTES_MAX);
+    TRY_ALLOC(text);
+    const enum err e = backend_resolve(s->backend, slice_str(to), &v->arena, &found);
+    if (e != ERR_INVAL) {
+        TRY(e);
+    }
+    const char *name = s->global ? to : s->account.name;
+    if (e == OK && found->n_targets == 1 && strcmp(found->targets[0]->name, name) == 0) {
+        TRY(recipient_fields_choose(found->targets[0], to, "", &v->arena, &fields));
+    } else {
+        TRY(recipient_fields_of_account(name, to, &v->arena, &fields));
+    }
+    *out = recipient_fields_format(fields, to, name, text);
+    return OK;
+}
+
 static enum err trial_run(struct verb *v, struct trial *t)
 {
     struct sieve_script chain[SCRIPT_CHAIN_MAX];
@@ -81,6 +102,7 @@ static enum err trial_run(struct verb *v, struct trial *t)
     struct sieve_message message = script_message_of(&t->mail);
     struct sieve_job job = {
         .scripts = chain, .message = &message, .facts = &facts, .host = &host.host, .limits = &limits};
+    TRY(trial_delivery_fields(v, &t->sieve, facts.to, &message.delivery_fields));
     TRY(chain_load(v, t, chain, &job.n_scripts));
     if (!t->sieve.global && backend_has(t->sieve.backend, FEATURE_VACATION)) {
         TRY(script_vacation_insert(t->sieve.backend, &t->sieve.account, &v->arena, chain, &job.n_scripts));
