@@ -12,3 +12,6 @@ const char *main_address_of(const Pb__ReadResolveResult *r);
  * the arena, or is NULL as above. Blocks the fiber, and fails as backend_call does. */
 MUST_CHECK enum err main_address_find(struct backend *b, const char *user, struct slice address, struct arena *arena,
                                       const char **out);
+/* Whether one of the addresses has `name` as its main address. Only those with its local part are looked up. */
+MUST_CHECK enum err main_address_is_among(struct backend *b, const char *user, const char *name, char *const *addresses,
+                                          size_t n, bool *out);

@@ -79,16 +79,12 @@ static enum err claim_make(struct backend *b, const char *address, const Pb__Rea
 static enum err grants_apply_to_name(struct backend *b, const char *user, const Pb__Identities *identities,
                                      const char *name, enum identity *io)
 {
-    const struct slice local = mail_address_split_str(name).local;
-    for (size_t i = 0; i < identities->n_grants && *io != IDENTITY_OWN; i++) {
-        SCOPED_ARENA(arena, ARENA_BYTES);
-        const char *granted = NULL;
-        if (slice_ieq(mail_address_split_str(identities->grants[i]).local, local)) {
-            TRY(main_address_find(b, user, slice_str(identities->grants[i]), &arena, &granted));
-        }
-        if (granted != NULL && strcmp(granted, name) == 0) {
-            *io = IDENTITY_OWN;
-        }
+    bool granted = *io == IDENTITY_OWN;
+    if (!granted) {
+        TRY(main_address_is_among(b, user, name, identities->grants, identities->n_grants, &granted));
+    }
+    if (granted) {
+        *io = IDENTITY_OWN;
     }
     return OK;
 }

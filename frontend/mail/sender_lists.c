@@ -1,6 +1,7 @@
 #include "frontend/mail/sender_lists.h"
 
 #include "frontend/backend/delimiters.h"
+#include "frontend/backend/main_address.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -79,6 +80,37 @@ static size_t closest_fit(const Pb__Senders *lists, const struct sender *who, en
     return size_max(blocked, allowed);
 }
 
+static bool local_part_is_blocked(const Pb__Senders *senders, const struct sender *who)
+{
+    for (size_t i = 0; i < senders->n_blocked; i++) {
+        const struct slice local = mail_address_split_str(senders->blocked[i]).local;
+        if (local.n > 0 && detail_local_has_name(&who->delimiters, who->local, local)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A blocked address of ours stays blocked in the alias domains of its domain. */
+static enum err alias_domains_check(const struct sender_lists *lists, const struct sender *who, enum sender_listed *io)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__Senders *senders = lists->senders;
+    const char *name = NULL;
+    bool blocked = false;
+    const char *address = arena_printf(&arena, "%.*s@%.*s", (int)who->local.n, (const char *)who->local.p,
+                                       (int)who->domain.n, (const char *)who->domain.p);
+    TRY_ALLOC(address);
+    TRY(main_address_find(lists->backend, lists->owner, slice_str(address), &arena, &name));
+    if (name != NULL) {
+        TRY(main_address_is_among(lists->backend, lists->owner, name, senders->blocked, senders->n_blocked, &blocked));
+    }
+    if (blocked) {
+        *io = SENDER_LISTED_BLOCKED;
+    }
+    return OK;
+}
+
 /* An entry for anna does not fit anna-maria if that is a name of ours. */
 static enum err sender_look_up(const struct sender_lists *lists, struct sender *who, enum sender_listed *out)
 {
@@ -90,6 +122,10 @@ static enum err sender_look_up(const struct sender_lists *lists, struct sender *
     if (lists->backend != NULL && fit >= FIT_ADDRESS_MIN && fit < FIT_ADDRESS) {
         TRY(backend_name_bytes(lists->backend, lists->owner, who->local, who->domain, &who->name_bytes));
         (void)closest_fit(lists->senders, who, out);
+    }
+    if (lists->backend != NULL && fit < FIT_ADDRESS_MIN && who->domain.n > 0 &&
+        local_part_is_blocked(lists->senders, who)) {
+        return alias_domains_check(lists, who, out);
     }
     return OK;
 }

@@ -227,6 +227,16 @@ class Usual(RulesCase):
                                      ("From", ", ".join(f'"a {n}"@[{n}]' for n in range(60)), "INBOX")):
             self.assertEqual(self.arrives_in(field, value), folder, value)
 
+    def test_a_blocked_address_is_blocked_in_its_alias_domains(self):
+        for domain in "first.test", "second.test":
+            self.server.add_domain(domain)
+        self.server.ctl("domain", "alias", "second.test", "first.test")
+        for name in "pest", "bore", "friend":
+            self.new_user(f"{name}@first.test")
+        self.server.ctl("sender", "block", self.user, "pest@first.test", "bore@second.test", "friend@far.test")
+        for sender, folder in ("pest+x@second.test", "Junk"), ("bore@first.test", "Junk"), ("friend@second.test", "INBOX"), ("pest@far.test", "INBOX"):
+            self.assertEqual(self.arrives_in("From", sender), folder, sender)
+
 
 class Rare(RulesCase):
     def test_securing_stops_rules_that_forward_and_no_later_rule_starts_them(self):
