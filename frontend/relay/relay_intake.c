@@ -109,7 +109,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
     relay_parcel_count_memory(p);
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
     if (p->route.n_hops > 0) {
-        TRY(relay_rewrite_message_id(p));
+        TRY(relay_rewrite_message_id(p, relay_content_spool));
     }
     if (p->route.site != w->parcel->site) {
         p->result.site = p->route.site;

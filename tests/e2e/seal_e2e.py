@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Mail from outside that is forwarded gets an ARC set, which dkimpy verifies against the records that `ctl domain dns` printed."""
-# Covers: frontend/sign frontend/verify/**
+# Covers: frontend/sign frontend/mail/queued frontend/verify/**
 
 import email
 import itertools

@@ -5,7 +5,7 @@
 #include "tests/unit/frontend/mail/downgraded.hh"
 
 extern "C" {
-#include "frontend/mail/queued_header.h"
+#include "frontend/mail/queued/queued_header.h"
 }
 
 static void repair_id(slice header)

@@ -1,14 +1,11 @@
 #include "frontend/relay/sending/relay_rewrite.h"
 
 #include "frontend/mail/downgrade.h"
-#include "frontend/mail/queued_header.h"
-#include "frontend/mail/queued_renewal.h"
-#include "frontend/relay/sending/relay_content.h"
+#include "frontend/mail/queued/queued_header.h"
+#include "frontend/mail/queued/queued_renewal.h"
 #include "frontend/relay/sending/relay_dkim.h"
 #include "frontend/sieve_host/script_config.h"
-#include "frontend/verify/dkim/dkim_coverage.h"
 #include "proto/base/scope.h"
-#include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
 struct rewrite {
@@ -37,12 +34,8 @@ static void rewrite_fini(struct rewrite *r)
 static enum err prefix_split(const struct relay_parcel *p, struct rewrite *io)
 {
     const Pb__QueueMessage *m = p->work->message;
-    struct slice rest = slice_make(m->prefix.data, m->prefix.len - p->rewritten_header.n);
-    struct slice name, value, field;
-    while (msg_header_next(&rest, &name, &value, &field)) {
-        TRY(buf_append_slice(dkim_is_signing_field(name) ? &io->signatures : &io->added, field));
-    }
-    return OK;
+    const struct slice ours = slice_make(m->prefix.data, m->prefix.len - p->rewritten_header.n);
+    return queued_header_split(ours, &io->signatures, &io->added);
 }
 
 /* Passes on the message without the fields that we have put in front of it. */
@@ -114,11 +107,11 @@ static bool may_have_bad_id(const struct relay_parcel *p)
     return relay_parcel_read_body(p, &offset, bad_id_note, &found) == OK && found;
 }
 
-static enum err message_id_replace(struct relay_parcel *p)
+static enum err message_id_replace(struct relay_parcel *p, relay_spool_fn spool)
 {
     SCOPED(rewrite_fini) struct rewrite r = rewrite_make(p);
     TRY(prefix_split(p, &r));
-    TRY(relay_content_spool(p, &r.mail));
+    TRY(spool(p, &r.mail));
     if (r.mail.state == SPOOLED_CUT) {
         return ERR_LIMIT;
     }
@@ -134,14 +127,14 @@ static bool is_lasting(enum err e)
     return e == ERR_UNSUPPORTED || e == ERR_LIMIT || e == ERR_CORRUPT || e == ERR_INVAL || e == ERR_FULL || e == ERR_IO;
 }
 
-enum err relay_rewrite_message_id(struct relay_parcel *p)
+enum err relay_rewrite_message_id(struct relay_parcel *p, relay_spool_fn spool)
 {
     const uint32_t flags = p->work->message->flags;
     const bool passed_on = (flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) != 0;
     if (!passed_on || (flags & QUEUE_FLAG_REMOTE) != 0 || !may_have_bad_id(p)) {
         return OK;
     }
-    const enum err e = message_id_replace(p);
+    const enum err e = message_id_replace(p, spool);
     return is_lasting(e) ? OK : e;
 }
 

@@ -1,4 +1,4 @@
-#include "frontend/mail/queued_renewal.h"
+#include "frontend/mail/queued/queued_renewal.h"
 
 #include "frontend/mail/queued_signing.h"
 #include "frontend/mail/submit_content.h"

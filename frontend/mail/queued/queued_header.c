@@ -1,4 +1,4 @@
-#include "frontend/mail/queued_header.h"
+#include "frontend/mail/queued/queued_header.h"
 
 #include "frontend/verify/dkim/dkim_coverage.h"
 #include "proto/base/scope.h"
@@ -8,6 +8,15 @@
 #include "proto/message/utf8.h"
 
 #define CONVERTED_FIELDS_MAX 64 /* Each one costs a pass over the header. */
+
+enum err queued_header_split(struct slice prefix, struct buf *out_signatures, struct buf *out_others)
+{
+    struct slice name, value, field;
+    while (msg_header_next(&prefix, &name, &value, &field)) {
+        TRY(buf_append_slice(dkim_is_signing_field(name) ? out_signatures : out_others, field));
+    }
+    return OK;
+}
 
 /* --- ASCII --- */
 

@@ -6,6 +6,9 @@
 
 #define QUEUED_HEADER_BYTES_MAX (128 * 1024)
 
+/* Separates our DKIM and ARC fields from the other fields of a prefix. ERR_LIMIT, ERR_NOMEM. */
+MUST_CHECK enum err queued_header_split(struct slice prefix, struct buf *out_signatures, struct buf *out_others);
+
 /* Appends the fields in ASCII. ERR_UNSUPPORTED: a field has no ASCII form, a signature covers a field that is not
  * ASCII, or too many fields are not. ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err queued_header_to_ascii(struct slice header, struct buf *out);
