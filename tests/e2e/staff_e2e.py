@@ -109,6 +109,20 @@ class Staff(recovery_e2e.Case):
             self.assertEqual(self.admin.post("/user-imports", request)["users_differing"], 2)
             self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "carl": 1, "dora": 0})
 
+    def test_the_options_of_a_panel_do_not_follow_row_numbers(self):
+        self.admin.post("/user-imports", {"file": self.numbered("carl", "dora")})
+        self.deliver(f"carl@{self.domain}", b"Subject: for Carl\r\n\r\n")
+        options = {"update": True, "prune": True, "force": True}
+        inserted = self.numbered("bea", "carl", "dora")
+        with_commas = [self.numbered(*names).replace(";", ",") for names in (["bea", "carl", "dora"], ["dora"], ["dora", "carl"], ["emil", "dora"])]
+        for text in inserted, inserted.replace("Name", "Room"), *with_commas:
+            self.assertEqual(self.admin.post("/user-imports", {"file": text, **options}, 422)["code"], "renumbered_rows")
+        self.admin.post("/user-imports", {"file": inserted, "skip_columns": ["id"], **options})
+        self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "carl": 1, "dora": 0})
+        renamed = self.numbered("carl", "dora").replace("Carl;carl@", "Carl Meier;meier@")
+        self.admin.post("/user-imports", {"file": renamed, **options})
+        self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "meier": 1, "dora": 0})
+
     def test_the_aliases_of_a_row_with_a_problem_are_not_pruned(self):
         self.admin.post("/user-imports", {"file": self.numbered("carl", "dora"), "staff": True})
         text = self.numbered("carl", "dora").replace(f"carl.x@{self.domain}", f"carl.x@{self.domain};surplus")

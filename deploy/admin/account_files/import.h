@@ -104,6 +104,7 @@ struct import_set {
     size_t n_entries, n_domains, n_messages, n_bad;
     struct import_list columns; /* A table's header. The name is empty for a column that has no meaning here. */
     size_t n_without_address;   /* Number of rows of a staff list that were left out because they have no address. */
+    bool has_office_header;     /* The table has semicolons, as spreadsheets write them, or a column of a staff list. */
     unsigned properties;        /* the set of those that some entry has */
     bool unreadable;            /* as a whole; a message says why */
     bool no_notes;              /* import_note adds nothing */

@@ -247,6 +247,10 @@ static enum err columns_take(struct import_set *s, uint32_t line, struct table *
             return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
                               import_shown(s, names[field]), import_shown(s, name));
         }
+        if (t->separator == ';' ||
+            (field == FIELD_IGNORED && import_staff_field(name) != FIELD_IGNORED && !t->skipped[i])) {
+            s->has_office_header = true;
+        }
         names[field] = name;
         t->unnamed[i] = name.n == 0 && !t->skipped[i];
     }

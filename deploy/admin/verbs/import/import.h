@@ -265,3 +265,9 @@ MUST_CHECK enum err verb_import_lists_check(struct verb *v, struct verb_import *
 MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_import *job);
 /* After the writes, also if they have failed: warns of the removed aliases whose mail goes to shorter names. */
 void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
+
+/* --- import_renumbered.c --- */
+
+/* Refuses a staff list whose renumbered rows would move mailboxes. Call it when each holder's `moves_to` names the
+ * entry with its id. Reports its failure. */
+MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, const struct verb_import *job);

@@ -318,6 +318,7 @@ enum err verb_import_users_find(struct verb *v, struct verb_import *job)
     }
     TRY(holders_read(v, job));
     ids_match(job);
+    TRY(verb_import_renumbering_check(v, job));
     return holders_place(v, job);
 }
 
