@@ -111,6 +111,15 @@ class Case(api.ApiCase):
     def shown(self):
         return self.provider.get(f"{self.at}/recovery")
 
+    def signed_in(self, user):
+        console = {"X-Pillarbox-Console": "1"}
+        cookie = self.stranger.call("POST", "/login", {"address": user, "password": PASSWORD}, console).headers["Set-Cookie"]
+        return self.api.client(headers={**console, "Cookie": cookie.split(";")[0]})
+
+    def publish_keys(self, domain):
+        lines = self.server.ctl("domain", "dns", domain).stdout.splitlines()
+        self.dns.publish("\n".join(line.replace(". IN ", " ") for line in lines if "._domainkey." in line and not line.startswith(";")))
+
     def promote(self):
         self.server.ctl("admin", "set", self.ann, "--role", "tenant", "--scope", self.tenant)
 
@@ -238,9 +247,7 @@ class Links(Case):
 
     def test_an_invitation_ends_with_the_rights_that_made_it(self):
         self.promote()
-        console = {"X-Pillarbox-Console": "1"}
-        cookie = self.stranger.call("POST", "/login", {"address": self.ann, "password": PASSWORD}, console).headers["Set-Cookie"]
-        session = self.api.client(headers={**console, "Cookie": cookie.split(";")[0]})
+        session = self.signed_in(self.ann)
         token = self.provider.post("/tokens", {"name": "panel", "role": "tenant", "scope": self.tenant})
         links = [self.invite(by, self.user(f"u{i}@{self.domain}")) for i, by in enumerate((session, self.api.client(token["token"])))]
         session.post("/logout", {})
@@ -437,7 +444,9 @@ class More(Case):
     def test_the_mail_of_ctl_is_signed_and_has_the_brand(self):
         tenant, domain, user = self.customer(no_dkim=False)
         self.provider.put(f"/tenants/{tenant}/brand", {"name": "Müller Mail"})
-        url = self.server.ctl("user", "invite", user, "--to", self.home, "--set", f"api.url={URL}").stdout.strip()
+        self.publish_keys(domain)
+        resolver = f"dns.servers={self.settings['dns.servers']}"
+        url = self.server.ctl("user", "invite", user, "--to", self.home, "--set", f"api.url={URL}", "--set", resolver).stdout.strip()
         sent, = self.remote.wait_messages(1, to=self.home)
         self.assertEqual((sent.sender, parsed(sent.data)["From"]), ("", f"Müller Mail <no-reply@{domain}>"))
         self.assertIn(url, parsed(sent.data).get_content())

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
@@ -216,6 +217,7 @@ static enum err password_write(struct verb *v, struct shown_link *s, const struc
     if (s->link->kind == LINK_INVITATION && (s->of.has.confirmed != NULL || s->of.has.n_links > 1)) {
         TRY(verb_recovery_change(v, &s->of, address_drop_edit, s));
     }
+    verb_invitations_end_warn(v, s->of.user.name);
     const enum err e = verb_user_credentials_replace(v, &s->of.user, s->link->version, &made);
     if (e == ERR_STALE || e == ERR_NOTFOUND) {
         return link_refuse(v);

@@ -40,7 +40,7 @@ static enum err links_revoke_edit(struct verb *v, Pb__OpSettingSet *op, void *us
     }
     *before = *stored;
     stored->n_links = 0;
-    op->remove = stored->confirmed == NULL;
+    op->remove = stored->confirmed == NULL && stored->invitation == NULL;
     op->setting->recovery = op->remove ? NULL : stored;
     verb_audit(v, op->setting->name, "links=yes", "");
     return OK;

@@ -1,3 +1,4 @@
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/config/config.h"
 #include "proto/base/scope.h"
@@ -18,6 +19,9 @@ static const struct verb_cell recovery_show_fields[] = {
     {"needs_second_factor", CELL_BOOL,
      "the user is an administrator, and gets no invitation or reset link by mail until a second factor is set up",
      .only = FORM_JSON},
+    {"invitation", CELL_TEXT, VERB_INVITATION_HELP},
+    {"invited_to", CELL_TEXT, "the address to which that invitation was mailed"},
+    {"invitation_failure", CELL_TEXT, "why that mail was not delivered, usually the other server's reply"},
     {NULL},
 };
 
@@ -33,6 +37,8 @@ static enum err recovery_show_run(struct verb *v)
     TRY(verb_backend(v, &backend));
     const Pb__RecoveryLink *invitation = verb_recovery_link_of_kind(&u.has, LINK_INVITATION);
     const Pb__RecoveryLink *waiting = verb_recovery_link_of_kind(&u.has, LINK_CONFIRMATION);
+    /* An invitation may hand the mailbox to another person, whose address the present user must not learn. */
+    const bool administers = verb_principal(v)->role != ROLE_USER;
     VERB_FIELDS(
         v, {"available", .flag = !u.external},
         {"recovery_address", .text = u.has.confirmed != NULL ? u.has.confirmed->address : NULL},
@@ -40,7 +46,9 @@ static enum err recovery_show_run(struct verb *v)
         {"unconfirmed", .text = waiting != NULL && waiting->to != NULL ? waiting->to->address : NULL},
         {"invited_until", .seconds = invitation != NULL ? invitation->expires_s : 0, .none = invitation == NULL},
         {"can_add", .flag = !u.external && config.api_url[0] != '\0' && backend_has(backend, FEATURE_RECOVERY)},
-        {"needs_second_factor", .flag = !verb_recovery_may_mail(&u)});
+        {"needs_second_factor", .flag = !verb_recovery_may_mail(&u)}, {"invitation", .text = verb_invitation_state(&u)},
+        {"invited_to", .text = administers ? verb_invitation_recipient(&u) : NULL},
+        {"invitation_failure", .text = administers ? verb_invitation_failure(&u) : NULL});
     return OK;
 }
 

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/users/listing.h"
 
 static const struct verb_param user_list_params[] = {
@@ -22,6 +23,7 @@ static const struct verb_cell user_list_rows[] = {
     {"name", CELL_TEXT, "what the person is called", .only = FORM_TABLE | FORM_JSON},
     {"last_login", CELL_TIME, "when the user last logged in, if ever; up to six hours behind",
      .only = FORM_TABLE | FORM_JSON},
+    {"invitation", CELL_TEXT, VERB_INVITATION_HELP, .only = FORM_TABLE | FORM_JSON},
     {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
      .only = FORM_LINES},
     {NULL},
@@ -32,7 +34,7 @@ static bool shows_usage(const struct verb *v)
     return verb_given(v, "usage") || verb_form(v) == FORM_DATA || verb_listing_is_asked(v);
 }
 
-static void user_row(struct verb *v, const struct verb_listed_user *a)
+static void user_row(struct verb *v, const struct verb_listed_user *a, const char *invitation)
 {
     const unsigned hidden = shows_usage(v) ? 0 : FORMS_ALL;
     const Pb__DirectoryItem *item = a->item;
@@ -48,17 +50,33 @@ static void user_row(struct verb *v, const struct verb_listed_user *a)
              {"disabled", .flag = a->disabled, .hidden = hidden}, {"held", .flag = a->held, .hidden = hidden},
              {"name", .text = item->display_name, .none = item->display_name[0] == '\0', .hidden = hidden & FORM_TABLE},
              {"last_login", .seconds = a->last_login_s, .none = a->last_login_s == 0, .hidden = hidden},
-             {"spelling", .text = people});
+             {"invitation", .text = invitation, .hidden = hidden}, {"spelling", .text = people});
+}
+
+static enum err detailed_rows(struct verb *v, const struct verb_listed_user *users, size_t n)
+{
+    const struct verb_texts names = {arena_calloc(&v->arena, n + 1, sizeof(*names.list)), n};
+    const char **invitations;
+    TRY_ALLOC(names.list);
+    for (size_t i = 0; i < n; i++) {
+        names.list[i] = users[i].item->name;
+    }
+    TRY(verb_invitation_states(v, names, &invitations));
+    for (size_t i = 0; i < n; i++) {
+        user_row(v, &users[i], invitations[i]);
+    }
+    return OK;
 }
 
 static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
 {
-    struct verb_listed_user *users = NULL;
+    struct verb_listed_user *users;
     if (shows_usage(v)) {
         TRY(verb_listing_read(v, items, n, &users));
+        return detailed_rows(v, users, n);
     }
     for (size_t i = 0; i < n; i++) {
-        user_row(v, users != NULL ? &users[i] : &(struct verb_listed_user){.item = items[i]});
+        user_row(v, &(struct verb_listed_user){.item = items[i]}, NULL);
     }
     return OK;
 }
@@ -66,7 +84,7 @@ static enum err user_rows(struct verb *v, Pb__DirectoryItem *const *items, size_
 static enum err user_list_run(struct verb *v)
 {
     if (verb_listing_is_asked(v)) {
-        return verb_listing_page(v, user_row);
+        return verb_listing_page(v, detailed_rows);
     }
     return verb_list_page(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_rows);
 }

@@ -1,5 +1,5 @@
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/recovery/recovery.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/credentials.h"
@@ -47,6 +47,7 @@ static enum err user_passwd_run(struct verb *v)
         TRY(verb_credentials(v, &made));
         TRY(verb_recovery_warn(v, user.name));
     }
+    verb_invitations_end_warn(v, user.name);
     return verb_user_credentials_set(v, &user, &made);
 }
 

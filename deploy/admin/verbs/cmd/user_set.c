@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/accounts/usage.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/recovery.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/account_make.h"
@@ -119,6 +120,9 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
     TRY(wanted_quota_find(v, user->name, user->row, &quota));
     if (verb_sets(v, "quota") || verb_sets(v, "quota_messages")) {
         TRY(verb_user_quota_set(v, user, quota));
+    }
+    if (!same_password || (switches && !user->row->disabled)) {
+        verb_invitations_end_warn(v, user->name);
     }
     if (!same_password) {
         TRY(verb_user_credentials_set(v, user, &made));

@@ -1,11 +1,14 @@
 /* The invitations of a staff list. A user who has a password or an open invitation gets none, so a second run ends no
- * link that was handed out, and finishes a run that was interrupted. */
+ * link that was handed out, and finishes a run that was interrupted. The exception is an invitation whose address
+ * the list has corrected. */
 #include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/config/config.h"
 #include "frontend/auth/auth.h"
 #include "frontend/http/http_json.h"
+#include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 
 #define RESULT_BYTES_MAX 8192
@@ -28,6 +31,29 @@ static enum err invitation_unmail(struct verb_import *job, struct import_entry *
     return import_note(&job->set, e->line, "the invitation of %s is not mailed: %s", e->address, why);
 }
 
+/* Decides whether the list replaces the user's open invitation, and notes why an expected mail is not sent. */
+static enum err open_invitation_review(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                                       const struct verb_recovery_user *u, bool *out_replace)
+{
+    const char *sent_to = verb_invitation_recipient(u);
+    const bool failed = verb_invitation_failure(u) != NULL;
+    if (e->invite_to == NULL) {
+        *out_replace = failed;
+        return OK;
+    }
+    *out_replace = sent_to != NULL && !mail_address_same(&v->arena, slice_str(sent_to), slice_str(e->invite_to));
+    if (sent_to == NULL) {
+        return import_note(&job->set, e->line, "%s already has an open invitation, so none is mailed", e->address);
+    }
+    if (failed && !*out_replace) {
+        return import_note(
+            &job->set, e->line,
+            "the invitation of %s was not delivered to %s: correct the address, or invite the user again", e->address,
+            sent_to);
+    }
+    return OK;
+}
+
 /* Takes the entry's invitation away, unless its user needs one now. */
 static enum err invitation_confirm(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
@@ -35,8 +61,11 @@ static enum err invitation_confirm(struct verb *v, struct verb_import *job, stru
     struct verb_recovery_user u;
     found->invited = false;
     TRY(verb_recovery_user_find(v, e->address, &u));
-    found->invited = verb_recovery_is_open(&u) && verb_recovery_link_of_kind(&u.has, LINK_INVITATION) == NULL &&
-                     strcmp(credentials_scheme_of(u.user.row->credentials).name, "none") == 0;
+    found->invited =
+        verb_recovery_is_open(&u) && strcmp(credentials_scheme_of(u.user.row->credentials).name, "none") == 0;
+    if (found->invited && verb_recovery_link_of_kind(&u.has, LINK_INVITATION) != NULL) {
+        TRY(open_invitation_review(v, job, e, &u, &found->invited));
+    }
     if (found->invited && e->invite_to != NULL && !verb_recovery_may_mail(&u)) {
         return invitation_unmail(job, e, VERB_LINK_WITHHELD);
     }

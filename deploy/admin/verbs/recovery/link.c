@@ -105,6 +105,7 @@ struct new_link {
     const Pb__RecoveryAddress *to;
     bool mailed;
     Pb__RecoveryLink row;
+    Pb__Invitation *invitation; /* NULL for other links, and below LEVEL_INVITATIONS. */
     uint8_t digest[TOKEN_DIGEST_BYTES];
 };
 
@@ -190,11 +191,39 @@ static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
         return verb_fail(v, ERR_LOCKED, NULL, "the recovery address has just been changed");
     }
     io->links[io->n_links++] = &made->row;
+    if (made->row.kind == LINK_INVITATION) {
+        io->invitation = made->invitation;
+    }
     verb_audit(v, made->user, "", arena_printf(&v->arena, "link=%s to=%s", verb_link_kind_name(made->row.kind), to));
     return OK;
 }
 
-static enum err link_store(struct verb *v, const struct verb_recovery_user *u, struct verb_link *io)
+/* A failure would tell a customer about another customer's mailbox, so the record names no such message. */
+static enum err invitation_record_make(struct verb *v, const char *mail_id, struct new_link *io)
+{
+    Pb__Invitation record = PB__INVITATION__INIT;
+    bool may_know = true;
+    const enum err e = verb_require(v, FEATURE_INVITATIONS);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    record.version = io->row.version;
+    record.generation = io->row.generation;
+    if (io->mailed && io->to->holder != 0) {
+        TRY(verb_recovery_failure_is_visible(v, io->to->address, &may_know));
+    }
+    if (io->mailed) {
+        record.to = io->to->address;
+        record.mail_id = (char *)(uintptr_t)(may_know ? mail_id : "");
+    }
+    io->invitation = arena_dup(&v->arena, &record, sizeof(record));
+    TRY_ALLOC(io->invitation);
+    return OK;
+}
+
+static enum err link_store(struct verb *v, const struct verb_recovery_user *u, const char *mail_id,
+                           struct verb_link *io)
 {
     struct new_link made = {.user = u->user.name, .to = io->to, .mailed = io->mailed, .row = PB__RECOVERY_LINK__INIT};
     const char *page;
@@ -212,10 +241,23 @@ static enum err link_store(struct verb *v, const struct verb_recovery_user *u, s
     if (io->kind == LINK_INVITATION || !io->mailed) {
         TRY(maker_fill(v, &made.row));
     }
+    if (io->kind == LINK_INVITATION) {
+        TRY(invitation_record_make(v, mail_id, &made));
+    }
     io->expires_s = made.row.expires_s;
     io->url = arena_printf(&v->arena, "%s#account=%s", page, text);
     TRY_ALLOC(io->url);
     return verb_recovery_change(v, u, link_add_edit, &made);
+}
+
+static enum err invitation_unsent_edit(struct verb *v, Pb__Recovery *io, void *mail_id)
+{
+    (void)v;
+    if (io->invitation == NULL || strcmp(io->invitation->mail_id, mail_id) != 0) {
+        return ERR_NOTFOUND;
+    }
+    io->invitation->failure = (char *)(uintptr_t) "the message could not be queued";
+    return OK;
 }
 
 /* A confirmation is always mailed. It sets no password, and only confirms an address that the user has entered. */
@@ -225,7 +267,8 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     if (io->anonymous && !io->mailed) {
         return verb_fail_on(v, ERR_PERM, NULL, u->user.name, VERB_LINK_WITHHELD);
     }
-    TRY(link_store(v, u, io));
+    struct verb_mail_id id = verb_mail_id_make();
+    TRY(link_store(v, u, id.text, io));
     if (!io->mailed && (io->to != NULL || io->kind == LINK_RESET)) {
         verb_warn(v, "the link was not mailed, because this administrator has no second factor: pass it on yourself, "
                      "and not by mail");
@@ -233,7 +276,11 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     if (!io->mailed) {
         return OK;
     }
-    return verb_recovery_mail_link(v, u, verb_link_kind_name(io->kind), io->to, io->url);
+    const enum err e = verb_recovery_mail_link(v, u, verb_link_kind_name(io->kind), io->to, io->url, id);
+    if (e != OK && io->kind == LINK_INVITATION) {
+        (void)!verb_recovery_change(v, u, invitation_unsent_edit, id.text); /* The caller gets `e` in either case. */
+    }
+    return e;
 }
 
 enum err verb_link_give_reset(struct verb *v, const struct verb_recovery_user *u, struct verb_link *io)

@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/directory/brand.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/recovery/published_key.h"
 #include "deploy/admin/verbs/recovery/texts.h"
 #include "deploy/config/config.h"
 #include "frontend/mail/submit_text.h"
@@ -12,9 +13,9 @@
 #include "proto/base/scope.h"
 #include "proto/mail/proven_domain.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/invitations.h"
 
 #define MESSAGE_BYTES_MAX (32 * 1024)
-#define FROM_LOCAL "no-reply"
 #define ID_DIGITS 16
 
 struct letter {
@@ -26,7 +27,7 @@ struct letter {
 
     const Pb__Brand *brand;
     char *to;
-    char id[33];
+    struct verb_mail_id id;
 };
 
 /* --- the message --- */
@@ -44,10 +45,10 @@ static enum err message_write(struct verb *v, const struct letter *l, const char
         TRY(buf_append_str(out, PROVEN_DOMAIN_FIELD ": yes\r\n"));
     }
     const struct system_message m = {.brand = l->brand,
-                                     .from_local = FROM_LOCAL,
+                                     .from_local = INVITATION_FROM_LOCAL,
                                      .from_domain = mail_address_domain(from),
                                      .to = l->to,
-                                     .id = l->id,
+                                     .id = l->id.text,
                                      .date_s = clock_wall_s(clock_system())};
     return system_message_write(&m, &text, out);
 }
@@ -59,14 +60,14 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
                              const char *domain)
 {
     const char *to = l->to;
-    const char *typed = arena_printf(&v->arena, FROM_LOCAL "@%s", domain);
+    const char *typed = arena_printf(&v->arena, INVITATION_FROM_LOCAL "@%s", domain);
     char *from;
     SCOPED_BUF(message, MESSAGE_BYTES_MAX);
     TRY_ALLOC(typed);
     TRY(mail_address_to_ascii(&v->arena, slice_str(typed), &from));
     TRY(message_write(v, l, from, &message));
     const struct submit_text t = {.kind = SUBMIT_NOTICE,
-                                  .id = l->id,
+                                  .id = l->id.text,
                                   .reverse_path = "",
                                   .originator = l->about->user.name,
                                   .author = cfg->signer != NULL ? from : NULL,
@@ -80,18 +81,28 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
     return submit_text(cfg, &t, &v->arena);
 }
 
-/* As a DSN does, it comes from the user's domain if that signs. Otherwise SPF can vouch for the host's name. */
+struct verb_mail_id verb_mail_id_make(void)
+{
+    struct verb_mail_id id;
+    const struct u128 random = rng_u128(rng_system());
+    u128_hex(&random, id.text);
+    id.text[ID_DIGITS] = '\0';
+    return id;
+}
+
+/* A link comes from the user's domain only if receivers can verify its signature, because the domain may have a strict
+ * DMARC policy from its former provider. Otherwise it comes from the host's name, for which SPF can vouch. */
 static enum err letter_send(struct verb *v, struct letter *l, const char *to)
 {
     SCOPED(config_fini) struct config config = {0};
-    const struct u128 random = rng_u128(rng_system());
-    u128_hex(&random, l->id);
-    l->id[ID_DIGITS] = '\0';
     TRY(mail_address_to_ascii(&v->arena, slice_str(to), &l->to));
     TRY(verb_brand_of_tenant(v, l->about->domain->tenant, &l->brand));
     TRY(verb_config(v, &config));
     struct submit_config cfg = {.hold = config.relay_hold, .lifetime_ms = config.relay_lifetime_ms};
     TRY(verb_backend(v, &cfg.backend));
+    if (l->url != NULL && !verb_signing_key_is_published(v, &config, l->about->domain->name)) {
+        return letter_queue(v, l, &cfg, config.hostname);
+    }
     TRY(dkim_signer_open_blocking(cfg.backend, &cfg.signer));
     const enum err e = letter_queue(v, l, &cfg, l->about->domain->name);
     dkim_signer_close(cfg.signer);
@@ -102,20 +113,30 @@ static enum err letter_send(struct verb *v, struct letter *l, const char *to)
     return e;
 }
 
-enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
-                                 const Pb__RecoveryAddress *recipient, const char *url)
+/* An alias may name another customer's user. */
+enum err verb_recovery_failure_is_visible(struct verb *v, const char *to, bool *out)
 {
     const Pb__ReadResolveResult *resolved;
+    bool in_scope;
+    TRY(verb_in_scope(v, to, &in_scope));
+    TRY(verb_resolve(v, to, &resolved));
+    *out = in_scope && resolved->n_aliases == 0;
+    return OK;
+}
+
+enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
+                                 const Pb__RecoveryAddress *recipient, const char *url, struct verb_mail_id id)
+{
     bool may_know;
     const char *to = recipient->address;
-    struct letter l = {.about = u, .name = name, .address = to, .url = url, .remote_only = recipient->holder == 0};
+    struct letter l = {
+        .about = u, .name = name, .address = to, .url = url, .remote_only = recipient->holder == 0, .id = id};
     const enum err e = letter_send(v, &l, to);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(verb_in_scope(v, to, &may_know));
-    TRY(verb_resolve(v, to, &resolved));
-    if (!may_know || resolved->n_aliases > 0) { /* an alias may name another customer's user */
+    TRY(verb_recovery_failure_is_visible(v, to, &may_know));
+    if (!may_know) {
         return OK;
     }
     verb_code(v, "bad_recipient");
@@ -125,8 +146,8 @@ enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user
 void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
                                const char *recovery_address)
 {
-    const enum err e =
-        letter_send(v, &(struct letter){.about = u, .name = name, .address = recovery_address}, u->user.name);
+    struct letter l = {.about = u, .name = name, .address = recovery_address, .id = verb_mail_id_make()};
+    const enum err e = letter_send(v, &l, u->user.name);
     if (e != OK) {
         verb_warn(v, "the user's mailbox could not be told: %s", err_text(e));
     }

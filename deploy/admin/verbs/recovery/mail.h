@@ -10,9 +10,18 @@
             "of the mail, such as de; one without texts gives English", .otherwise = "en"                              \
     }
 
+/* A message's queue id. */
+struct verb_mail_id {
+    char text[33];
+};
+struct verb_mail_id verb_mail_id_make(void);
+
+/* Reports whether the caller may learn that mail to this hosted address has failed. */
+MUST_CHECK enum err verb_recovery_failure_is_visible(struct verb *v, const char *to, bool *out);
 /* It has the null sender, so no bounce brings the link to somebody else. */
 MUST_CHECK enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user *u, const char *name,
-                                            const Pb__RecoveryAddress *recipient, const char *url);
+                                            const Pb__RecoveryAddress *recipient, const char *url,
+                                            struct verb_mail_id id);
 /* Tells the user's own mailbox of a change. That is made already, so a failure is only a warning. */
 void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
                                const char *recovery_address);

@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/tokens/totp.h"
+#include "frontend/auth/auth.h"
 #include "frontend/backend/resolve_pending.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
@@ -59,6 +60,17 @@ static enum err maker_check(struct verb *v, const Pb__RecoveryLink *link)
     return OK;
 }
 
+/* The record of an invitation ends when the user gets a password, or the domain gets another owner. */
+static bool invitation_counts(const struct verb_recovery_user *u, const Pb__Invitation *invitation)
+{
+    const Pb__Credentials *c = u->user.row->credentials;
+    if (invitation == NULL || invitation->generation != u->domain->generation || c->password_off) {
+        return false;
+    }
+    /* Disabling a user also raises password_since. */
+    return invitation->version >= c->password_since || strcmp(credentials_scheme_of(c).name, "none") == 0;
+}
+
 /* stored may be NULL. */
 static enum err counting_take(struct verb *v, const struct verb_recovery_user *u, const Pb__Recovery *stored,
                               Pb__Recovery *out)
@@ -75,6 +87,9 @@ static enum err counting_take(struct verb *v, const struct verb_recovery_user *u
     }
     if (stored != NULL && stored->confirmed != NULL && stored->confirmed->tenant == u->domain->tenant) {
         r.confirmed = stored->confirmed;
+    }
+    if (stored != NULL && invitation_counts(u, stored->invitation)) {
+        r.invitation = stored->invitation;
     }
     *out = r;
     return OK;
@@ -237,7 +252,7 @@ static enum err recovery_setting_edit(struct verb *v, Pb__OpSettingSet *op, void
     if (c->value.n_links > VERB_RECOVERY_LINKS_MAX) {
         return ERR_THROTTLED;
     }
-    op->remove = c->value.confirmed == NULL && c->value.n_links == 0;
+    op->remove = c->value.confirmed == NULL && c->value.n_links == 0 && c->value.invitation == NULL;
     op->setting->recovery = op->remove ? NULL : &c->value;
     return OK;
 }

@@ -84,15 +84,17 @@ static enum err filtered_give(struct verb *v, struct verb_list_part *part, void 
     struct filtered_page *p = page;
     struct verb_listed_user *users;
     TRY(verb_listing_read(v, part->items, part->n, &users));
-    for (size_t i = 0; i < part->n; i++) {
-        if (!passes_filters(v, &users[i])) {
-            continue;
+    size_t n = 0;
+    for (size_t i = 0; i < part->n && n < p->rows_left; i++) {
+        if (passes_filters(v, &users[i])) {
+            users[n++] = users[i];
         }
-        p->give(v, &users[i]);
-        if (--p->rows_left == 0) {
-            part->stop = true;
-            return verb_next(v, users[i].item->name);
-        }
+    }
+    TRY(p->give(v, users, n));
+    p->rows_left -= n;
+    if (n > 0 && p->rows_left == 0) {
+        part->stop = true;
+        return verb_next(v, users[n - 1].item->name);
     }
     if (part->next != NULL && ++p->calls == FILTER_CALLS_MAX && verb_form(v) == FORM_DATA) {
         part->stop = true;
@@ -191,21 +193,23 @@ static enum err sorted_give(struct verb *v, const struct sorted_user *sorted, si
 {
     const bool descending = verb_given(v, "descending");
     const char *after = verb_text_or(v, "after", "");
-    size_t rows_left = verb_page_limit(v);
+    struct verb_listed_user *page = arena_calloc(&v->arena, n + 1, sizeof(*page));
+    size_t n_page = 0;
+    TRY_ALLOC(page);
     for (size_t i = 0; i < n; i++) {
         const struct sorted_user *s = &sorted[descending ? n - 1 - i : i];
         const int order = descending ? strcmp(after, s->key) : strcmp(s->key, after);
         if ((after[0] != '\0' && order <= 0) || !passes_filters(v, s->user)) {
             continue;
         }
-        if (rows_left == 0) {
+        if (n_page == verb_page_limit(v)) {
+            TRY(give(v, page, n_page));
             return verb_next(v, after);
         }
-        give(v, s->user);
+        page[n_page++] = *s->user;
         after = s->key;
-        rows_left--;
     }
-    return OK;
+    return give(v, page, n_page);
 }
 
 static enum err sorted_page(struct verb *v, verb_listing_give give)

@@ -29,5 +29,5 @@ MUST_CHECK enum err verb_listing_read(struct verb *v, Pb__DirectoryItem *const *
 /* Whether the request has one of VERB_LISTING_PARAMS. */
 bool verb_listing_is_asked(const struct verb *v);
 /* Gives a page for such a request, which has VERB_LIST_PARAMS too. Reports a list that is too long to sort. */
-typedef void (*verb_listing_give)(struct verb *v, const struct verb_listed_user *user);
+typedef enum err (*verb_listing_give)(struct verb *v, const struct verb_listed_user *users, size_t n);
 MUST_CHECK enum err verb_listing_page(struct verb *v, verb_listing_give give);

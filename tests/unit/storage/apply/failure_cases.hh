@@ -758,6 +758,19 @@ inline std::vector<std::pair<uint32_t, Entry>> usage_entries()
     return all;
 }
 
+inline Entry invitation_failure_entry()
+{
+    SettingOp invited(PB__SETTING_KIND__SETTING_RECOVERY, "alice@example.test");
+    Pb__Invitation invitation = PB__INVITATION__INIT;
+    invitation.mail_id = const_cast<char *>("id");
+    invited.recovery.invitation = &invitation;
+    Entry invite = {METHOD_SETTING_SET, pack(invited.op), 0, ""};
+    Entry fail = {METHOD_INVITATION_FAIL, pack(InvitationFailOp("alice@example.test", "id", "550").op), 0, ""};
+    invite.level = fail.level = LEVEL_INVITATIONS;
+    fail.before = {invite};
+    return fail;
+}
+
 /* Each entry of the directory follows the earlier ones. The webhook keeps three events, so they push each other out. */
 inline std::vector<std::pair<uint32_t, Entry>> webhook_entries()
 {
@@ -860,6 +873,7 @@ inline void each_entry(const Loop &loop)
     for (const Entry &e : growth_entries()) {
         loop(0, e);
     }
+    loop(0, invitation_failure_entry());
     for (const auto &e : usage_entries()) {
         loop(e.first, e.second);
     }

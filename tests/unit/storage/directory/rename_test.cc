@@ -173,6 +173,59 @@ TEST_F(Rename, the_origin_of_an_alias_counts_from_its_level_on_and_follows_a_for
     EXPECT_EQ("ann@a.test>anna@a.test", aliases());
 }
 
+TEST_F(Rename, the_mark_of_a_leaver_survives_edits_and_renames_until_the_person_returns)
+{
+    const auto kind = PB__SETTING_KIND__SETTING_LEAVER;
+    s.level = LEVEL_LEAVER_FORWARD - 1;
+    EXPECT_NE(OK, apply(METHOD_SETTING_SET, SettingOp(kind, "ann@a.test").op));
+    s.level = LEVEL_LEAVER_FORWARD;
+    EXPECT_EQ(ERR_NOTFOUND, apply(METHOD_SETTING_SET, SettingOp(kind, "nobody@a.test").op));
+    ASSERT_EQ(OK, apply(METHOD_SETTING_SET, SettingOp(kind, "ann@a.test").op));
+    ASSERT_EQ(OK, alias("ann@a.test", {"home@far.test"}));
+    ASSERT_EQ(OK, rename("ann@a.test", "anna@b.test"));
+    EXPECT_EQ(0u, settings(kind, "ann@a.test"));
+    EXPECT_EQ(1u, settings(kind, "anna@b.test"));
+    SettingOp returned(kind, "anna@b.test");
+    returned.leaver.returned = true;
+    ASSERT_EQ(OK, apply(METHOD_SETTING_SET, returned.op));
+    ASSERT_EQ(OK, alias("anna@b.test", {"bob@a.test"}));
+    EXPECT_EQ(0u, settings(kind, "anna@b.test"));
+}
+
+TEST_F(Rename, the_alias_of_a_removed_leaver_keeps_the_mark_but_the_next_user_does_not_get_it)
+{
+    const auto kind = PB__SETTING_KIND__SETTING_LEAVER;
+    const CStrings name = {"ann@a.test"};
+    s.level = LEVEL_LEAVER_FORWARD;
+    const auto leave = [&] {
+        EXPECT_EQ(0u, settings(kind, name[0]));
+        Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+        op.name = writable(name)[0];
+        op.keep_forward = true;
+        ASSERT_EQ(OK, apply(METHOD_SETTING_SET, SettingOp(kind, name[0]).op));
+        ASSERT_EQ(OK, alias(name[0], {"home@far.test"}));
+        ASSERT_EQ(OK, apply(METHOD_DIR_ACCOUNT_REMOVE, op));
+        ASSERT_EQ(OK, alias(name[0], {"bob@a.test"}));
+        EXPECT_EQ(1u, settings(kind, name[0]));
+        EXPECT_EQ("", s.check());
+    };
+    leave();
+    Pb__OpDirAccountAddMany add = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
+    add.names = writable(name);
+    add.n_names = 1;
+    add.shards = 1;
+    add.replaces_aliases = true;
+    ASSERT_EQ(OK, apply(METHOD_DIR_ACCOUNT_ADD_MANY, add));
+    leave();
+    ASSERT_EQ(OK, rename("bob@a.test", name[0], 2));
+    leave();
+    Pb__OpAliasSet drop = PB__OP_ALIAS_SET__INIT;
+    drop.address = writable(name)[0];
+    drop.remove = true;
+    ASSERT_EQ(OK, apply(METHOD_ALIAS_SET, drop));
+    EXPECT_EQ(0u, settings(kind, name[0]));
+}
+
 TEST_F(Rename, a_batch_replaces_aliases_and_gives_ids_from_its_level_on)
 {
     const CStrings names = {"info@a.test", "ann@a.test", "info@a.test", "bob@a.test"};

@@ -29,6 +29,7 @@ SettingOp::SettingOp(Pb__SettingKind kind, const std::string &named, size_t padd
     setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
     setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
     setting.recovery = kind == PB__SETTING_KIND__SETTING_RECOVERY ? &recovery : nullptr;
+    setting.leaver = kind == PB__SETTING_KIND__SETTING_LEAVER ? &leaver : nullptr;
     setting.link_rate = kind == PB__SETTING_KIND__SETTING_LINK_RATE ? &link_rate : nullptr;
     setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
     setting.brand = kind == PB__SETTING_KIND__SETTING_BRAND ? &brand : nullptr;

@@ -33,6 +33,7 @@ struct SettingOp {
     Pb__ApiJob api_job = PB__API_JOB__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
     Pb__Recovery recovery = PB__RECOVERY__INIT;
+    Pb__Leaver leaver = PB__LEAVER__INIT;
     Pb__LinkRate link_rate = PB__LINK_RATE__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
     Pb__Brand brand = PB__BRAND__INIT;
@@ -46,4 +47,21 @@ struct SettingOp {
     Pb__LoginNames logins = PB__LOGIN_NAMES__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
+};
+
+/* Reports one invitation as not delivered. */
+struct InvitationFailOp {
+    InvitationFailOp(const char *user, const char *mail_id, const char *reason)
+    {
+        row.user = const_cast<char *>(user);
+        row.mail_id = const_cast<char *>(mail_id);
+        row.reason = const_cast<char *>(reason);
+        op.failures = &first;
+        op.n_failures = 1;
+    }
+    InvitationFailOp(const InvitationFailOp &) = delete;
+
+    Pb__InvitationFailure row = PB__INVITATION_FAILURE__INIT;
+    Pb__InvitationFailure *first = &row;
+    Pb__OpInvitationFail op = PB__OP_INVITATION_FAIL__INIT;
 };

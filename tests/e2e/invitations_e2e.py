@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""The states of invitations, and their sender (deploy/docs/operating/recovery.md)."""
+# Covers: deploy/admin/verbs/recovery deploy/admin/verbs/import storage/apply/queue storage/outbox
+
+import json
+
+import case
+import recovery_e2e
+from polling import eventually
+from recovery_e2e import HOST, NEW, parsed
+from tenants_e2e import PASSWORD
+
+
+class Invitations(recovery_e2e.Case):
+    def setUp(self):
+        super().setUp()
+        self.bob = f"bob@{self.domain}"
+        self.admin.put(f"/users/{self.bob}", {})
+
+    def recovery(self, by=None):
+        return (by or self.admin).get(f"/users/{self.bob}/recovery")
+
+    def await_undelivered(self):
+        eventually(lambda: self.recovery()["invitation"] == "not_delivered", "the invitation to fail")
+
+    def assert_state(self, state):
+        by_ctl = json.loads(self.server.ctl("user", "list", self.domain, "--usage", "--json").stdout)
+        for users in by_ctl, self.admin.items("/users"), self.admin.items("/users?sort=address&descending=true&limit=1"):
+            self.assertEqual({u["user"]: u["invitation"] for u in users}, {self.ann: None, self.bob: state})
+        self.assertEqual(self.recovery()["invitation"], state)
+
+    def test_the_state_follows_the_mail_and_the_link(self):
+        self.assert_state(None)
+        self.invite(user=self.bob, to="gone@home.test")
+        self.await_undelivered()
+        self.assert_state("not_delivered")
+        for caller, want in (self.admin, ["gone@home.test", "550 5.1.1 unknown"]), (self.token("user", self.bob), [None, None]):
+            self.assertEqual([self.recovery(caller)[key] for key in ("invited_to", "invitation_failure")], want)
+        self.invite(user=self.bob, to=self.home)
+        self.assert_state("invited")
+        self.server.ctl("recovery", "revoke")
+        self.assert_state("ended")
+        self.invite(user=self.bob)
+        for disabled in True, False:
+            self.admin.patch(f"/users/{self.bob}", {"disabled": disabled})
+        self.assert_state("ended")
+        self.choose(self.invite(user=self.bob))
+        self.assert_state(None)
+
+    def test_mail_that_is_dropped_or_cannot_be_queued_is_not_delivered(self):
+        self.invite(user=self.bob, to="busy@home.test")
+        self.assert_state("invited")
+        self.server.ctl("queue", "drop", "--all")
+        self.await_undelivered()
+        self.admin.post(f"/users/{self.bob}/invitation", {"to": f"nobody@{self.domain}"}, 422)
+        self.assert_state("not_delivered")
+        self.invite(user=self.bob, to=f"nobody@{self.customer()[1]}")
+        self.assert_state("invited")  # The state reveals nothing about another customer's addresses.
+
+    def test_a_list_with_a_corrected_address_invites_again(self):
+        def imported(private):
+            return self.admin.post("/user-imports", {"file": f"E-mail;Private e-mail\n{self.bob};{private}\n", "invite": True})
+        mistyped = self.mailed(f"x{self.home}", lambda: imported(f"x{self.home}"))
+        self.assertEqual(len(imported("gone@home.test")["invitations"]), 1)
+        self.await_undelivered()
+        again = imported("gone@home.test")
+        self.assertEqual((again["invitations"], "was not delivered" in str(again["notes"])), ([], True))
+        corrected = self.mailed(self.home, lambda: imported(self.home))
+        self.assertEqual((imported(self.home.upper())["invitations"], self.works(mistyped, corrected)), ([], [False, True]))
+
+    def test_an_administrator_is_warned_that_a_new_password_ends_her_invitations(self):
+        self.promote()
+        browser = self.signed_in(self.ann)
+        self.invite(by=browser, user=self.bob)
+        answer = browser.post(f"{self.at}/password", {"old_password": PASSWORD, "password": NEW})
+        self.assertIn("that end: 1;", str(answer.get("warnings")))
+        self.assert_state("ended")
+        self.assertNotIn("invitations", str(self.provider.patch(self.at, {"password": PASSWORD})))
+
+    def test_the_mail_comes_from_the_host_until_dns_has_the_key(self):
+        _, domain, user = self.customer(no_dkim=False)
+
+        def sender():
+            self.mailed(self.home, lambda: self.invite(by=self.provider, user=user, to=self.home))
+            return parsed(self.remote.messages_to(self.home)[-1].data)["From"].addresses[0].domain
+        self.assertEqual(sender(), HOST)
+        self.publish_keys(domain)
+        self.assertEqual(sender(), domain)
+
+
+if __name__ == "__main__":
+    case.main()
