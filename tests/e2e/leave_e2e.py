@@ -173,6 +173,79 @@ class Leave(Case):
         self.sign_in(self.ann)
 
 
+class OtherPeople(Case):
+    def colleagues(self, *names):
+        return [self.user_add(f"{name}@{self.domain}") for name in names]
+
+    def forward(self, user, *targets, keep_copy=False):
+        self.admin.put(f"/users/{user}/forward", {"targets": targets, "keep_copy": keep_copy})
+
+    def warned(self, **request):
+        """The local parts of the addresses that the warnings of a dry run name."""
+        return sorted(re.findall(rf"(\S*)@{self.domain}", " ".join(self.leave(**request, dry_run=True).get("warnings", []))))
+
+    def test_lists_and_forwards_that_name_the_person_or_an_own_alias_end(self):
+        boss, cy, dan = self.colleagues("boss", "cy", "dan")
+        own = self.alias("a.smith", self.ann)
+        short = self.alias("as", own, self.ann)
+        board, catch_all = self.alias("board", short.upper(), self.bob), self.alias("", own)
+        self.forward(boss, self.ann, keep_copy=True)
+        self.forward(cy, own.replace("@", "+cy@"))
+        self.forward(dan, short, self.bob)
+        shown = self.leave(forward=["home@one.test"], dry_run=True)
+        self.assertCountEqual([(a["alias"], a["kind"], a["outcome"]) for a in shown["aliases"]], [
+            (own, "own", "kept"), (short, "own", "kept"), (board, "list", "left"), (catch_all, "catch-all", "kept"),
+            (boss, "forward", "removed"), (cy, "forward", "removed"), (dan, "forward", "left")])
+        self.assertEqual(self.leave(forward=["home@one.test"]), {**shown, "dry_run": False})
+        self.assertEqual([self.admin.get(f"/users/{user}")["forward"] for user in (boss, cy, dan)], [[], [], [self.bob]])
+        self.assertEqual([self.admin.get(f"/aliases/{alias}")["targets"] for alias in (board, short)], [[self.bob], [own, self.ann]])
+        self.deliver(cy, b"Subject: for Cy\r\n\r\n")
+        self.assertEqual(self.admin.get(f"/users/{cy}")["used_messages"], 1)
+        self.assertIn("still forwarded to home@one.test", str(self.admin.patch(self.at, {"disabled": False})["warnings"]))
+
+    def test_the_rules_of_colleagues_are_reported(self):
+        (cy,), own, stranger = self.colleagues("cy"), self.alias("a.smith", self.ann), self.order()[2]
+        rules = {"Pay": {"forward": own}, "Off": {"forward": own, "enabled": False}, "Other": {"forward": cy}}
+        for name, rule in rules.items():
+            self.admin.put(f"/users/{self.bob}/rules/{name}", {"subject": "x", **rule})
+        for user in cy, stranger:
+            self.provider.put(f"/users/{user}/scripts/main", {"text": f'redirect "{self.ann}";', "active": True})
+        for caller in self.admin, self.provider:
+            found = self.leave(by=caller, dry_run=True)["rules"]
+            self.assertEqual([(r["user"], r["rule"], r["target"]) for r in found], [(self.bob, "Pay", own), (cy, None, self.ann)])
+
+    def test_mail_without_a_reader_is_announced(self):
+        closed, away = self.colleagues("closed", "away")
+        self.assertEqual((self.warned(), self.warned(forward=[self.bob], folders_to=self.bob)), (["ann"], []))
+        for user in closed, away:
+            self.admin.patch(f"/users/{user}", {"disabled": True})
+        self.forward(away, self.bob)
+        self.assertEqual(self.warned(forward=[closed, away], folders_to=away), ["away", "closed"])
+        for team, members in ("invoices", [closed]), ("sales", [self.bob]):
+            self.server.ctl("team", "add", f"{team}@{self.domain}", self.ann, *members)
+        self.alias("pair", self.ann, closed)
+        self.alias("all", self.ann, closed, f"sales@{self.domain}")
+        self.alias("", self.ann)
+        self.forward(closed, self.ann)
+        self.assertEqual(self.warned(forward=[self.bob]), ["", "closed", "invoices", "pair"])
+        self.assertEqual(re.findall(r"mailbox (\w+)@", self.server.ctl("user", "remove", self.ann).stderr), ["invoices"])
+        self.assertIn("has no other reader", self.server.ctl("team", "remove", f"sales@{self.domain}", self.bob).stderr)
+
+    def test_a_removal_counts_what_it_deletes(self):
+        self.fill(self.ann, "INBOX")
+        shown = self.leave(remove=True, dry_run=True)
+        self.assertEqual((shown["deleted_messages"], shown["deleted_bytes"]), (3, self.admin.get(self.at)["used_bytes"]))
+        self.assertIn("deleted with the mailbox: 3", shown["warnings"][0])
+        self.assertEqual(self.leave(remove=True, folders_to=self.bob, dry_run=True)["deleted_messages"], 0)
+
+    def test_the_address_of_an_earlier_leaver_is_no_own_alias_even_in_a_renamed_domain(self):
+        self.admin.post(f"/users/{self.bob}/leave", {"forward": [self.ann], "remove": True})
+        self.server.ctl("domain", "rename", self.domain, f"new-{self.domain}", "--no-alias")
+        shown = self.provider.post(f"/users/ann@new-{self.domain}/leave", {"forward": ["home@one.test"], "dry_run": True})
+        self.assertEqual(shown["aliases"], [{"alias": f"bob@new-{self.domain}", "kind": "forward", "outcome": "removed"}])
+        self.assertIn("has left before", shown["warnings"][0])
+
+
 class Interrupted(Case):
     WRITES = 30  # more than a run makes
 

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/users/team.h"
 
 static const struct verb_param team_remove_params[] = {
@@ -23,6 +24,9 @@ static enum err team_remove_run(struct verb *v)
         }
     }
     verb_identity_await(revoked);
+    if (verb_mailbox_is_unread(v, team.name, "")) {
+        verb_unread_team_warn(v, team.name);
+    }
     return verb_team_unmark_if_empty(v, &team);
 }
 

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/users/memberships.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "frontend/backend/dot_levels.h"
+#include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "proto/mail/special_use.h"
 #include "storage/mailbox/name.h"
@@ -48,12 +49,16 @@ static const struct verb_cell user_leave_fields[] = {
     {"dry_run", CELL_BOOL, "whether all was left as it is"},
     {"teams", CELL_LIST, "in which the user loses all rights", team_cells},
     {"aliases", CELL_LIST, "and forwards that name the user", verb_membership_cells},
+    {"rules", CELL_LIST, "colleagues' rules and scripts that redirect mail to the user; they are not changed",
+     verb_leave_rule_cells},
     {"folder", CELL_TEXT, "of the colleague, below which the copies lie"},
     {"folders", CELL_NUMBER, "that were compared"},
     {"messages", CELL_NUMBER, "in them"},
     {"copied_messages", CELL_NUMBER, "those that the colleague did not have yet"},
     {"copied_bytes", CELL_BYTES, "their size"},
     {"removed", CELL_BOOL, "whether the mailbox is removed"},
+    {"deleted_messages", CELL_NUMBER, "the messages that the removal deletes without copying them"},
+    {"deleted_bytes", CELL_BYTES, "the size of the deleted messages"},
     {NULL},
 };
 
@@ -73,16 +78,20 @@ static enum err leaver_find(struct verb *v, struct verb_leave *l)
 /* The lists are left before the forward begins, or their mail would follow it. */
 static enum err leave_steps(struct verb *v, struct verb_leave *l)
 {
-    const struct verb_memberships_leave lists = {.address_stays = !l->remove || verb_given(v, "forward"),
-                                                 .dry_run = l->dry_run};
+    const struct verb_memberships_leave lists = {
+        .address_stays = !l->remove || verb_given(v, "forward"), .mailbox_stays = !l->remove, .dry_run = l->dry_run};
+    SCOPED(verb_memberships_close) struct verb_memberships *memberships = NULL;
     TRY(verb_leave_check(v, l));
+    TRY(verb_memberships_open(v, l->user.name, &memberships));
     verb_list(v, "aliases");
-    TRY(verb_memberships_leave(v, l->user.name, lists));
+    TRY(verb_memberships_leave(v, memberships, lists));
     if (!l->dry_run) {
         TRY(verb_leave_shut_out(v, l));
     }
     verb_list(v, "teams");
     TRY(verb_leave_teams(v, l));
+    verb_list(v, "rules");
+    verb_leave_rules(v, l, memberships);
     if (l->dry_run) {
         return OK;
     }
@@ -100,6 +109,7 @@ static enum err user_leave_run(struct verb *v)
     if (l.remove && verb_account_read(v, l.user.shard, l.user.id, &row) == ERR_NOTFOUND) {
         verb_list(v, "aliases");
         verb_list(v, "teams");
+        verb_list(v, "rules");
         if (!l.dry_run) {
             TRY(verb_leave_name_remove(v, &l));
         }
@@ -109,7 +119,8 @@ static enum err user_leave_run(struct verb *v)
     VERB_FIELDS(v, {"user", .text = l.user.name}, {"dry_run", .flag = l.dry_run}, {"folder", .text = l.copy.parent},
                 {"folders", .number = l.counts.folders}, {"messages", .number = l.counts.messages},
                 {"copied_messages", .number = l.counts.missing}, {"copied_bytes", .number = l.counts.missing_bytes},
-                {"removed", .flag = l.remove});
+                {"removed", .flag = l.remove}, {"deleted_messages", .number = l.deleted_messages},
+                {"deleted_bytes", .number = l.deleted_bytes});
     return OK;
 }
 

@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/memberships.h"
 #include "deploy/admin/verbs/users/properties.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"
 
@@ -57,6 +58,9 @@ static enum err user_remove_run(struct verb *v)
     size_t aliases = 0;
     TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
+    if (!verb_is_nested(v)) {
+        verb_unread_teams_warn(v, address);
+    }
     TRY(others_grants_revoke(v, address));
     if (verb_given(v, "from_aliases")) {
         TRY(store_optional(verb_memberships_end(v, address, &aliases)));

@@ -7,7 +7,9 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/leave/leave.h"
+#include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/key.h"
 
@@ -129,6 +131,38 @@ static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__
                      verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
 }
 
+/* --- warnings --- */
+
+static void new_mail_warn(struct verb *v, const struct verb_leave *l)
+{
+    const struct verb_texts targets = verb_texts(v, "forward");
+    for (size_t i = 0; i < targets.n; i++) {
+        if (verb_address_is_unread(v, targets.list[i], l->user.name)) {
+            verb_warn(v, "nobody will read the mail that is forwarded to %s", verb_safe(&v->arena, targets.list[i]));
+        }
+    }
+    if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
+        verb_warn(v, "the forward also passes on mail of catch-alls, rules and later lists; repeat this when all nodes "
+                     "run this version");
+    }
+    if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
+        verb_unread_warn(v, l->user.name);
+    }
+}
+
+static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
+{
+    if (l->copy.parent != NULL && verb_mailbox_is_unread(v, l->copy.to.name, l->user.name)) {
+        verb_warn(v, "nobody can read the folders that are copied to %s", verb_safe(&v->arena, l->copy.to.name));
+    }
+    if (l->deleted_messages > 0) {
+        verb_warn(v,
+                  "messages that are deleted with the mailbox: %" PRIu64
+                  "; an earlier copy lacks those that came after it",
+                  l->deleted_messages);
+    }
+}
+
 enum err verb_leave_check(struct verb *v, struct verb_leave *l)
 {
     const Pb__ReadAccountResult *row;
@@ -144,9 +178,17 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
     TRY(verb_domain_owner(v, l->user.name, &domain));
     TRY(verb_leave_settings_check(v, l));
     TRY(forward_check(v, l, domain->tenant));
-    if (!verb_given(v, "folders_to")) {
-        return OK;
+    l->tenant = domain->tenant;
+    if (verb_given(v, "folders_to")) {
+        TRY(colleague_find(v, l, domain->tenant));
+        TRY(colleague_check(v, l, row));
+    } else if (l->remove) {
+        l->deleted_messages = row->used_messages;
+        l->deleted_bytes = row->used_bytes;
     }
-    TRY(colleague_find(v, l, domain->tenant));
-    return colleague_check(v, l, row);
+    new_mail_warn(v, l);
+    stored_mail_warn(v, l);
+    verb_unread_teams_warn(v, l->user.name);
+    verb_invitations_end_warn(v, l->user.name);
+    return OK;
 }

@@ -7,6 +7,9 @@
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/users/leaver.h"
+#include "deploy/admin/verbs/users/readers.h"
+#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/referrer_search.h"
@@ -20,25 +23,22 @@ struct name {
     const char *text;
 };
 
-struct memberships_search {
+struct verb_memberships {
     struct arena names; /* of the lists; the verb's is reset */
     uint64_t tenant;
     struct detail_delimiters delimiters;
-    const struct name *leaving; /* the user, and the aliases that have lost their last target */
+    const char *user;
+    const struct name *leaving; /* The aliases that lead only to the user, the newest first, and then the user. */
     const struct name *found;   /* aliases with a target that stands for one of those */
-    const struct name *shown;   /* aliases that have a row */
     bool emptied;               /* the last edit has left no target */
-    bool stayed;                /* or has left the address, as the only one */
-    struct verb_memberships_leave how;
-    const char *alias; /* that is being edited */
 };
 
-static void search_fini(struct memberships_search *s)
+static void search_fini(struct verb_memberships *s)
 {
     arena_fini(&s->names);
 }
 
-static enum err name_push(struct memberships_search *s, const struct name **io_list, const char *text)
+static enum err name_push(struct verb_memberships *s, const struct name **io_list, const char *text)
 {
     const struct name name = {*io_list, arena_strdup(&s->names, text)};
     const struct name *copy = arena_dup(&s->names, &name, sizeof(name));
@@ -52,7 +52,7 @@ static enum err name_push(struct memberships_search *s, const struct name **io_l
 /* --- which targets stand for an address --- */
 
 /* Whether the target has the address's local part, with or without a detail. */
-static bool has_local_part(const struct memberships_search *s, const char *target, const char *address)
+static bool has_local_part(const struct verb_memberships *s, const char *target, const char *address)
 {
     struct dir_name given;
     struct dir_name wanted;
@@ -110,7 +110,7 @@ static enum err domain_leads_to(struct verb *v, const char *domain, const char *
 
 /* A target stands for an address also with a detail, and in an alias domain, unless somebody has a longer name in it,
  * or the whole. */
-static enum err stands_for(struct verb *v, const struct memberships_search *s, const char *target, const char *address,
+static enum err stands_for(struct verb *v, const struct verb_memberships *s, const char *target, const char *address,
                            bool *out)
 {
     const char *there;
@@ -134,7 +134,7 @@ static enum err stands_for(struct verb *v, const struct memberships_search *s, c
     return OK;
 }
 
-static enum err is_leaving(struct verb *v, const struct memberships_search *s, const char *target, bool *out)
+static enum err is_leaving(struct verb *v, const struct verb_memberships *s, const char *target, bool *out)
 {
     *out = false;
     for (const struct name *n = s->leaving; n != NULL && !*out; n = n->next) {
@@ -148,7 +148,7 @@ static enum err is_leaving(struct verb *v, const struct memberships_search *s, c
 /* The user's own forward goes and comes back with the account. */
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void *user)
 {
-    struct memberships_search *s = user;
+    struct verb_memberships *s = user;
     const Pb__HostedDomain *domain;
     bool names_one = false;
     for (size_t i = 0; i < alias->n_targets && !names_one; i++) {
@@ -168,7 +168,7 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void
 }
 
 /* None if they are too many to ask for. */
-static struct verb_texts leaving_list(const struct memberships_search *s, char *room[DIR_REFERRER_SEARCH_MAX])
+static struct verb_texts leaving_list(const struct verb_memberships *s, char *room[DIR_REFERRER_SEARCH_MAX])
 {
     const struct name *name = s->leaving;
     size_t n = 0;
@@ -178,7 +178,7 @@ static struct verb_texts leaving_list(const struct memberships_search *s, char *
     return (struct verb_texts){room, name == NULL ? n : 0};
 }
 
-static enum err search_run(struct verb *v, struct memberships_search *s)
+static enum err search_run(struct verb *v, struct verb_memberships *s)
 {
     char *room[DIR_REFERRER_SEARCH_MAX];
     const struct verb_texts leaving = leaving_list(s, room);
@@ -189,7 +189,7 @@ static enum err search_run(struct verb *v, struct memberships_search *s)
     return verb_view_referrers_visit(v, leaving, alias_check, s);
 }
 
-static enum err search_begin(struct verb *v, const char *address, struct memberships_search *s)
+static enum err search_begin(struct verb *v, const char *address, struct verb_memberships *s)
 {
     const Pb__HostedDomain *domain;
     char *name;
@@ -198,14 +198,16 @@ static enum err search_begin(struct verb *v, const char *address, struct members
     TRY(verb_domain_owner(v, name, &domain));
     s->tenant = domain->tenant;
     TRY(verb_delimiters(v, &s->delimiters));
-    return name_push(s, &s->leaving, name);
+    TRY(name_push(s, &s->leaving, name));
+    s->user = s->leaving->text;
+    return OK;
 }
 
 /* --- taking off --- */
 
 static enum err targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
-    struct memberships_search *s = user;
+    struct verb_memberships *s = user;
     for (size_t i = 0; i < old->n; i++) {
         bool leaves;
         TRY(is_leaving(v, s, old->list[i], &leaves));
@@ -213,16 +215,12 @@ static enum err targets_edit(struct verb *v, const struct verb_targets *old, str
             TRY(verb_targets_add(v, made, old->list[i]));
         }
     }
-    s->stayed = s->how.address_stays && (made->n == 0 || (made->n == 1 && verb_name_same(v, made->list[0], s->alias)));
-    s->emptied = made->n == 0 && !s->stayed;
-    if (s->stayed || s->how.dry_run) {
-        *made = *old;
-    }
+    s->emptied = made->n == 0;
     return OK;
 }
 
 /* A user whose forward ends keeps the address. */
-static enum err alias_leave(struct verb *v, struct memberships_search *s, const char *alias)
+static enum err alias_leave(struct verb *v, struct verb_memberships *s, const char *alias)
 {
     bool taken = true;
     arena_reset(&v->arena);
@@ -270,9 +268,9 @@ static enum err address_check(struct verb *v, const char *address)
     return mail_address_is_whole_domain(r->aliases[0]) && verb_targets_domain(&catch_all) == NULL ? OK : ERR_NOTFOUND;
 }
 
-/* Searches again for the aliases that `leave` has removed. */
-static enum err aliases_leave(struct verb *v, struct memberships_search *s,
-                              enum err (*leave)(struct verb *v, struct memberships_search *s, const char *alias),
+/* Calls `leave` for each alias that is found, and searches again as long as it adds to the leaving addresses. */
+static enum err aliases_leave(struct verb *v, struct verb_memberships *s,
+                              enum err (*leave)(struct verb *v, struct verb_memberships *s, const char *alias),
                               size_t *out_n)
 {
     size_t n = 0;
@@ -289,7 +287,7 @@ static enum err aliases_leave(struct verb *v, struct memberships_search *s,
 
 enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_changed)
 {
-    SCOPED(search_fini) struct memberships_search s = {.tenant = 0};
+    SCOPED(search_fini) struct verb_memberships s = {.tenant = 0};
     TRY(search_begin(v, address, &s));
     TRY(address_check(v, address));
     return aliases_leave(v, &s, alias_leave, out_changed);
@@ -300,44 +298,155 @@ enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_c
 const struct verb_cell verb_membership_cells[] = {
     {"alias", CELL_TEXT, "its address"},
     {"outcome", CELL_TEXT, "left: the user is taken off; without another target it is kept as it is, or removed"},
+    {"kind", CELL_TEXT, "own: an alias that leads only to the user; list; forward: another person's; or catch-all",
+     .only = FORM_TABLE | FORM_JSON},
     {NULL},
 };
 
-static enum err alias_row(struct verb *v, struct memberships_search *s, const char *alias)
+enum membership_kind { MEMBERSHIP_OWN, MEMBERSHIP_LIST, MEMBERSHIP_FORWARD, MEMBERSHIP_CATCH_ALL };
+
+/* An alias that names the user, or one of the user's own aliases. */
+struct membership {
+    struct verb_memberships *search;
+    const char *alias;
+    enum membership_kind kind;
+    bool has_mailbox;
+    bool has_others; /* It has a target besides the user and itself. */
+};
+
+static enum err membership_find_others(struct verb *v, struct membership *io, const struct verb_targets *targets)
 {
-    for (const struct name *n = s->shown; n != NULL; n = n->next) {
-        if (strcmp(n->text, alias) == 0 && !s->emptied) {
-            return OK;
-        }
+    io->has_others = false;
+    for (size_t i = 0; i < targets->n && !io->has_others; i++) {
+        bool leaves;
+        TRY(is_leaving(v, io->search, targets->list[i], &leaves));
+        io->has_others = !leaves && !verb_name_same(v, targets->list[i], io->alias);
     }
-    const char *outcome = s->emptied ? "removed" : "left";
-    VERB_ROW(v, {"alias", .text = alias}, {"outcome", .text = s->stayed ? "kept" : outcome});
-    return name_push(s, &s->shown, alias);
+    return OK;
 }
 
-static enum err alias_leave_shown(struct verb *v, struct memberships_search *s, const char *alias)
+/* The alias that remains of an earlier leaver's mailbox is still that person's forward. */
+static enum err membership_read(struct verb *v, struct verb_memberships *s, const char *alias, struct membership *out)
 {
+    struct membership m = {.search = s, .alias = alias, .kind = MEMBERSHIP_CATCH_ALL};
     const Pb__ResolvedTarget *forwarder = NULL;
+    struct verb_targets targets;
+    bool has_left;
     arena_reset(&v->arena);
-    s->alias = alias;
-    TRY(verb_alias_follow(v, alias, targets_edit, s));
-    TRY(alias_row(v, s, alias));
-    if (!s->emptied || mail_address_is_whole_domain(alias)) {
-        return OK;
+    TRY(verb_alias_get(v, alias, &targets));
+    TRY(membership_find_others(v, &m, &targets));
+    if (!mail_address_is_whole_domain(alias)) {
+        TRY(store_optional(verb_account_find(v, alias, &forwarder)));
+        TRY(verb_leaver_is_marked(v, alias, &has_left));
+        m.has_mailbox = forwarder != NULL;
+        m.kind = m.has_others ? MEMBERSHIP_LIST : MEMBERSHIP_OWN;
+        if (m.has_mailbox || has_left) {
+            m.kind = MEMBERSHIP_FORWARD;
+        }
     }
-    TRY(store_optional(verb_account_find(v, alias, &forwarder)));
-    if (forwarder != NULL) {
+    *out = m;
+    return OK;
+}
+
+static enum err own_alias_collect(struct verb *v, struct verb_memberships *s, const char *alias)
+{
+    struct membership m;
+    TRY(membership_read(v, s, alias, &m));
+    if (m.kind != MEMBERSHIP_OWN) {
         return OK;
     }
     return name_push(s, &s->leaving, alias);
 }
 
-enum err verb_memberships_leave(struct verb *v, const char *address, struct verb_memberships_leave how)
+enum err verb_memberships_open(struct verb *v, const char *address, struct verb_memberships **out)
 {
-    SCOPED(search_fini) struct memberships_search s = {.how = how};
     size_t n;
-    TRY(search_begin(v, address, &s));
-    return aliases_leave(v, &s, alias_leave_shown, &n);
+    *out = mem_zalloc(sizeof(**out));
+    TRY_ALLOC(*out);
+    TRY(search_begin(v, address, *out));
+    return aliases_leave(v, *out, own_alias_collect, &n);
+}
+
+void verb_memberships_close(struct verb_memberships **io)
+{
+    if (*io != NULL) {
+        search_fini(*io);
+        mem_free(*io);
+    }
+}
+
+enum err verb_memberships_is_own(struct verb *v, const struct verb_memberships *s, const char *address, bool *out)
+{
+    return is_leaving(v, s, address, out);
+}
+
+static bool membership_stays(const struct membership *m, struct verb_memberships_leave how)
+{
+    return (m->kind == MEMBERSHIP_OWN && how.address_stays) ||
+           (m->kind == MEMBERSHIP_CATCH_ALL && !m->has_others && how.mailbox_stays);
+}
+
+static void membership_warn(struct verb *v, const struct membership *m, struct verb_memberships_leave how)
+{
+    const char *leaver = m->search->user;
+    bool unread = false;
+    if (m->kind == MEMBERSHIP_CATCH_ALL) {
+        unread = membership_stays(m, how) && verb_mailbox_is_unread(v, leaver, leaver);
+    } else if (m->kind == MEMBERSHIP_LIST) {
+        unread = verb_address_is_unread(v, m->alias, leaver);
+    } else if (!m->has_others && m->has_mailbox) {
+        unread = verb_mailbox_is_unread(v, m->alias, leaver);
+    } else if (!m->has_others) {
+        verb_warn(v, "%s has left before, and that address ends with its forward; add it again as an alias to keep it",
+                  verb_safe(&v->arena, m->alias));
+    }
+    if (unread) {
+        verb_unread_warn(v, m->alias);
+    }
+}
+
+/* A forward that would only keep a copy is removed. */
+static enum err membership_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    struct membership *m = user;
+    TRY(membership_find_others(v, m, old));
+    if (!m->has_others) {
+        return OK;
+    }
+    return targets_edit(v, old, made, m->search);
+}
+
+static enum err membership_leave(struct verb *v, struct verb_memberships *s, const char *alias,
+                                 struct verb_memberships_leave how)
+{
+    static const char *const kinds[] = {"own", "list", "forward", "catch-all"};
+    struct membership m;
+    TRY(membership_read(v, s, alias, &m));
+    const bool stays = membership_stays(&m, how);
+    if (!stays && !how.dry_run) {
+        TRY(verb_alias_follow(v, alias, membership_edit, &m));
+    }
+    const char *outcome = m.has_others ? "left" : "removed";
+    VERB_ROW(v, {"alias", .text = alias}, {"outcome", .text = stays ? "kept" : outcome},
+             {"kind", .text = kinds[m.kind]});
+    return OK;
+}
+
+/* An own alias is removed after all that name it, so that a repeated run still finds them. */
+enum err verb_memberships_leave(struct verb *v, struct verb_memberships *s, struct verb_memberships_leave how)
+{
+    for (const struct name *alias = s->found; alias != NULL; alias = alias->next) {
+        struct membership m;
+        TRY(membership_read(v, s, alias->text, &m));
+        membership_warn(v, &m, how);
+    }
+    for (const struct name *alias = s->found; alias != NULL; alias = alias->next) {
+        TRY(membership_leave(v, s, alias->text, how));
+    }
+    for (const struct name *own = s->leaving; own->next != NULL; own = own->next) {
+        TRY(membership_leave(v, s, own->text, how));
+    }
+    return OK;
 }
 
 /* --- advice --- */
@@ -353,7 +462,7 @@ static enum err found_describe(const void *of, struct buf *out)
 
 void verb_memberships_advise(struct verb *v, const char *address)
 {
-    SCOPED(search_fini) struct memberships_search s = {.tenant = 0};
+    SCOPED(search_fini) struct verb_memberships s = {.tenant = 0};
     if (search_begin(v, address, &s) != OK || search_run(v, &s) != OK || s.found == NULL) {
         return; /* the removal is done, and does not fail for its advice */
     }
