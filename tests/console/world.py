@@ -153,6 +153,9 @@ class World:
             raise
         return client
 
+    def wait_invitation(self, user: str, state: str) -> None:
+        eventually(lambda: self.get(f"/users/{user}/recovery")["invitation"] == state, f"the invitation of {user} to be {state}")
+
     def wait_login(self, user: str, password: str, works: bool) -> None:
         def logs_in():
             try:

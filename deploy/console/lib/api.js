@@ -88,9 +88,14 @@ async function finish(job) {
 }
 
 /** @type {(...request: Parameters<typeof send>) => Promise<any>} */
-async function call(...request) {
+async function resultOf(...request) {
   const { status, answer } = await send(...request);
-  const result = status === 202 ? await finish(answer) : answer;
+  return status === 202 ? finish(answer) : answer;
+}
+
+/** @type {typeof resultOf} */
+async function call(...request) {
+  const result = await resultOf(...request);
   for (const warning of result?.warnings ?? []) events.dispatchEvent(new CustomEvent('warning', { detail: warning }));
   return result;
 }
@@ -117,6 +122,8 @@ export const api = {
   get: (route, query = {}, waitMs = undefined) => call('GET', withQuery(route, query), undefined, {}, waitMs),
   /** @param {string} route @param {object} [body] */
   post: (route, body = {}) => call('POST', route, body),
+  /** A POST whose caller shows the answer's `warnings`, so they do not become toasts. @param {string} route @param {object} body */
+  postWithWarnings: (route, body) => resultOf('POST', route, body),
   /** A PUT that never replaces what exists. @param {string} route @param {object} body @param {string} field has the name, and gets that error */
   create: (route, body, field, detail = t('api.exists')) => call('PUT', route, body, { 'If-None-Match': '*' }).catch((error) => {
     throw error.status === 412 ? new ApiError(412, { field, detail }) : error;

@@ -5,13 +5,16 @@ import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { checkbox, field, textArea } from '../lib/form.js';
 import { bytes } from '../lib/format.js';
+import { said } from '../lib/server_texts.js';
 import { rich, t } from '../lib/texts.js';
-import { facts, muted, notice, row } from '../lib/ui.js';
+import { facts, muted, notice, row, stack } from '../lib/ui.js';
 
 /** @typedef {{forward: string[], reply: string, folders_to: string, remove: boolean}} Request */
 /**
  * @typedef {object} Outcome
- * @property {{alias: string, outcome: string}[]} aliases
+ * @property {{alias: string, outcome: string, kind: string}[]} aliases
+ * @property {{user: string, script: string, rule: string | null}[]} rules
+ * @property {string[]} [warnings]
  * @property {{team: string}[]} teams
  * @property {string | null} folder
  * @property {number} messages
@@ -19,9 +22,19 @@ import { facts, muted, notice, row } from '../lib/ui.js';
  * @property {number} copied_bytes
  */
 
+/** @param {Outcome | undefined} outcome */
+function warnings(outcome) {
+  return outcome?.warnings && notice('warn', stack(outcome.warnings.map((words) => h('p', {}, said(words)))));
+}
+
 /** @param {Request} request @param {Outcome} found */
 function plan({ forward, reply, folders_to, remove }, found) {
-  const [left, kept, removed] = ['left', 'kept', 'removed'].map((wanted) => found.aliases.filter((a) => a.outcome === wanted).map((a) => a.alias));
+  /** @param {string} outcome @param {string[]} kinds */
+  const aliases = (outcome, ...kinds) => found.aliases.filter((a) => a.outcome === outcome && kinds.includes(a.kind)).map((a) => a.alias);
+  const left = aliases('left', 'list', 'forward', 'catch-all');
+  const [kept, catchAlls] = [aliases('kept', 'own'), aliases('kept', 'catch-all')];
+  const [removed, ended] = [aliases('removed', 'own', 'catch-all'), aliases('removed', 'forward')];
+  const rules = found.rules.map(({ user, script, rule }) => `${user} (${rule ?? script})`);
   const groups = [...left, ...found.teams.map(({ team }) => team)];
   const unforwarded = remove ? t('leave.mail_refused') : t('leave.mail_stays');
   return [facts([
@@ -31,14 +44,18 @@ function plan({ forward, reply, folders_to, remove }, found) {
     groups.length > 0 && [t('leave.taken_off'), texts(groups)],
     kept.length > 0 && [t('leave.aliases_kept'), [texts(kept), muted(t('leave.aliases_kept_hint'))]],
     removed.length > 0 && [t('leave.aliases_removed'), texts(removed)],
+    catchAlls.length > 0 && [t('leave.catch_all'), [texts(catchAlls), muted(t('leave.catch_all_hint'))]],
+    ended.length > 0 && [t('leave.forwards_ended'), [texts(ended), muted(t('leave.forwards_ended_hint'))]],
+    rules.length > 0 && [t('leave.rules'), [texts(rules), muted(t('leave.rules_hint'))]],
     folders_to !== '' && [t('leave.folders'), rich('leave.will_copy', { count: found.copied_messages, size: bytes(found.copied_bytes), address: text(folders_to) })],
-  ]), remove && notice('warn', folders_to ? t('leave.removed_after_copy') : t('leave.removed_without_copy'))];
+  ]), remove && notice('warn', folders_to ? t('leave.removed_after_copy') : t('leave.removed_without_copy')), warnings(found)];
 }
 
 /** @param {string} address @param {Request} request @param {Outcome | undefined} done */
 function showResult(address, { folders_to, remove }, done) {
   return dialog(rich('leave.done', { address: text(address) }), (close) => [
     done?.folder && notice('ok', rich('leave.copied', { count: done.messages, address: text(folders_to), folder: text(done.folder) })),
+    warnings(done),
     h('p', {}, remove ? t('user.removed') : t('leave.mailbox_stays')),
     row(button(t('common.done'), close, { kind: 'primary', reads: true })),
   ]);
@@ -70,7 +87,7 @@ function leaveDialog({ user: address, forward, disabled }, kept, reply, changed)
   /** @param {Request} request @param {Outcome} found */
   const confirm = (request, found) => formDialog({
     title: rich('leave.question', { address: text(address) }), submit: t('leave.submit'), danger: true,
-    save: () => api.post(route, request),
+    save: () => api.postWithWarnings(route, request),
     reveal: (done) => showResult(address, request, done),
     done: () => (request.remove ? location.replace('#/users') : changed()),
   }, plan(request, found));
@@ -80,7 +97,7 @@ function leaveDialog({ user: address, forward, disabled }, kept, reply, changed)
       const request = {
         forward: values.list('forward').map(complete), reply: values.text('reply'), folders_to: complete(values.text('folders_to')), remove: values.flag('remove'),
       };
-      return { request, found: await api.post(route, { ...request, dry_run: true }) };
+      return { request, found: await api.postWithWarnings(route, { ...request, dry_run: true }) };
     },
     done: ({ request, found }) => confirm(request, found),
   },

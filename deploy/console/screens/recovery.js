@@ -6,13 +6,15 @@ import { h, text } from '../lib/dom.js';
 import { addressField, field } from '../lib/form.js';
 import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
+import { inEnglish } from '../lib/server_texts.js';
 import { may, me, whyLocked } from '../lib/session.js';
 import { language, rich, t } from '../lib/texts.js';
 import { badge, card, muted, notice, row, setting, stack } from '../lib/ui.js';
 
 /**
  * @typedef {{available: boolean, can_add: boolean, recovery_address: string | null, lapsed: boolean, unconfirmed: string | null,
- *   invited_until: number | null, needs_second_factor: boolean}} Recovery
+ *   invited_until: number | null, needs_second_factor: boolean, invitation: string | null, invited_to: string | null,
+ *   invitation_failure: string | null}} Recovery
  */
 
 const passwordField = () => field('password', t('security.current_password'), { type: 'password', required: true, autocomplete: 'current-password' });
@@ -80,10 +82,25 @@ export async function recoveryNotice(user, done) {
     row(button(t('recovery.ask_add'), () => changes(user, done).add(r)))));
 }
 
+/** @param {string | null} state of an invitation, as the API names it */
+export function invitationBadge(state) {
+  if (state === 'not_delivered') return badge('bad', t('recovery.state_not_delivered'));
+  if (state === 'ended') return badge('warn', t('recovery.state_ended'));
+  return state === 'invited' && badge('info', t('recovery.state_invited'));
+}
+
+/** @param {Recovery} r */
+function invitationText({ invitation, invited_until, invited_to, invitation_failure }) {
+  const address = text(invited_to ?? '');
+  if (invitation_failure) return rich('recovery.invitation_failed', { address, reply: inEnglish(invitation_failure) });
+  if (!invited_until) return invitation ? t('recovery.invitation_ended') : t('recovery.invitation_hint');
+  return [invited_to && [...rich('recovery.invited_to', { address }), ' '], t('recovery.invited_until', { time: dateTime(invited_until) })];
+}
+
 /** @param {string} user */
 export function invitationCard(user) {
   return cardOf(user, t('recovery.links_title'), (r, change) => h('div', {},
-    setting(t('recovery.invitation'), r.invited_until ? t('recovery.invited_until', { time: dateTime(r.invited_until) }) : t('recovery.invitation_hint'),
-      row(button(t('recovery.invite'), change.invite), r.invited_until !== null && button(t('recovery.withdraw'), change.remove))),
+    setting(row(t('recovery.invitation'), invitationBadge(r.invitation)), invitationText(r),
+      row(button(t('recovery.invite'), change.invite), r.invitation && button(t('recovery.withdraw'), change.remove))),
     addressLine(r, t('recovery.none'), r.recovery_address && button(t('recovery.remove'), change.remove))));
 }

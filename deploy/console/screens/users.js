@@ -13,18 +13,19 @@ import { addUser } from './add_user.js';
 import { domainFilter } from './domain_filter.js';
 import { importDialog } from './import.js';
 import { lastLogin } from './person.js';
+import { invitationBadge } from './recovery.js';
 import { userScreen } from './user.js';
 
 /**
  * @typedef {{user: string, name: string | null, last_login: number | null, used_bytes: number, quota_bytes: number, used_messages: number,
- *   disabled: boolean, held: boolean, percent: number}} UserRow
+ *   disabled: boolean, held: boolean, percent: number, invitation: string | null}} UserRow
  */
 /** @typedef {{user: string, account: number, removed: number, messages: number, bytes: number}} Removed */
 /** @typedef {ReturnType<typeof domainFilter>} Filter */
 
 /** @param {UserRow} user */
-function marks({ disabled, held, percent }) {
-  return [disabled && badge('warn', t('common.disabled')), held && badge('bad', t('users.held')),
+function marks({ disabled, held, percent, invitation }) {
+  return [disabled && badge('warn', t('common.disabled')), held && badge('bad', t('users.held')), invitationBadge(invitation),
     percent >= 100 ? badge('bad', t('users.full')) : percent >= 90 && badge('warn', t('users.near_quota'))];
 }
 

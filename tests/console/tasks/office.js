@@ -100,11 +100,32 @@ export const long = {
     await accept(tab, world, await world.mailed_link('joining@elsewhere.example', 1), 'bob@joining.example');
   },
 
+  async invitationsShowTheirState(tab, world) {
+    const at = (name) => `/users/${name}@inviting.example`;
+    await world.customer('inviting', ['ann']);
+    for (const [name, to] of [['bea', 'bea@elsewhere.example'], ['cy', 'nobody@elsewhere.example'], ['old', null]]) {
+      await world.put(at(name), {});
+      await world.post(`${at(name)}/invitation`, { to });
+    }
+    await world.post(`${at('old')}/rename`, { to: 'dora@inviting.example' });
+    await world.wait_invitation('cy@inviting.example', 'not_delivered');
+    await tab.go(await world.link('tenant', 'inviting'));
+    await tab.go('#/users');
+    for (const state of ['Invited', 'Invitation not delivered', 'Invitation ended']) await tab.sees(state);
+    await tab.check('invitation-states');
+    await tab.go(`#${at('cy')}`);
+    await tab.page.getByText('550 5.1.1 no such user').waitFor();
+    await tab.check('invitation-failed');
+  },
+
   async anEmployeeLeaves(tab, world) {
     const [ann, bob] = ['ann@leaving.example', 'bob@leaving.example'];
     const password = await world.customer('leaving', ['ann', 'bob']);
     await world.put('/aliases/all@leaving.example', { targets: [ann, bob] });
     await world.put('/aliases/a.smith@leaving.example', { targets: [ann] });
+    await world.put('/aliases/@leaving.example', { targets: [ann] });
+    await world.put(`/users/${bob}/forward`, { targets: [ann] });
+    await world.put(`/users/${bob}/rules/Orders`, { subject: 'order', forward: 'a.smith@leaving.example' });
     await world.deliver('client@elsewhere.example', ann);
     await world.add_folder(ann, 'Clients', 2000);
     await tab.go(await world.link('domain', 'leaving.example'));
@@ -116,6 +137,9 @@ export const long = {
     await tab.check('leave-dialog');
     await tab.submit('Show summary', { 'Forward new mail to': 'bob' });
     await tab.sees('Aliases that stay');
+    await tab.sees('Forwards that end');
+    await tab.top.getByText(`${bob} (Orders)`).waitFor();
+    await tab.top.locator('.notice', { hasText: '@leaving.example' }).waitFor();
     await tab.check('leave-summary');
     await tab.press('Shut out');
     await tab.sees('are copied and compared');
@@ -131,6 +155,9 @@ export const long = {
     assert.equal(await tab.field('Forward new mail to').inputValue(), bob);
     await tab.top.locator('.notice', { hasText: 'ann.home@elsewhere.example' }).waitFor();
     await tab.check('leave-again');
+    await tab.submit('Show summary', { 'Reply to senders': '', 'Then remove the mailbox': true });
+    await tab.top.locator('.notice', { hasText: /: 2[;.]/ }).waitFor();
+    await tab.check('leave-deletes');
     await tab.press('Cancel');
     await tab.ask('Person leaves', 'Show summary', { 'Reply to senders': '', 'Copy all folders to': 'bob', 'Then remove the mailbox': true });
     await tab.press('Shut out');
