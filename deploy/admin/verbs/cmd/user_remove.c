@@ -51,6 +51,18 @@ static enum err others_grants_revoke(struct verb *v, const char *address)
     return verb_identity_revoke_all(v, address, verb_is_nested(v));
 }
 
+static enum err last_reader_warn(struct verb *v, const char *address)
+{
+    const Pb__ResolvedTarget *user = NULL;
+    if (!verb_is_nested(v)) {
+        TRY(store_optional(verb_account_find(v, address, &user)));
+    }
+    if (user != NULL) {
+        verb_unread_teams_warn(v, user->name);
+    }
+    return OK;
+}
+
 static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
@@ -58,9 +70,7 @@ static enum err user_remove_run(struct verb *v)
     size_t aliases = 0;
     TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
-    if (!verb_is_nested(v)) {
-        verb_unread_teams_warn(v, address);
-    }
+    TRY(last_reader_warn(v, address));
     TRY(others_grants_revoke(v, address));
     if (verb_given(v, "from_aliases")) {
         TRY(store_optional(verb_memberships_end(v, address, &aliases)));

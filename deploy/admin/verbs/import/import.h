@@ -243,6 +243,8 @@ struct verb_import_holder *verb_import_holder_at(const struct verb_import *job, 
 struct verb_import_holder *verb_import_holder_find(const struct verb_import *job, const char *address);
 /* Finds each entry's user, and the holders. */
 MUST_CHECK enum err verb_import_users_find(struct verb *v, struct verb_import *job);
+/* The next step: decides which holders go to the address that has their id, and which are displaced. */
+MUST_CHECK enum err verb_import_holders_place(struct verb *v, struct verb_import *job);
 /* Once it is known which entries are bad: keeps the holders who have nowhere to go, and counts all. */
 MUST_CHECK enum err verb_import_holders_decide(struct verb_import *job);
 /* Disables the holders who are merely missing from the file, and marks them for later runs. */
@@ -268,6 +270,6 @@ void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
 
 /* --- import_renumbered.c --- */
 
-/* Refuses a staff list whose renumbered rows would move mailboxes. Call it when each holder's `moves_to` names the
- * entry with its id. Reports its failure. */
+/* Refuses a staff list whose renumbered rows would move mailboxes. Call it before verb_import_holders_place. Reports
+ * its failure. */
 MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, const struct verb_import *job);

@@ -278,7 +278,7 @@ static enum err move_check(struct verb *v, struct verb_import *job, struct verb_
                        h->address, why);
 }
 
-static enum err holders_place(struct verb *v, struct verb_import *job)
+enum err verb_import_holders_place(struct verb *v, struct verb_import *job)
 {
     for (size_t i = 0; i < job->holders.n; i++) {
         if (!verb_import_holder_at(job, i)->exists) {
@@ -318,8 +318,7 @@ enum err verb_import_users_find(struct verb *v, struct verb_import *job)
     }
     TRY(holders_read(v, job));
     ids_match(job);
-    TRY(verb_import_renumbering_check(v, job));
-    return holders_place(v, job);
+    return OK;
 }
 
 /* --- who cannot go --- */

@@ -435,6 +435,8 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     memset(job->found, 0, job->set.n_entries * sizeof(*job->found));
     job->counts = (struct verb_import_counts){.users = 0};
     TRY(verb_import_users_find(v, job));
+    TRY(verb_import_renumbering_check(v, job));
+    TRY(verb_import_holders_place(v, job));
     TRY(verb_import_aliases_find(v, job));
     TRY(verb_import_settings_compare(v, job));
     TRY(verb_import_formers_find(v, job));

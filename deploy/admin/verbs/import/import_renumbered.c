@@ -31,7 +31,10 @@ static bool ids_number_the_rows(const struct import_set *set)
 /* Returns the person's name in the entry, or "". The entry may be NULL. */
 static const char *entry_person(const struct import_entry *e)
 {
-    return e != NULL && e->values[PROPERTY_NAME].n > 0 ? e->values[PROPERTY_NAME].texts[0] : "";
+    if (e != NULL && e->values[PROPERTY_NAME].n > 0) {
+        return e->values[PROPERTY_NAME].texts[0];
+    }
+    return "";
 }
 
 /* Reads the name that is stored for the holder, or "". The holder may be NULL. */

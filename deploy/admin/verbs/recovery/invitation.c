@@ -13,13 +13,19 @@
 const char *verb_invitation_recipient(const struct verb_recovery_user *u)
 {
     const Pb__Invitation *latest = u->has.invitation;
-    return latest != NULL && latest->to[0] != '\0' ? latest->to : NULL;
+    if (latest != NULL && latest->to[0] != '\0') {
+        return latest->to;
+    }
+    return NULL;
 }
 
 const char *verb_invitation_failure(const struct verb_recovery_user *u)
 {
     const Pb__Invitation *latest = u->has.invitation;
-    return latest != NULL && latest->failure[0] != '\0' ? latest->failure : NULL;
+    if (latest != NULL && latest->failure[0] != '\0') {
+        return latest->failure;
+    }
+    return NULL;
 }
 
 const char *verb_invitation_state(const struct verb_recovery_user *u)
@@ -27,7 +33,10 @@ const char *verb_invitation_state(const struct verb_recovery_user *u)
     if (verb_recovery_link_of_kind(&u->has, LINK_INVITATION) == NULL) {
         return u->has.invitation != NULL ? "ended" : NULL;
     }
-    return verb_invitation_failure(u) != NULL ? "not_delivered" : "invited";
+    if (verb_invitation_failure(u) != NULL) {
+        return "not_delivered";
+    }
+    return "invited";
 }
 
 /* --- a page of users --- */

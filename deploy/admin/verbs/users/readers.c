@@ -36,7 +36,10 @@ static enum err reader_find_owner(struct verb *v, const struct verb_user_row *us
         return OK;
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_TEAM, user->name, &team));
-    return team != NULL && team->team->made && user->row->last_login_s == 0 ? OK : ERR_EXISTS;
+    if (team != NULL && team->team->made && user->row->last_login_s == 0) {
+        return OK;
+    }
+    return ERR_EXISTS;
 }
 
 /* New mail arrives in INBOX, so rights on other folders do not make a reader. */
@@ -64,7 +67,10 @@ static enum err reader_scope_check(struct verb *v, const char *address)
 {
     bool visible;
     TRY(verb_in_scope(v, address, &visible));
-    return visible ? OK : ERR_EXISTS;
+    if (visible) {
+        return OK;
+    }
+    return ERR_EXISTS;
 }
 
 /* Appends the user to those that are to be examined, unless it is among them. */
@@ -105,7 +111,10 @@ static enum err reader_search_add_address(struct verb *v, struct reader_search *
         }
         TRY(reader_search_add_user(s, r->targets[i]->name));
     }
-    return r->n_targets > 0 ? OK : ERR_EXISTS;
+    if (r->n_targets > 0) {
+        return OK;
+    }
+    return ERR_EXISTS;
 }
 
 static enum err reader_search_examine(struct verb *v, struct reader_search *s, const char *user)
