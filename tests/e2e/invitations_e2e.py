@@ -4,10 +4,11 @@
 
 import json
 
+import api
 import case
 import recovery_e2e
 from polling import eventually
-from recovery_e2e import HOST, NEW, parsed
+from recovery_e2e import HOST, NEW, URL, parsed
 from tenants_e2e import PASSWORD
 
 
@@ -86,6 +87,21 @@ class Invitations(recovery_e2e.Case):
         self.assertEqual(sender(), HOST)
         self.publish_keys(domain)
         self.assertEqual(sender(), domain)
+
+
+class BelowLevel11(api.ApiCase):
+    settings = {"cluster.level_max": "10", "api.url": URL}
+
+    def test_invitations_and_leavers_work_without_their_records(self):
+        at = "/users/ann@early.test"
+        self.provider.put("/domains/early.test", {"no_dkim": True})
+        self.provider.put(at, {})
+        self.provider.post(f"{at}/invitation", {}, 201)
+        self.assertEqual([u["invitation"] for u in self.provider.items("/users?domain=early.test")], ["invited"])
+        self.server.ctl("recovery", "revoke")
+        self.assertIsNone(self.provider.get(f"{at}/recovery")["invitation"])
+        self.assertIn("repeat this when all nodes", str(self.provider.post(f"{at}/leave", {"forward": ["ann@home.test"]})["warnings"]))
+        self.provider.patch(at, {"disabled": False})
 
 
 if __name__ == "__main__":

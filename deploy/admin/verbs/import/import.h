@@ -223,7 +223,7 @@ MUST_CHECK enum err verb_import_scope_check(struct verb *v, struct verb_import *
 
 /* --- import_source.c --- */
 
-/* Finds who has had the entries' names. It comes after verb_import_users_find. */
+/* Finds who has had the entries' names. It comes after verb_import_holders_place. */
 MUST_CHECK enum err verb_import_formers_find(struct verb *v, struct verb_import *job);
 bool verb_import_may_get_source(const struct verb_import *job, const struct import_entry *e);
 /* Notes a user who does not get the source, or gets it after a former holder. */
@@ -260,7 +260,7 @@ MUST_CHECK enum err verb_import_rename(struct verb *v, struct verb_import *job, 
 
 /* --- import_aliases.c --- */
 
-/* Finds each entry's alias or forward, and those that are to be removed. It comes after verb_import_users_find. */
+/* Finds each entry's alias or forward, and those that are to be removed. It comes after verb_import_holders_place. */
 MUST_CHECK enum err verb_import_aliases_find(struct verb *v, struct verb_import *job);
 /* Makes the entries bad with which a list would be too large. It comes after the entries' changes are decided. */
 MUST_CHECK enum err verb_import_lists_check(struct verb *v, struct verb_import *job);
