@@ -16,7 +16,7 @@ static const struct grant readable[] = {
     [PB__SETTING_KIND__SETTING_DOMAIN_RENAME] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_DELIMITERS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_BRAND] = {.mx = true, .relay = true},
-    [PB__SETTING_KIND__SETTING_SENDERS] = {.mx = true},
+    [PB__SETTING_KIND__SETTING_SENDERS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_ACME_HOST] = {.mx = true},
     [PB__SETTING_KIND__SETTING_ACME_CHALLENGES] = {.mx = true},
     [PB__SETTING_KIND__SETTING_DKIM] = {.relay = true},

@@ -189,6 +189,10 @@ static enum err check_blocklist(struct local_delivery *d, const struct spooled_m
     const struct screen screen = {.cfg = d->parcel->relay->config.submit,
                                   .from = {d->parcel->work->message->reverse_path, buf_slice(&content->header), NULL}};
     struct screen_result result;
+    if (!backend_has(screen.cfg->backend,
+                     FEATURE_LARGE_LISTS)) { /* Older nodes refuse the lists to a restricted relay. */
+        return OK;
+    }
     TRY(screen_user(&screen, d->target, &result));
     d->blocked = result.blocked;
     d->junk = d->junk || result.junk;
