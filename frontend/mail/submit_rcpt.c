@@ -2,7 +2,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"

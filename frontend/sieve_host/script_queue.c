@@ -1,6 +1,6 @@
 #include "frontend/sieve_host/script_queue.h"
 
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

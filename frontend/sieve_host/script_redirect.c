@@ -1,6 +1,6 @@
 #include "frontend/sieve_host/script_redirect.h"
 
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/sieve_host/script_author.h"
 #include "frontend/sieve_host/script_dup_records.h"

@@ -48,12 +48,12 @@ class Delivery(ListCase):
         copies = [self.left_for(to) for to in (*passed, "habit0@far.test")]
         self.assertEqual((chains([m.data for m in copies], self.keys), {m.sender[:5] for m in copies}), (["pass"] * 4, {"SRS0="}))
 
-    def test_spam_and_dmarc_are_judged_for_each_member(self):
+    def test_spam_and_dmarc_are_checked_for_each_member(self):
         self.server.ctl("domain", "set", "careful.test", "--dmarc", "quarantine")
-        plain, friend = self.people("judged", 2)
-        careful, = self.people("judged", 1, "careful.test")
+        plain, friend = self.people("checked", 2)
+        careful, = self.people("checked", 1, "careful.test")
         self.server.ctl("sender", "allow", friend, "@proven.test", "@unproven.test")
-        address = self.alias("judged", plain, friend, careful, *far("judged", LARGE))
+        address = self.alias("checked", plain, friend, careful, *far("checked", LARGE))
         self.send("proven", address, spam=True)
         self.send("unproven", address, sender="a@unproven.test", spam=True)
         self.send("forged", address, sender="a@strict.test")

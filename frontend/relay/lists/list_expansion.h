@@ -2,7 +2,7 @@
  * as backend_call does. */
 #pragma once
 
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit.h"
 #include "frontend/relay/state/relay_parcel.h"
 #include "frontend/sieve_host/script_decide.h"

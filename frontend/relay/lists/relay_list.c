@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/backend/resolve_pending.h"
-#include "frontend/mail/list_origin.h"
+#include "frontend/mail/queued/list_origin.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "proto/base/scope.h"
 

@@ -5,7 +5,7 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
 #include "frontend/backend/resolve_pending.h"
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/relay/lists/relay_list.h"
 #include "frontend/relay/local/relay_local_limit.h"
 #include "frontend/relay/sending/relay_content.h"

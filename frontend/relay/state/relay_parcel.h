@@ -74,7 +74,7 @@ static inline bool relay_is_local(const Pb__QueueWork *work)
 static inline bool relay_is_list(const Pb__QueueWork *work)
 {
     return !relay_is_notice(work) && (work->message->flags & QUEUE_FLAG_LIST) != 0 && work->parcel->domain[0] != '\0' &&
-           !queue_site_is_remote_accounts(work->parcel->site);
+           (work->message->flags & QUEUE_FLAG_REMOTE) == 0;
 }
 
 /* Whether it has waited for a remote or frozen account. That is mail for one of our users too. */

@@ -1,7 +1,7 @@
 /* Applies users' lists of senders in an SMTP session. Blocks in the directory, whose answers are cached. */
 #pragma once
 
-#include "frontend/mail/sender_lists.h"
+#include "frontend/mail/screen/sender_lists.h"
 #include "frontend/smtp/session/smtp_session.h"
 
 /* Refuses a RCPT whose targets all block the envelope's sender. r: before forwards are followed. */

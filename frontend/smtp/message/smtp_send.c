@@ -1,6 +1,6 @@
 #include "frontend/smtp/message/smtp_send.h"
 
-#include "frontend/mail/list_origin.h"
+#include "frontend/mail/queued/list_origin.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
 #include "proto/base/minmax.h"

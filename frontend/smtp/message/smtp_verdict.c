@@ -1,7 +1,7 @@
 #include "frontend/smtp/message/smtp_verdict.h"
 
 #include "frontend/filter/filter.h"
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/net/peer.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender_lists.h"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Forwards and redirects respect the mailbox: blocked senders, spam, private targets and leavers."""
-# Covers: frontend/mail frontend/smtp/message frontend/sieve_host
+# Covers: frontend/mail frontend/mail/screen frontend/smtp/message frontend/sieve_host
 
 import case
 from list_case import PROVEN, ListCase, far

@@ -1,4 +1,4 @@
-#include "frontend/mail/list_origin.h"
+#include "frontend/mail/queued/list_origin.h"
 
 #include "frontend/mail/queued_signing.h"
 #include "frontend/verify/dmarc/dmarc_disposition.h"

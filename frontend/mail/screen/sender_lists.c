@@ -1,4 +1,4 @@
-#include "frontend/mail/sender_lists.h"
+#include "frontend/mail/screen/sender_lists.h"
 
 #include "frontend/backend/delimiters.h"
 #include "frontend/backend/main_address.h"

@@ -2,7 +2,7 @@
  * Calls block the fiber, and fail as backend_call does. */
 #pragma once
 
-#include "frontend/mail/sender_lists.h"
+#include "frontend/mail/screen/sender_lists.h"
 #include "frontend/mail/submit_config.h"
 
 struct screen {

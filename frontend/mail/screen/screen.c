@@ -1,4 +1,4 @@
-#include "frontend/mail/screen.h"
+#include "frontend/mail/screen/screen.h"
 
 #include <stdlib.h>
 
