@@ -44,19 +44,18 @@ class Forwards(SendingCase):
         self.smtp().sendmail("", [rewritten], MESSAGE)
         self.stored(claimed, 1)
 
-    def test_nested_aliases_reach_every_member_or_take_no_mail(self) -> None:
+    def test_nested_aliases_reach_every_member_on_both_sides_of_the_resolvers_limit(self) -> None:
         members = [f"member{n}@far.test" for n in range(395)]
         parts = [self.alias(f"part{n}", *members[n::4]) for n in range(4)]
         staff, user = self.alias("staff", *parts), self.new_user("herald")
         self.smtp().sendmail(STRANGER, [staff], MESSAGE)
         for member in members:
             self.left_for(member)
-        self.assertIn("its mail is not forwarded", self.server.ctl("alias", "add", "--forward", user, staff).stderr)
+        self.assertEqual(self.server.ctl("alias", "add", "--forward", user, staff).stderr, "")
         self.smtp().sendmail(STRANGER, [user], MESSAGE)
-        self.stored(user, 1)
-        self.assertIn("its mail is deferred", self.server.ctl("alias", "add-target", staff, "last@far.test").stderr)
-        self.assertRegex(transact(self.smtp(), STRANGER, [staff], MESSAGE), "^450 4.2.4")
-        self.assertEqual(self.server.ctl("alias", "remove-target", staff, parts[0]).stderr, "")
+        for member in members:
+            self.remote.wait_messages(2, to=member)
+        self.stored(user, 0)
 
     def test_a_catch_all_rewrites_into_its_own_domain(self) -> None:
         self.server.add_domain("second.test")
