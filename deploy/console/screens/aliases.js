@@ -69,7 +69,7 @@ export default async function (view) {
       { title: t('aliases.alias'), value: (a) => a.alias, cell: (a) => row(h('strong', {}, text(a.alias)),
         a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? t('aliases.alias_domain') : t('aliases.catch_all')),
         a.forward && badge('plain', t('aliases.user_forward'))) },
-      { title: t('aliases.targets'), cell: (a) => targetNames(a.targets) },
+      { title: t('aliases.targets'), value: (a) => a.targets.join(', '), cell: (a) => targetNames(a.targets) },
       { title: t('common.actions'), kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
         button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: t('common.edit_named', { name: a.alias }) }),
         button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: t('common.remove_named', { name: a.alias }) })]) },

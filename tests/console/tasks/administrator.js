@@ -1,5 +1,6 @@
 // What administrators of domains and tenants do.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 
 const csv = (...lines) => ({ buffer: Buffer.from(`${lines.join('\r\n')}\r\n`) });
 
@@ -206,6 +207,8 @@ export const long = {
     await tab.submit('Save');
     await tab.sees('and 9,980 more');
     assert.deepEqual((await world.get('/aliases/all@large.example')).targets, members);
+    const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Export')]);
+    assert.ok(readFileSync(await download.path(), 'utf8').includes(members.join(', ')));
     tab.allowed.push(409, 422);
     await tab.ask('Add alias', 'Add alias', { Alias: 'more@large.example', 'Delivers to': 'all@large.example\nx@example.com' });
     await tab.sees('would have more than 10000 members');
