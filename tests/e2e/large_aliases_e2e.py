@@ -153,6 +153,13 @@ class Nested(Case):
         self.assertIn(f"all@{sister} {TOO_MANY}", self.refused(inner, [self.ann]))
         self.assertNotIn(sister, self.refused(inner, [self.ann], self.token("domain", self.domain)))
 
+    def test_a_domain_without_a_tenant_is_a_customer_of_its_own(self):
+        for domain in "one.test", "two.test":
+            self.server.ctl("domain", "add", domain, "--no-dkim")
+        self.put("all@one.test", ["inner@one.test", "inner@two.test", *people(9998)], self.operator)
+        self.assertIn(TOO_MANY, self.refused("inner@one.test", people(2, 20000), self.operator))
+        self.put("inner@two.test", people(2, 20000), self.operator)
+
     def test_import_and_apply_count_all_their_changes_together(self):
         east, west = self.at("east"), self.at("west")
         lists = {self.all: [east, west], east: people(5000), west: people(5001, 5000)}

@@ -31,6 +31,14 @@ struct list_node *list_node_at(const struct buf *nodes, size_t i)
     return node;
 }
 
+bool list_nodes_share_customer(const struct list_node *a, const struct list_node *b)
+{
+    if (a->stored->tenant != 0) {
+        return a->stored->tenant == b->stored->tenant;
+    }
+    return strcmp(mail_address_domain(a->key), mail_address_domain(b->key)) == 0;
+}
+
 static enum err node_append(struct buf *nodes, const void *node)
 {
     return buf_append(nodes, &node, sizeof(node));
@@ -144,7 +152,7 @@ static bool contains_affected(const struct list_node *outer)
         if (!inner->affected && !inner->stored->exact && inner->n_targets == 1) { /* a detail, for example */
             inner = inner->targets[0];
         }
-        if (inner->affected && inner->stored->tenant == outer->stored->tenant) {
+        if (inner->affected && list_nodes_share_customer(inner, outer)) {
             return true;
         }
     }

@@ -43,3 +43,5 @@ MUST_CHECK enum err list_graph_load(struct verb *v, struct list_graph *g, struct
 void list_graph_fini(struct list_graph *g);
 /* Returns a node from an array of pointers, or NULL past its end. */
 struct list_node *list_node_at(const struct buf *nodes, size_t i);
+/* A customer is a tenant, or a domain without a tenant. */
+bool list_nodes_share_customer(const struct list_node *a, const struct list_node *b);

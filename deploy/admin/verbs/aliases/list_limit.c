@@ -90,8 +90,7 @@ static enum err excess_refuse(struct verb *v, struct list_graph *g, struct list_
     list_walk(g, list);
     for (const struct list_node *node = list; node != NULL; node = node->walk_next) {
         struct verb_list_change *change = node->change;
-        if (change != NULL && change->grows && change->refusal == NULL &&
-            node->stored->tenant == list->stored->tenant) {
+        if (change != NULL && change->grows && change->refusal == NULL && list_nodes_share_customer(node, list)) {
             change->refusal = text;
         }
     }
