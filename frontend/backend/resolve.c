@@ -30,7 +30,8 @@ static enum err address_is_known(struct backend *b, char *address, struct arena 
         return ERR_LIMIT;
     }
     TRY(backend_call(b, &(struct backend_request){.method = METHOD_RESOLVE, .message = &req.base}, arena, &reply));
-    *out = ((const Pb__ReadResolveResult *)(const void *)reply.message)->n_targets > 0;
+    const Pb__ReadResolveResult *r = (const void *)reply.message;
+    *out = r->n_targets > 0 || r->list;
     return OK;
 }
 

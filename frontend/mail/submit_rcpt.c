@@ -196,7 +196,7 @@ static bool needs_expansion(struct backend *b, const Pb__ReadResolveResult *r, c
 static enum err rcpts_follow(const struct submit_address *to, struct arena *arena, const Pb__ReadResolveResult **io)
 {
     const Pb__ReadResolveResult *forwarded = (*io)->forwarded;
-    if (forwarded != NULL && forwarded->personal && !to->automatic) {
+    if (((*io)->personal || (forwarded != NULL && forwarded->personal)) && !to->automatic) {
         return ERR_NOTFOUND;
     }
     if (!follows_forwards(forwarded, to)) {

@@ -26,6 +26,7 @@ struct resolver {
     struct account_id sole; /* The only account whose personal forward may be followed. */
     size_t read_bytes;
     bool by_catch_all;   /* A catch-all was expanded. */
+    bool branched;       /* An alias with several targets was expanded. */
     bool skipped;        /* The target of some forward was left out. */
     bool has_delimiters; /* they are read for the first unknown name that may have one */
     struct detail_delimiters delimiters;
@@ -46,6 +47,7 @@ static enum err address_move(struct arena *a, struct slice address, struct slice
 static enum err expand_targets(struct resolver *r, const struct dir_targets *list, struct resolve_work next)
 {
     TRY(resolve_graph_add_alias(&r->graph, next.alias, next.via));
+    r->branched = r->branched || list->n > 1;
     for (size_t i = 0; i < list->n; i++) {
         struct resolve_work one = next;
         one.address = list->list[i];
@@ -70,6 +72,23 @@ static bool repeats_large_list(const struct resolver *r, const struct dir_name *
     return r->graph.work_max > DIR_WORK_MAX && n->local.n > 0 && resolve_graph_has_direct_alias(&r->graph, next->alias);
 }
 
+/* A removed leaver's forward is an alias. It passes on only mail that its tenant's aliases lead to it alone. */
+static enum err admit_to_alias(struct resolver *r, const struct dir_name *n, uint32_t via, bool *out)
+{
+    bool personal;
+    TRY(dir_forward_is_personal(r->store, n, &personal));
+    *out = !personal || (via == 0 && !r->branched && !r->by_catch_all && !r->out->personal);
+    if (personal && *out && r->out->domain.n > 0) {
+        struct dir_tenant asked;
+        struct dir_tenant own;
+        TRY(dir_domain_tenant(r->store, r->out->domain, &asked));
+        TRY(dir_domain_tenant(r->store, n->domain, &own));
+        *out = asked.id == 0 || asked.id == own.id;
+    }
+    r->out->personal = r->out->personal || (personal && *out);
+    return OK;
+}
+
 static enum err expand_alias(struct resolver *r, const struct dir_name *n, struct resolve_work next)
 {
     struct dir_targets list;
@@ -83,6 +102,12 @@ static enum err expand_alias(struct resolver *r, const struct dir_name *n, struc
         return resolve_graph_add_alias(&r->graph, next.alias, next.via);
     }
     TRY(e);
+    bool admitted;
+    TRY(admit_to_alias(r, n, next.via, &admitted));
+    if (!admitted) {
+        r->skipped = true;
+        return OK;
+    }
     return expand_targets(r, &list, next);
 }
 
@@ -106,12 +131,12 @@ static enum err try_forward(struct resolver *r, const struct dir_name *n, const 
         return ERR_NOTFOUND;
     }
     TRY(dir_forward_is_personal(r->store, n, &personal));
-    if (personal &&
-        next.via != 0) { /* A colleague's mail must neither follow the leaver nor end in a closed mailbox. */
+    if (personal && next.via != 0) {
+        /* A colleague's mail must neither follow the leaver nor end in a closed mailbox. */
         r->skipped = true;
         return OK;
     }
-    if (personal && t->account.account.v != r->sole.v) {
+    if (personal && (t->account.account.v != r->sole.v || r->out->personal)) {
         return ERR_NOTFOUND;
     }
     r->out->personal = r->out->personal || personal;
@@ -451,8 +476,8 @@ static enum err add_other(struct resolver *r, const struct resolve_work *w, bool
 static void mark_owners(const struct resolver *r)
 {
     struct dir_resolved *out = r->out;
-    for (size_t i = 0; i < out->n && out->n_aliases > 0 && out->row.tenant != 0;
-         i++) { /* Only aliases leave a domain. */
+    /* Only aliases lead out of a domain. */
+    for (size_t i = 0; i < out->n && out->n_aliases > 0 && out->row.tenant != 0; i++) {
         struct dir_target *t = &out->targets[i];
         t->other_owner = t->account.account.v != 0 && t->tenant != out->row.tenant;
     }

@@ -92,24 +92,35 @@ class Defaults(ForwardCase):
         self.assertEqual(self.left_for("a-secret@far.test").rcpt_parameters["a-secret@far.test"]["NOTIFY"], "NEVER")
         self.assertNotIn("secret", self.stored(writer, 1)[0].as_string())
 
-    def test_a_leavers_forward_passes_on_only_her_own_mail(self):
-        self.server.add_domain("left.test")
-        leaver, boss, ruler, member = self.people("person", 4, "left.test")
-        self.server.ctl("user", "leave", leaver, "--forward", "ann@far.test")
-        self.server.ctl("domain", "set", "second.test", "--alias-of", "left.test")
-        own = self.alias("ann.smith@left.test", leaver)
-        self.alias("@left.test", leaver)
+    def check_leaver(self, name, *options):
+        domain = f"{name}.test"
+        self.server.add_domain(domain)
+        leaver, boss, ruler, member = self.people("person", 4, domain)
+        self.server.ctl("user", "leave", leaver, "--forward", "ann@far.test", *options)
+        self.server.ctl("domain", "set", f"second-{domain}", "--alias-of", domain)
+        own = self.alias(f"ann.smith@{domain}", leaver)
+        self.alias(f"@{domain}", leaver, member)
         self.alias(boss, own)
         self.script(ruler, f'redirect "{own}";')
-        lists = [self.alias("board@left.test", own, member), self.alias("all@left.test", leaver, *far("all", 410))]
-        for address in *lists, boss, ruler, "unknown@left.test":
-            self.send("others", address)
-        for address in leaver, own, "ann.smith+shop@second.test":
-            self.send("hers", address)
+        lists = [self.alias(f"board@{domain}", own, member), self.alias(f"all@{domain}", leaver, *far("all", 410))]
+        for address in *lists, boss, ruler, f"unknown@{domain}":
+            self.send(f"others-{name}", address)
+        for address in leaver, own, f"ann.smith+shop@second-{domain}":
+            self.send(f"hers-{name}", address)
         self.drain()
-        self.assertEqual((self.left("hers"), self.left("others")), (["ann@far.test"] * 3, sorted(far("all", 410))))
-        self.assertEqual(self.counts([boss, member]), {1: 2})
-        self.assertIn("others", [m["Subject"] for m in self.stored(ruler, 2)])
+        self.assertEqual((self.left(f"hers-{name}"), self.left(f"others-{name}")), (["ann@far.test"] * 3, sorted(far("all", 410))))
+        self.assertEqual([self.counts([boss]), self.counts([member])], [{1: 1}, {2: 1}])
+        self.assertIn(f"others-{name}", [m["Subject"] for m in self.stored(ruler, 2)])
+        return leaver
+
+    def test_a_leavers_forward_passes_on_only_her_own_mail(self):
+        self.alias("@left.test", self.check_leaver("left"))
+        self.send("caught", "anybody@left.test")
+        self.drain()
+        self.assertEqual(self.left("caught"), [])
+
+    def test_the_forward_stays_personal_when_her_mailbox_is_removed(self):
+        self.check_leaver("removed", "--remove")
 
 
 class KeepingJunk(ForwardCase):

@@ -102,7 +102,8 @@ static enum err try_reader(struct verb *v, const char *local, const char *domain
     TRY_ALLOC(address);
     TRY(verb_resolve(v, address, &r));
     /* Of a relayed domain's addresses only postmaster is sure to exist. */
-    if (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0)) {
+    if (r->list ||
+        (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0))) {
         *io_address = address;
     }
     for (size_t i = 0; i < r->n_nobody; i++) { /* a customer does not learn whether another's address exists */
