@@ -50,6 +50,8 @@
 #define FETCH_COL_POP3 (1u << 15)    /* no column: ReadFetchResult.pop3. Older nodes have no such entries */
 /* ReadFetchResult.estimates, which older nodes leave empty. */
 #define FETCH_COL_ESTIMATE (1u << 16)
+/* This is no column. FETCH_COL_HEADERS may omit the delivery fields, which saves time. Older nodes ignore the bit. */
+#define FETCH_COL_SHARED_HEADERS (1u << 17)
 #define FETCH_CONTENT_MAX (128u * 1024)
 #define LARGE_CONTENT_MAX (1024u * 1024) /* in a large reply to ReadFetch or ReadBody */
 #define FETCH_SECTIONS_MAX 8

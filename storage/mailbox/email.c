@@ -204,10 +204,12 @@ bool email_row_parse(struct slice value, struct email_row *out)
 
 static enum err email_decode(struct slice value, struct account_id a, uint64_t email, struct email_row *out)
 {
-    if (!email_row_parse(value, out) || out->version != version_of(out) ||
-        value.n != email_row_bytes(out) + size_min(out->record_bytes, first_chunk_room(out)) ||
-        (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED | PACKED_FIELDS)) != 0 ||
-        out->record_bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES - email_row_bytes(out)) {
+    if (!email_row_parse(value, out) || out->version != version_of(out)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    const size_t bytes = email_row_bytes(out) + out->record_bytes;
+    if (value.n != size_min(bytes, KV_CHUNK_BYTES) || bytes > (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES ||
+        (out->packed & ~(PACKED_ALL | PACKED_ARCHIVED | PACKED_FIELDS)) != 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
     out->account = a;

@@ -24,6 +24,7 @@ MAIL = [TEXT, letter(2, 40_000), letter(3, 300_000, 50_000), b"Content-Type: mes
 ITEMS = ["RFC822.SIZE ENVELOPE BODYSTRUCTURE PREVIEW", "BODY[]", "BODY[HEADER]", "BODY[TEXT]", "BODY[1]", "BODY[2]", "BODY[2.MIME]", "BODY[3]",
          "BODY[1.HEADER]", "BINARY[]", "BINARY[2]", "BINARY.SIZE[]", "BODY[HEADER.FIELDS (Delivered-To Return-Path X-Original-To From)]",
          "BODY[HEADER.FIELDS (Delivered-To Received)]", "BODY[HEADER.FIELDS.NOT (Delivered-To)]", "BODY[2]<100.70000>",
+         "BODY[HEADER.FIELDS (From)]", "BODY[HEADER.FIELDS (delivered-to)]", "BODY[HEADER.FIELDS (To)] BODY[HEADER.FIELDS (x-original-to)]",
          *(f"BODY[]<{start}.{length}>" for start in (0, 34, 50, 110) for length in (1, 40, 700, 140_000))]
 QUERIES = [*(f"FETCH 1:* ({item})" for item in ITEMS), "SEARCH HEADER Delivered-To example.test", "SEARCH HEADER X-Original-To all@",
            "SEARCH HEADER Received example", "SEARCH TEXT all@example.test", "SEARCH BODY all@example.test", "SEARCH BODY postscript",

@@ -6,6 +6,7 @@
 #include "frontend/imap/selected/imap_sync.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "proto/message/field_names.h"
 
 /* A call costs several thread switches, so a page is as large as an RPC frame. */
 #define PAGE_BYTES ((uint32_t)240 * 1024)
@@ -291,6 +292,18 @@ static void sections_ask(const struct imap_fetch *f, struct asked_sections *room
     }
 }
 
+static bool names_delivery_fields(const struct imap_fetch *f)
+{
+    for (size_t i = 0; i < f->n; i++) {
+        const struct imap_section *sec = f->args[i].section;
+        if (sec != NULL && (msg_field_names_contain(sec->names, sec->n_names, slice_str("Delivered-To")) ||
+                            msg_field_names_contain(sec->names, sec->n_names, slice_str("X-Original-To")))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch *f, const struct uidset *piece,
                             struct page_state *st)
 {
@@ -304,6 +317,8 @@ static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch 
     }
     if ((req.columns & FETCH_COL_RECORD) != 0) {
         req.columns &= ~FETCH_COL_HEADERS; /* the record has them */
+    } else if ((req.columns & FETCH_COL_HEADERS) != 0 && !names_delivery_fields(f)) {
+        req.columns |= FETCH_COL_SHARED_HEADERS;
     }
     struct asked_sections sections;
     sections_ask(f, &sections, &req);

@@ -106,13 +106,19 @@ static enum pack_need need_of(uint32_t columns)
     return PACK_NEED_ENVELOPE;
 }
 
+/* Delivery fields change neither ENVELOPE nor BODYSTRUCTURE. */
+static bool needs_delivery_fields(uint32_t columns)
+{
+    return (columns & (FETCH_COL_RECORD | FETCH_COL_PREVIEW)) != 0 ||
+           (columns & (FETCH_COL_HEADERS | FETCH_COL_SHARED_HEADERS)) == FETCH_COL_HEADERS;
+}
+
 /* out_record is set only for FETCH_COL_RECORD. */
 static enum err record_of(struct fetch *f, uint64_t email, struct email_row *out_row, struct slice *out_record,
                           struct msg_record *out)
 {
     struct slice stored;
-    /* Delivery fields change neither ENVELOPE nor BODYSTRUCTURE. */
-    if ((f->req->columns & (FETCH_COL_RECORD | FETCH_COL_HEADERS | FETCH_COL_PREVIEW)) == 0) {
+    if (!needs_delivery_fields(f->req->columns)) {
         TRY(email_reader_stored(&f->emails, email, out_row, &stored));
         return email_record_decode(out_row, stored, need_of(f->req->columns), &f->emails.sections, NULL, out);
     }
