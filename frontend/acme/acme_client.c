@@ -44,7 +44,7 @@ static enum err exchange(struct acme_client *c, const char *url, struct slice jo
         (void)snprintf(c->nonce, sizeof(c->nonce), "%.*s", (int)nonce.n, (const char *)nonce.p);
     }
     c->json = http_json_parse(buf_slice(&c->body), 0);
-    c->retry_after_s = acme_retry_after_s(http_response_field(&c->response, "Retry-After"), acme_wall_s(c->acme));
+    c->retry_after_s = http_retry_after_s(http_response_field(&c->response, "Retry-After"), acme_wall_s(c->acme));
     return OK;
 }
 

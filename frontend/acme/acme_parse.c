@@ -3,7 +3,6 @@
 #include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
-#include "proto/message/message.h"
 
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 #define TYPE_BYTES_MAX 60
@@ -69,19 +68,6 @@ void acme_problem_describe(const json_t *problem, struct buf *out)
     append_printable(out, problem_type(problem), TYPE_BYTES_MAX);
     (void)!buf_append_str(out, ": ");
     append_printable(out, http_json_text(problem, "detail"), DETAIL_BYTES_MAX);
-}
-
-/* Retry-After = HTTP-date / delay-seconds. The usual form of HTTP-date is one of RFC 5322. */
-int64_t acme_retry_after_s(struct slice field, int64_t now_s)
-{
-    uint64_t seconds = 0;
-    int64_t at_s;
-    int16_t zone_min;
-    if (slice_u64(field, &seconds) != OK && field.n > 0 && msg_date_parse_zone(field, &at_s, &zone_min) == OK &&
-        at_s > now_s) {
-        seconds = (uint64_t)(at_s - now_s);
-    }
-    return (int64_t)u64_min(seconds, ACME_RETRY_AFTER_S_MAX);
 }
 
 bool acme_window_read(const json_t *information, struct acme_window *out)

@@ -9,7 +9,6 @@
 
 #define ACME_CHALLENGE_PATH "/.well-known/acme-challenge/"
 #define ACME_TOKEN_BYTES_MAX 128
-#define ACME_RETRY_AFTER_S_MAX (7 * 24 * 3600)
 
 /* The HTTP-01 challenge of an authorization. NULL: it has none with a valid token. */
 const json_t *acme_http_challenge(const json_t *authorization);
@@ -17,8 +16,6 @@ const json_t *acme_http_challenge(const json_t *authorization);
 bool acme_problem_is(const json_t *problem, const char *type);
 /* Appends "type: detail", cut to a line, in printable ASCII. */
 void acme_problem_describe(const json_t *problem, struct buf *out);
-/* The seconds that a Retry-After field asks for, ACME_RETRY_AFTER_S_MAX at most; 0 when it cannot be read. */
-int64_t acme_retry_after_s(struct slice field, int64_t now_s);
 /* The suggested window of renewal information (RFC 9773, 4.2). False: it has none that is valid. */
 bool acme_window_read(const json_t *information, struct acme_window *out);
 /* Whether it is base64url and not empty, as tokens and nonces are. */

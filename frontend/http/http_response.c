@@ -3,6 +3,7 @@
 #include "frontend/http/http_field.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
+#include "proto/message/message.h"
 
 #define LINES_BYTES_MAX 65536     /* header fields and chunk sizes together */
 #define BODY_BYTES_A_LINE_BYTE 64 /* a large document may have more chunk sizes */
@@ -148,4 +149,17 @@ bool http_response_body_overflowed(const struct http_response *h)
 struct slice http_response_field(const struct http_response *h, const char *name)
 {
     return http_field_find(buf_slice(h->fields), name);
+}
+
+/* Retry-After = HTTP-date / delay-seconds. The usual form of HTTP-date is one of RFC 5322. */
+int64_t http_retry_after_s(struct slice field, int64_t now_s)
+{
+    uint64_t seconds = 0;
+    int64_t at_s;
+    int16_t zone_min;
+    if (slice_u64(field, &seconds) != OK && field.n > 0 && msg_date_parse_zone(field, &at_s, &zone_min) == OK &&
+        at_s > now_s) {
+        seconds = (uint64_t)(at_s - now_s);
+    }
+    return (int64_t)u64_min(seconds, HTTP_RETRY_AFTER_S_MAX);
 }

@@ -36,3 +36,7 @@ MUST_CHECK enum err http_response_feed(struct http_response *h, struct slice *in
 bool http_response_body_overflowed(const struct http_response *h);
 /* The value of the first field of this name; empty when there is none. It lies in `fields`. */
 struct slice http_response_field(const struct http_response *h, const char *name);
+
+#define HTTP_RETRY_AFTER_S_MAX (7 * 24 * 3600)
+/* The seconds that a Retry-After field asks for, HTTP_RETRY_AFTER_S_MAX at most; 0 when it cannot be read. */
+int64_t http_retry_after_s(struct slice field, int64_t now_s);

@@ -26,7 +26,7 @@ static enum err status_fill(const struct store *s, uint64_t now_ms, struct arena
             stuck_ms = u64_min(stuck_ms, webhook_event_ms(next->event));
         }
         io->failing = io->failing || u64_minus(now_ms, stuck_ms) > LATE_MS;
-        io->due = next->due_ms <= now_ms && !webhook_is_leased(io, now_ms);
+        io->due = next->due_ms <= now_ms && !webhook_is_leased(io, now_ms) && io->pause_end_ms == 0;
     }
     return OK;
 }
@@ -44,6 +44,9 @@ enum err webhooks_status(const struct store *s, uint64_t now_ms, struct arena *a
         Pb__Webhook *w = all.at[i];
         if (w->removed) {
             continue;
+        }
+        if (!webhook_is_paused(w, now_ms)) {
+            w->pause_end_ms = 0;
         }
         if (!stopped) {
             TRY(status_fill(s, now_ms, arena, w));

@@ -52,3 +52,10 @@ static inline uint64_t webhook_rows(const Pb__Webhook *w)
 /* Without a row the status is ok. */
 MUST_CHECK enum err webhook_health_get(const struct store *s, struct arena *arena, Pb__WebhookHealth **out);
 MUST_CHECK enum err webhook_health_put(const struct store *s, const Pb__WebhookHealth *health);
+
+#define WEBHOOK_PAUSE_MS_MAX (5 * 3600 * UINT64_C(1000))
+/* A pause that ends too far in the future was set by a wrong clock, and is ignored. */
+static inline bool webhook_is_paused(const Pb__Webhook *w, uint64_t now_ms)
+{
+    return now_ms < w->pause_end_ms && w->pause_end_ms - now_ms <= WEBHOOK_PAUSE_MS_MAX;
+}

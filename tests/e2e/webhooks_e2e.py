@@ -3,6 +3,7 @@
 # Covers: deploy/admin/webhooks deploy/admin/verbs/webhooks storage/webhooks storage/outbox
 
 import datetime
+import email.utils
 import json
 import os
 import re
@@ -113,6 +114,30 @@ class Events(api.ApiCase):
             self.assertEqual(self.provider.post("/webhooks/picky/resend", body), {"events": 1})
         self.assertEqual([e["body"] for e in r.got(5)[3:]], [e["body"] for e in r.requests[:2]])
         health.lacks(self.server, "webhook_failing")
+
+    def test_an_overloaded_receiver_pauses_the_whole_webhook_for_the_time_that_it_asks_for(self):
+        in_an_hour = time.time() + 3600
+        asked = {429: "3600", 502: "3600", 503: email.utils.formatdate(in_an_hour, usegmt=True), 504: "3600"}
+        receivers = {f"busy{status}": self.enterContext(Receiver(lambda _, status=status: status)) for status in asked}
+        for (name, r), value in zip(receivers.items(), asked.values()):
+            r.fields["Retry-After"] = value
+            self.hook(name, r.url, events=["user.created"])
+        self.operator.put("/domains/busy.test", {"no_dkim": True})
+        import_users(self.server, "busy.test", 5)
+        for name in receivers:
+            until = eventually(lambda name=name: self.provider.get(f"/webhooks/{name}").get("paused_until"), "the pause")
+            self.assertTrue(in_an_hour - 2 < until < time.time() + 3961, until)
+        other = self.enterContext(Receiver())
+        self.provider.patch("/webhooks/busy502", {"url": other.url})
+        other.got(5)
+        self.assertEqual([len(r.requests) for r in receivers.values()], [1] * 4)
+
+        refusals = [429]
+        receivers["busy429"].fields["Retry-After"] = "soon"
+        receivers["busy429"].answer = lambda e: refusals.pop() if refusals else 200
+        self.provider.post("/webhooks/busy429/resend", {})
+        self.settled("busy429")
+        self.assertEqual(len(receivers["busy429"].requests), 7)
 
     def test_the_manuals_receiver_verifies_until_its_secret_has_been_replaced_twice(self):
         port = ports.block()[0]

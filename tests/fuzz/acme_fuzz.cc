@@ -5,6 +5,7 @@ extern "C" {
 #include "frontend/acme/acme_key.h"
 #include "frontend/acme/acme_parse.h"
 #include "frontend/http/http_response.h"
+#include "frontend/http/http_response.h"
 #include "frontend/http/http_url.h"
 #include "frontend/net/tls_identity.h"
 }
@@ -42,8 +43,8 @@ void use_as_field(slice text)
         must_be_from('!', url.path);
         must_be_from('!', url.authority);
     }
-    int64_t wait_s = acme_retry_after_s(text, 1795000000);
-    must(wait_s >= 0 && wait_s <= ACME_RETRY_AFTER_S_MAX);
+    int64_t wait_s = http_retry_after_s(text, 1795000000);
+    must(wait_s >= 0 && wait_s <= HTTP_RETRY_AFTER_S_MAX);
 }
 
 void use_as_chain(slice text)

@@ -24,7 +24,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.wfile.write(b"H")
             return
         self.send_response(status)
-        self.send_header("Location", "/elsewhere")
+        for name, value in self.server.fields.items():
+            self.send_header(name, value)
         self.send_header("Content-Length", "0")
         self.end_headers()
 
@@ -38,6 +39,7 @@ class Receiver(http.server.ThreadingHTTPServer):
     def __init__(self, answer: Callable[[Event], int | None] = lambda _: 200, certificate: tuple[str, str] | None = None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.answer, self.requests, self.closed = answer, [], threading.Event()
+        self.fields = {"Location": "/elsewhere"}
         self.url = f"http{'s' if certificate else ''}://127.0.0.1:{self.server_port}/events"
         if certificate:
             tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

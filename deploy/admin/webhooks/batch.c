@@ -6,6 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/rng.h"
 #include "proto/base/scope.h"
 
 #define BATCH_MS 2000    /* no attempt begins later */
@@ -28,6 +29,7 @@ struct batch {
     Pb__WebhookAttempt *attempts[WEBHOOK_ATTEMPTS_MAX];
     size_t delivered;
     size_t deferred;
+    uint32_t pauses; /* As Webhook.pauses, with this batch's successes applied. */
 };
 
 /* A receiver that stays down gets one line, and then one for each event that is given up. */
@@ -36,6 +38,7 @@ static void attempt_count(struct batch *b, const Pb__WebhookAttempt *a)
     char id[WEBHOOK_ID_TEXT_BYTES];
     if (a->http_status / 100 == 2) {
         b->delivered++;
+        b->pauses = 0;
         metric_inc(&metric_delivered);
         return;
     }
@@ -50,19 +53,20 @@ static void attempt_count(struct batch *b, const Pb__WebhookAttempt *a)
     }
 }
 
-/* Adds the attempt to the report. An error means that there was no answer. */
+/* Adds the attempt to the report. An error means that there was no answer, or that the receiver is overloaded. */
 static enum err attempt_make(struct batch *b, const Pb__WebhookDelivery *d)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
+    struct webhook_answer answer = {.status = 0};
     Pb__WebhookAttempt *a = arena_alloc(&b->verb->arena, sizeof(*a));
     TRY_ALLOC(a);
     pb__webhook_attempt__init(a);
     a->event = d->event->id;
     a->version = d->version;
     if (d->event->type != PB__WEBHOOK_EVENT__TYPE__TEST) {
-        a->retry_ms = webhook_retry_ms(d->attempts + 1, b->client->retry_ms);
+        a->retry_ms = webhook_jitter_ms(webhook_retry_ms(d->attempts + 1, b->client->retry_ms), rng_u64(rng_system()));
     }
-    enum err e = webhook_post(b->client, b->webhook, d->event, &b->dial, &a->http_status, &why);
+    enum err e = webhook_post(b->client, b->webhook, d->event, &b->dial, &answer, &why);
     if (e != OK && __atomic_load_n(b->client->stopped, __ATOMIC_RELAXED)) {
         return ERR_SHUTDOWN;
     }
@@ -71,12 +75,18 @@ static enum err attempt_make(struct batch *b, const Pb__WebhookDelivery *d)
         a->error = arena_slice_str(&b->verb->arena, slice_sub(text, 0, WEBHOOK_ERROR_BYTES_MAX));
         TRY_ALLOC(a->error);
     }
+    a->http_status = answer.status;
     b->attempts[b->report.n_attempts++] = a;
     attempt_count(b, a);
+    if (webhook_is_overloaded(answer.status)) {
+        b->report.pause_ms =
+            webhook_jitter_ms(webhook_pause_ms(b->pauses, answer.retry_after_ms), rng_u64(rng_system()));
+        return ERR_THROTTLED;
+    }
     return e;
 }
 
-/* The first attempt without an answer ends the batch, so a dead receiver is not called for each event that waits. */
+/* The first error ends the batch, so a dead or overloaded receiver is not called for each event that waits. */
 static void attempts_make(struct batch *b, const Pb__ReadWebhookDeliveriesResult *due)
 {
     const uint64_t end_ms = clock_mono_ms(clock_system()) + u64_min(BATCH_MS, b->client->timeout_ms);
@@ -110,8 +120,9 @@ enum err webhook_batch_run(struct verb *v, const struct webhook_client *c, uint6
     read.limit = WEBHOOK_ATTEMPTS_MAX;
     TRY(verb_webhook_deliveries_read(v, &read, &due));
     b.webhook = due->webhook;
+    b.pauses = due->webhook->pauses;
     attempts_make(&b, due);
     TRY(batch_report(&b, 0));
-    *out_more = b.delivered > 0 && b.webhook->waiting > b.report.n_attempts;
+    *out_more = b.delivered > 0 && b.report.pause_ms == 0 && b.webhook->waiting > b.report.n_attempts;
     return OK;
 }

@@ -34,15 +34,18 @@ static enum err addresses_choose(const struct webhook_client *c, struct http_cli
     return OK;
 }
 
-/* Only the status counts, so a body that is too large or cut off does no harm. */
-static enum err status_fetch(const struct http_client_request *r, struct dial **io_dial, uint32_t *out_status,
+/* Only the status and the header count, so a body that is too large or cut off does no harm. */
+static enum err status_fetch(const struct http_client_request *r, struct dial **io_dial, struct webhook_answer *out,
                              struct buf *why)
 {
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
-    struct http_response response = {.body = &body};
+    SCOPED_BUF(header, ANSWER_BYTES_MAX);
+    struct http_response response = {.body = &body, .fields = &header};
     enum err e = http_fetch_keeping(io_dial, r, &response, why);
     if (response.status >= 200 && response.status < 600) {
-        *out_status = (uint32_t)response.status;
+        const int64_t wait_s =
+            http_retry_after_s(http_response_field(&response, "Retry-After"), clock_wall_s(clock_system()));
+        *out = (struct webhook_answer){(uint32_t)response.status, (uint64_t)wait_s * 1000};
         return OK;
     }
     TRY(e);
@@ -51,21 +54,21 @@ static enum err status_fetch(const struct http_client_request *r, struct dial **
 
 /* A receiver may have closed a kept connection just now. */
 static enum err request_send(const struct webhook_client *c, struct http_client_request *r, struct dial **io_dial,
-                             uint32_t *out_status, struct buf *why)
+                             struct webhook_answer *out, struct buf *why)
 {
     if (*io_dial != NULL) {
-        enum err e = status_fetch(r, io_dial, out_status, why);
+        enum err e = status_fetch(r, io_dial, out, why);
         if (e != ERR_CLOSED) {
             return e;
         }
         buf_reset(why);
     }
     TRY(addresses_choose(c, r, why));
-    return status_fetch(r, io_dial, out_status, why);
+    return status_fetch(r, io_dial, out, why);
 }
 
 enum err webhook_post(const struct webhook_client *c, const Pb__Webhook *w, const Pb__WebhookEvent *event,
-                      struct dial **io_dial, uint32_t *out_status, struct buf *why)
+                      struct dial **io_dial, struct webhook_answer *out, struct buf *why)
 {
     struct external_url url;
     char id[WEBHOOK_ID_TEXT_BYTES];
@@ -86,5 +89,5 @@ enum err webhook_post(const struct webhook_client *c, const Pb__Webhook *w, cons
                                     .timeout_ms = c->timeout_ms,
                                     .stopped = c->stopped,
                                     .fixed_timeout = true};
-    return request_send(c, &r, io_dial, out_status, why);
+    return request_send(c, &r, io_dial, out, why);
 }

@@ -15,7 +15,12 @@ struct webhook_client {
     const bool *stopped; /* atomic */
 };
 
+struct webhook_answer {
+    uint32_t status;
+    uint64_t retry_after_ms; /* 0 if the answer has no valid Retry-After field. */
+};
+
 /* OK with any final status; other errors have their reason in why. *io_dial is NULL, or the connection that an earlier
  * call has left for the same URL. The caller frees the last one. */
 MUST_CHECK enum err webhook_post(const struct webhook_client *c, const Pb__Webhook *w, const Pb__WebhookEvent *event,
-                                 struct dial **io_dial, uint32_t *out_status, struct buf *why);
+                                 struct dial **io_dial, struct webhook_answer *out, struct buf *why);

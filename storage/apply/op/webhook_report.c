@@ -52,6 +52,7 @@ static void outcome_note(const Pb__WebhookDelivery *d, Pb__Webhook *io)
 {
     if (d->state == WEBHOOK_DELIVERED) {
         io->failing_ms = 0;
+        io->pauses = 0;
     } else if (d->state == WEBHOOK_WAITING && io->failing_ms == 0) {
         io->failing_ms = d->attempt_ms;
     } else if (d->state == WEBHOOK_FAILED && d->event->type != PB__WEBHOOK_EVENT__TYPE__TEST) {
@@ -89,7 +90,8 @@ static enum err lease_check(struct op_context *ox, const Pb__Webhook *w, uint64_
 {
     bool stopped;
     TRY(webhooks_are_stopped(&ox->store, ox->arena, &stopped));
-    if (stopped || (w->sender != sender && webhook_is_leased(w, ox->head.entry_ms))) {
+    if (stopped || webhook_is_paused(w, ox->head.entry_ms) ||
+        (w->sender != sender && webhook_is_leased(w, ox->head.entry_ms))) {
         return ERR_LOCKED;
     }
     return OK;
@@ -128,6 +130,10 @@ static enum err webhook_report_commit(struct op_context *ox, const void *request
     }
     if (w->waiting == 0) {
         w->failing_ms = 0;
+    }
+    if (req->pause_ms != 0 && ox->head.level >= LEVEL_WEBHOOK_PAUSE) {
+        w->pause_end_ms = ox->head.entry_ms + u64_min(req->pause_ms, WEBHOOK_PAUSE_MS_MAX);
+        w->pauses++;
     }
     if (req->lease_ms != 0) {
         w->sender = req->sender;

@@ -50,6 +50,7 @@ static enum err webhook_send_commit(struct op_context *ox, const void *request, 
     Pb__OpWebhookSendResult answer = PB__OP_WEBHOOK_SEND_RESULT__INIT;
     ox->changed = true;
     answer.events = 1;
+    p->webhook->pause_end_ms = 0;
     if (req->test) {
         Pb__WebhookEvent event;
         TRY(webhook_event_init(ox, PB__WEBHOOK_EVENT__TYPE__TEST, &event));

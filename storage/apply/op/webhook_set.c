@@ -64,6 +64,10 @@ static enum err webhook_set_commit(struct op_context *ox, const void *request, v
         w->secret = req->secret;
         w->secret_ms = ox->head.entry_ms;
     }
+    if (w->pause_end_ms != 0 && strcmp(w->url, req->url) != 0) {
+        w->pause_end_ms = 0;
+        w->pauses = 0;
+    }
     w->version = ox->pos.index;
     w->url = req->url;
     w->types = req->types;

@@ -31,13 +31,14 @@ static enum err one_resend(struct verb *v, const Pb__Webhook *w, const char *id_
     return verb_webhook_send(v, &op, id_text, &queued);
 }
 
-/* Events may fail again meanwhile, so the count at the start decides the number of steps. */
+/* Events may fail again meanwhile, so the count at the start decides the number of steps. A paused webhook gets at
+ * least one step, which ends its pause. */
 static enum err failed_resend(struct verb *v, const Pb__Webhook *w, uint64_t *out_events)
 {
     Pb__OpWebhookSend op = PB__OP_WEBHOOK_SEND__INIT;
     uint64_t events = 0;
     op.webhook = w->id;
-    for (uint64_t asked = 0; asked < w->failed; asked += WEBHOOK_STEP_ROWS) {
+    for (uint64_t asked = 0; asked < w->failed || (asked == 0 && w->pause_end_ms != 0); asked += WEBHOOK_STEP_ROWS) {
         const Pb__OpWebhookSendResult *queued;
         TRY(verb_webhook_send(v, &op, "failed", &queued));
         events += queued->events;

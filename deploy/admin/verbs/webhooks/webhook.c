@@ -17,6 +17,8 @@ const struct verb_cell verb_webhook_cells[] = {
     {"failed", CELL_NUMBER, "events that were given up, and can be sent again"},
     {"dropped", CELL_NUMBER, "events that were deleted while they waited, for their number or age"},
     {"failing", CELL_BOOL, "its events have waited for an hour, or one was given up within a day"},
+    {"paused_until", CELL_TIME_MS, "when the pause for an overloaded receiver ends", .optional = true,
+     .only = FORM_JSON},
     {"secret", CELL_TEXT, "the key of the signatures; only in the answer that makes the webhook", .optional = true},
     {NULL},
 };
@@ -155,6 +157,7 @@ enum err verb_webhook_give(struct verb *v, const Pb__Webhook *w,
     give(v, VERB_VALUES({"name", .text = w->name}, {"url", .text = w->url},
                         {"events", .texts = types, .n = n, .shown = n == 0 ? "all" : NULL},
                         {"waiting", .number = w->waiting}, {"failed", .number = w->failed},
-                        {"dropped", .number = w->dropped}, {"failing", .flag = w->failing}));
+                        {"dropped", .number = w->dropped}, {"failing", .flag = w->failing},
+                        {"paused_until", .number = w->pause_end_ms, .none = w->pause_end_ms == 0}));
     return OK;
 }

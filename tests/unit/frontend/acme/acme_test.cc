@@ -3,6 +3,7 @@
 
 extern "C" {
 #include "frontend/acme/acme_parse.h"
+#include "frontend/http/http_response.h"
 #include "frontend/acme/acme_plan.h"
 #include "proto/message/domain_name.h"
 }
@@ -18,11 +19,11 @@ TEST(AcmeParse, retry_after_is_seconds_or_a_date_and_bounded)
     const std::pair<const char *, int64_t> cases[] = {{"120", 120},
                                                       {"Sat, 21 Nov 2026 09:30:00 GMT", 3600},
                                                       {"Sat, 21 Nov 2026 08:00:00 GMT", 0},
-                                                      {"999999999999", ACME_RETRY_AFTER_S_MAX},
+                                                      {"999999999999", HTTP_RETRY_AFTER_S_MAX},
                                                       {"-5", 0},
                                                       {"", 0}};
     for (const auto &[field, want] : cases) {
-        EXPECT_EQ(want, acme_retry_after_s(slice_str(field), kNow)) << field;
+        EXPECT_EQ(want, http_retry_after_s(slice_str(field), kNow)) << field;
     }
 }
 

@@ -113,6 +113,26 @@ class Webhooks : public ::testing::Test
     int users = 0, secrets = 0;
 };
 
+TEST_F(Webhooks, a_pause_stops_all_senders_until_it_ends_and_needs_its_level)
+{
+    Pb__OpWebhookReport pause = PB__OP_WEBHOOK_REPORT__INIT;
+    pause.webhook = hook;
+    pause.pause_ms = 60000;
+    add_users(2);
+    all({request_of(METHOD_WEBHOOK_REPORT, pause.base)});
+    EXPECT_TRUE(status().due);
+
+    directory.level = LEVEL_WEBHOOK_PAUSE;
+    all({request_of(METHOD_WEBHOOK_REPORT, pause.base)});
+    EXPECT_FALSE(status().due);
+    EXPECT_EQ(ERR_LOCKED, run(directory, hook_lease(hook, 7, 1000)));
+    directory.now_ms += pause.pause_ms;
+    EXPECT_TRUE(status().due);
+    EXPECT_EQ(1u, status().pauses);
+    answer(due().at(0), 200);
+    EXPECT_EQ(0u, status().pauses);
+}
+
 TEST_F(Webhooks, a_retry_a_refusal_and_an_older_level_give_no_event)
 {
     const struct entry_head head = directory.head_of(METHOD_DIR_ACCOUNT_ADD, 0, {});

@@ -53,4 +53,21 @@ TEST(WebhookPolicy, pauses_grow_to_four_hours_until_they_fill_the_time)
     EXPECT_EQ(0u, webhook_retry_ms(1, 0));
 }
 
+TEST(WebhookPolicy, an_overload_pause_doubles_or_follows_retry_after_and_is_bounded)
+{
+    EXPECT_EQ(2000u, webhook_pause_ms(0, 0));
+    EXPECT_EQ(4000u, webhook_pause_ms(1, 0));
+    EXPECT_EQ(256000u, webhook_pause_ms(UINT32_MAX, 0));
+    EXPECT_EQ(1000u, webhook_pause_ms(5, 1000));
+    EXPECT_EQ(4 * 3600000u, webhook_pause_ms(0, UINT64_MAX));
+    EXPECT_FALSE(webhook_is_overloaded(500));
+}
+
+TEST(WebhookPolicy, jitter_adds_at_most_a_tenth_and_revives_no_event_that_is_given_up)
+{
+    EXPECT_EQ(2200u, webhook_jitter_ms(2000, 200));
+    EXPECT_EQ(2000u, webhook_jitter_ms(2000, 201));
+    EXPECT_EQ(0u, webhook_jitter_ms(0, UINT64_MAX));
+}
+
 } // namespace
