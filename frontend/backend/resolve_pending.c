@@ -36,7 +36,9 @@ enum err backend_resolved_for(struct backend *b, const char *sender, struct aren
     static const Pb__ReadResolveResult not_local = PB__READ_RESOLVE_RESULT__INIT;
     bool shares = true;
     if ((*io)->pending) {
-        TRY(shares_customer(b, sender, *io, arena, &shares));
+        Pb__ReadResolveResult domain = **io;
+        domain.tenant = domain.follows_mx ? 0 : domain.tenant; /* It is remote for its tenant's other domains too. */
+        TRY(shares_customer(b, sender, &domain, arena, &shares));
     }
     if (!shares) {
         *io = &not_local;

@@ -6,7 +6,8 @@
 
 /* Whoever sends mail by an answer of backend_resolve passes it through this first. An address in another customer's
  * pending domain becomes NOT_LOCAL. sender: the address of ours that answers for the mail, or "@domain"; any other text
- * is no customer's. It makes no call for a domain that is proven. */
+ * is no customer's. A domain with `follows_mx` becomes NOT_LOCAL for all other domains. Other proven domains cost no
+ * call. */
 MUST_CHECK enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
                                          const Pb__ReadResolveResult **io);
 

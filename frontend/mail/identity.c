@@ -179,7 +179,7 @@ static enum err pending_look_up(struct backend *b, const struct account_ref *a, 
     if (r->pending && identity_by_targets(r, a->id) == IDENTITY_NONE) {
         TRY(backend_resolved_for(b, a->name, &arena, &r));
     }
-    *io = *io || r->pending;
+    *io = *io || (r->pending && !r->follows_mx);
     return OK;
 }
 
@@ -197,7 +197,9 @@ enum err identity_domain_is_ours(struct backend *b, const char *user, struct sli
     const char *address = arena_printf(&arena, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
     TRY_ALLOC(address);
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
-    TRY(backend_resolved_for(b, user, &arena, &r));
+    if (!r->follows_mx) { /* Such a domain is still proven, so other customers must not write in its name. */
+        TRY(backend_resolved_for(b, user, &arena, &r));
+    }
     *out = r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
     return OK;
 }

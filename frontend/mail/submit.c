@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued_signing.h"
 #include "frontend/mail/spooled_message.h"
 #include "frontend/mail/submit_parcel.h"
@@ -460,7 +461,8 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         TRY(row_set_prefix(s, mail, &row->message));
         TRY(row_set_signing(s, mail, row));
     }
-    return submit_parcels_fill(first, n, s->arena, &row->mail);
+    TRY(submit_parcels_fill(first, n, s->arena, &row->mail));
+    return tenant_hold_apply(s->cfg->backend, &row->mail);
 }
 
 enum err submit_add(struct submit *s, const struct submit_mail *mail)

@@ -3,7 +3,8 @@
 
 #include "proto/base/slice.h"
 
-#define TRACE_FROM_BYTES_MAX 254 /* of TraceAuthor.header_from */
+#define TRACE_FROM_BYTES_MAX 254  /* of TraceAuthor.header_from */
+#define TRACE_CLIENT_BYTES_MAX 64 /* Bounds TraceAuthor.client. */
 
 /* What lies between the first "<" and the next ">". A value without them stays as it is. */
 static inline struct slice trace_id_bare(struct slice value)

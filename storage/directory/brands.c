@@ -30,18 +30,6 @@ void dir_brand_inherit(Pb__Brand *io, const Pb__Brand *cluster)
     }
 }
 
-/* Leaves *io_row alone for a domain that is not ours. */
-static enum err domain_row_find(const struct store *s, struct arena *a, struct slice domain, struct dir_domain *io_row)
-{
-    struct dir_spellings ours = {.n = 0};
-    const enum err e = dir_domain_find(s, a, domain, &ours);
-    if (e == ERR_INVAL || e == ERR_NOTFOUND || (e == OK && ours.n == 0)) {
-        return OK;
-    }
-    TRY(e);
-    return dir_domain_get(s, ours.list[0], io_row);
-}
-
 /* Leaves *io alone if there is none. */
 static enum err brand_find(const struct store *s, struct arena *a, uint64_t tenant, Pb__Setting **io)
 {
@@ -54,7 +42,7 @@ enum err dir_brand_of_domain(const struct store *s, struct arena *a, struct slic
     const Pb__Brand none = PB__BRAND__INIT;
     struct dir_domain row = {.tenant = 0};
     Pb__Setting *cluster = NULL;
-    TRY(domain_row_find(s, a, domain, &row));
+    TRY(dir_domain_row_find(s, a, domain, &row));
     TRY(brand_find(s, a, 0, &cluster));
     Pb__Setting *found = cluster;
     if (row.tenant != 0) {

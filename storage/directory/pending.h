@@ -16,6 +16,12 @@ static inline bool dir_state_is_unproven(Pb__DomainState state)
     return state != PB__DOMAIN_STATE__DOMAIN_PROVEN && state != PB__DOMAIN_STATE__DOMAIN_GRANTED;
 }
 
+/* Whether mail from all our other domains follows this domain's MX records. The flag takes effect with the proof. */
+static inline bool dir_domain_follows_mx(const struct dir_domain *d)
+{
+    return d->follows_mx && !dir_state_is_unproven(d->proof.state);
+}
+
 /* Something is left to do for such a domain, so it is listed in DIRECTORY_PENDING. */
 static inline bool dir_state_is_open(Pb__DomainState state)
 {

@@ -386,6 +386,7 @@ static enum err other_domain_add(struct resolver *r, const struct resolve_work *
 }
 
 /* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself.
+ * A domain that follows its MX records is remote for the aliases of all other domains.
  * The aliases between the two domains of a rename lead to names that have moved, or are about to. */
 static enum err leaves_for_pending(const struct resolver *r, const struct resolve_work *w, struct slice domain,
                                    bool *out)
@@ -399,10 +400,11 @@ static enum err leaves_for_pending(const struct resolver *r, const struct resolv
         return OK;
     }
     TRY(store_required(dir_domain_get(r->store, domain, &to)));
-    if (dir_state_is_unproven(to.proof.state)) {
+    if (dir_state_is_unproven(to.proof.state) || to.follows_mx) {
         TRY(store_required(dir_domain_get(r->store, named_in, &from)));
         TRY(dir_domain_rename_get(r->store, r->arena, domain, &rename));
-        *out = (to.tenant == 0 || to.tenant != from.tenant) && !slice_eq(rename.other, named_in);
+        *out = (dir_domain_follows_mx(&to) || to.tenant == 0 || to.tenant != from.tenant) &&
+               !slice_eq(rename.other, named_in);
     }
     return OK;
 }

@@ -17,6 +17,7 @@ static const struct grant readable[] = {
     [PB__SETTING_KIND__SETTING_DELIMITERS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_BRAND] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_SENDERS] = {.mx = true, .relay = true},
+    [PB__SETTING_KIND__SETTING_TENANT_HOLD] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_ACME_HOST] = {.mx = true},
     [PB__SETTING_KIND__SETTING_ACME_CHALLENGES] = {.mx = true},
     [PB__SETTING_KIND__SETTING_DKIM] = {.relay = true},
@@ -55,6 +56,7 @@ enum err setting_grant_read(struct grant_context *g, const void *request)
     TRY(grant_if(is_readable(g, req->kind) && !req->unproven));
     TRY(grant_if(req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE));
     TRY(grant_if(req->kind != PB__SETTING_KIND__SETTING_BRAND || req->name[0] == '@'));
+    TRY(grant_if(req->kind != PB__SETTING_KIND__SETTING_TENANT_HOLD || req->name[0] == '@'));
     return grant_if(req->kind != PB__SETTING_KIND__SETTING_ACME_HOST || is_mx_host(g, req->name));
 }
 

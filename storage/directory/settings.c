@@ -51,6 +51,7 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_PUBLIC, LEVEL_PUBLIC, DIR_SETTING_WORD, 8 * 1024, 2},
     {PB__SETTING_KIND__SETTING_SERVICES, LEVEL_SERVICES, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_BRAND, LEVEL_BRANDS, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_TENANT_HOLD, LEVEL_TENANT_HOLD, DIR_SETTING_WORD, 1024, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SRS_SENDER, LEVEL_SRS_SENDERS, DIR_SETTING_WORD, 1024, 500000},
     {PB__SETTING_KIND__SETTING_LOGIN_NAMES, LEVEL_LOGIN_NAMES, DIR_SETTING_USER, 2048, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_IMPORT_ID, LEVEL_PRUNE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
@@ -150,14 +151,11 @@ enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const cha
     return OK;
 }
 
-/* The name is "0" for the cluster, or a tenant's id without zeros in front. ERR_NOTFOUND. */
-static enum err brand_check_owner(const struct store *s, const char *name)
+/* The name is a tenant's id without zeros in front. ERR_NOTFOUND. */
+static enum err tenant_check_owner(const struct store *s, const char *name)
 {
     struct dir_tenant tenant;
     uint64_t id;
-    if (strcmp(name, "0") == 0) {
-        return OK;
-    }
     if (name[0] == '0' || slice_u64(slice_str(name), &id) != OK) {
         return ERR_NOTFOUND;
     }
@@ -168,8 +166,9 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
 {
     struct dir_account account;
     bool exists = true;
-    if (n->kind->id == PB__SETTING_KIND__SETTING_BRAND) {
-        return brand_check_owner(s, n->text);
+    if (n->kind->id == PB__SETTING_KIND__SETTING_TENANT_HOLD ||
+        (n->kind->id == PB__SETTING_KIND__SETTING_BRAND && strcmp(n->text, "0") != 0)) {
+        return tenant_check_owner(s, n->text);
     }
     if (n->kind->id == PB__SETTING_KIND__SETTING_LEAVER) {
         TRY(dir_name_taken(s, &n->owner, &exists));

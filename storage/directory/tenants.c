@@ -12,6 +12,7 @@
 #define DOMAIN_VERSION_BARE 1
 #define DOMAIN_VERSION_OWNED 2
 #define DOMAIN_VERSION_PROOF 3
+#define DOMAIN_VERSION_FOLLOWS_MX 4 /* The layout is that of version 3. */
 #define DOMAIN_BYTES (4 + 8 * DOMAIN_NUMBERS)
 /* In the third version these follow, and then the token. */
 #define PROOF_NUMBERS 4
@@ -239,7 +240,8 @@ enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_d
         *out = (struct dir_domain){.tenant = 0};
         return OK;
     }
-    if (v.n == DOMAIN_BYTES + PROOF_BYTES && get_le32(v.p) == DOMAIN_VERSION_PROOF) {
+    if (v.n == DOMAIN_BYTES + PROOF_BYTES &&
+        (get_le32(v.p) == DOMAIN_VERSION_PROOF || get_le32(v.p) == DOMAIN_VERSION_FOLLOWS_MX)) {
         TRY(proof_decode(v.p + DOMAIN_BYTES, &proof));
     } else if (v.n != DOMAIN_BYTES || get_le32(v.p) != DOMAIN_VERSION_OWNED) {
         return ERR_HERE(ERR_CORRUPT);
@@ -248,7 +250,20 @@ enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_d
     *out = (struct dir_domain){.tenant = head[0], .generation = head[1], .since_ms = head[2], .counted = head[3] != 0};
     (void)numbers_get(p, out->usage.of, DIR_MEASURES);
     out->proof = proof;
+    out->follows_mx = get_le32(v.p) == DOMAIN_VERSION_FOLLOWS_MX;
     return OK;
+}
+
+enum err dir_domain_row_find(const struct store *s, struct arena *a, struct slice domain, struct dir_domain *out)
+{
+    struct dir_spellings ours = {.n = 0};
+    const enum err e = dir_domain_find(s, a, domain, &ours);
+    if (e == ERR_INVAL || e == ERR_NOTFOUND || (e == OK && ours.n == 0)) {
+        *out = (struct dir_domain){.tenant = 0};
+        return OK;
+    }
+    TRY(e);
+    return dir_domain_get(s, ours.list[0], out);
 }
 
 void dir_tenant_domains_key(struct key *k, const struct store *s, uint64_t tenant)
@@ -297,16 +312,16 @@ enum err dir_domain_put(const struct store *s, struct slice domain, const struct
     const uint64_t head[4] = {d->tenant, d->generation, d->since_ms, d->counted};
     TRY(lists_change(s, domain, d));
     key_by_name(&k, s, DIRECTORY_DOMAINS, domain);
-    if (d->generation == 0) {
+    if (d->generation == 0 && !d->follows_mx) {
         put_le32(v, DOMAIN_VERSION_BARE);
         return store_put_row(s, &k, v, 4);
     }
     put_le32(v, DOMAIN_VERSION_OWNED);
     (void)numbers_put(numbers_put(v + 4, head, 4), d->usage.of, DIR_MEASURES);
-    if (d->proof.state == PB__DOMAIN_STATE__DOMAIN_PROVEN && d->proof.aside == 0) {
+    if (d->proof.state == PB__DOMAIN_STATE__DOMAIN_PROVEN && d->proof.aside == 0 && !d->follows_mx) {
         return store_put_row(s, &k, v, DOMAIN_BYTES);
     }
-    put_le32(v, DOMAIN_VERSION_PROOF);
+    put_le32(v, d->follows_mx ? DOMAIN_VERSION_FOLLOWS_MX : DOMAIN_VERSION_PROOF);
     proof_encode(v + DOMAIN_BYTES, &d->proof);
     return store_put_row(s, &k, v, sizeof(v));
 }

@@ -75,10 +75,14 @@ struct dir_domain {
     bool counted;
     struct dir_usage usage; /* only if it is counted */
     struct dir_proof proof;
+    bool follows_mx;
 };
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_domain *out);
+/* Finds the row by any spelling. All is 0 for a domain that is not ours. */
+MUST_CHECK enum err dir_domain_row_find(const struct store *s, struct arena *a, struct slice domain,
+                                        struct dir_domain *out);
 /* These two keep the owner's list of domains and the list of pending ones, and leave the owner's counts alone. */
 MUST_CHECK enum err dir_domain_put(const struct store *s, struct slice domain, const struct dir_domain *d);
 MUST_CHECK enum err dir_domain_del(const struct store *s, struct slice domain);

@@ -6,6 +6,7 @@
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/delivery/handoff_state.h"
 #include "storage/apply/delivery/sending.h"
+#include "storage/method/queue_subject.h"
 #include "storage/queue/queue_filter.h"
 #include "storage/queue/queue_scope.h"
 
@@ -215,6 +216,11 @@ static enum err item_append(struct page *p, struct draft *d)
     Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
     Pb__QueueItem *item = &d->item;
     TRY(wait_explain(d, &p->last));
+    if (p->req->inspect) {
+        const struct store store = method_store(p->rc);
+        item->client = d->send != NULL ? d->send->client : NULL;
+        TRY(queue_subject_read(&store, p->last.body, d->arena, &item->subject));
+    }
     item->entry = p->last.index;
     item->size = p->last.body.bytes;
     item->message = &d->message;

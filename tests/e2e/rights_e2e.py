@@ -141,7 +141,7 @@ class Methods(Case):
             return self.nodes[kind].call(method, fields).status != "ERR_PERM"
 
         def right(kind, name):
-            named = "@" + MX_HOST if name == "BRAND" else MX_HOST
+            named = "@" + MX_HOST if name in ("BRAND", "TENANT_HOLD") else MX_HOST
             ways = {"read": may(kind, "settings", setting(name, named)), "list": may(kind, "settings", setting(name, "")),
                     "write": may(kind, "setting_set", {"setting": setting(name, ""), "compare": True})}
             return ", ".join(way for way in ways if ways[way]) or "no"

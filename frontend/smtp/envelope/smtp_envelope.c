@@ -341,7 +341,7 @@ enum err smtp_envelope_add_list(struct smtp_envelope *e, const char *address, co
     if (e->n_commit_shards > 0) {
         first = e->commit_shards[0];
     }
-    e->to_pending = e->to_pending || to->pending;
+    e->to_pending = e->to_pending || (to->pending && !to->follows_mx);
     enum err err = add_rcpt(e, address, name, options, to);
     if (err != OK) {
         *e = before;

@@ -272,6 +272,9 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
         op.list_step = &named;
     }
     take_delivery(delivery, &op);
+    if (backend_has(s->cfg->backend, FEATURE_TENANT_HOLD)) {
+        op.client = (char *)(uintptr_t)conn_peer_ip(s->conn);
+    }
     TRY(smtp_sent_add(s, arena, &op));
     TRY(submit_commit(&m, &op, upload, commit_shard, &reply));
     send_settle(&s->envelope, commit_shard, &op, (const Pb__OpSendResult *)reply.message);

@@ -49,6 +49,9 @@ MUST_CHECK enum err sending_copy_message(struct op_context *ox, const struct del
 MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__OpDeliver *req,
                                     const uint32_t *statuses, struct shard_id shard);
 
+/* Returns OpSend.client if it is to be stored, or else NULL. */
+char *sending_client(const struct op_context *ox, const Pb__OpSend *req);
+
 /* --- large lists --- */
 
 /* Whether a relay sends the request to serve some members of a queued list. */

@@ -364,6 +364,12 @@ static enum err take_locals(struct intake *in)
 static Pb__TraceAuthor *author_of(const struct intake *in, Pb__TraceAuthor *scratch)
 {
     Pb__TraceAuthor *author = in->s->delivery.mail.author;
+    char *client = sending_client(in->mail.q->ox, in->s->req);
+    if (author != NULL && client != NULL) {
+        *scratch = *author;
+        scratch->client = client;
+        return scratch;
+    }
     if (author == NULL || !in->s->of_script) {
         return author;
     }

@@ -17,6 +17,7 @@ static Pb__OpSend request_for(const struct op_context *ox, const struct sending 
     op.id = s->req->id;
     op.message_id = s->delivery.mail.message_id;
     op.author = s->delivery.mail.author;
+    op.client = sending_client(ox, s->req);
     op.handoff = true;
     op.outcomes = delivery_has_outcomes(ox, &s->local);
     if (s->release_ms != 0 && ox->head.level >= LEVEL_HANDOFF_LIST) {

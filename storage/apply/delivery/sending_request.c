@@ -1,3 +1,4 @@
+#include "proto/mail/trace_id.h"
 #include "storage/apply/delivery/sending.h"
 
 #define MAILS_MAX 200
@@ -143,4 +144,10 @@ Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req)
     op.message_id = req->message_id;
     op.author = req->author;
     return op;
+}
+
+char *sending_client(const struct op_context *ox, const Pb__OpSend *req)
+{
+    const size_t bytes = strlen(req->client);
+    return ox->head.level >= LEVEL_TENANT_HOLD && bytes > 0 && bytes <= TRACE_CLIENT_BYTES_MAX ? req->client : NULL;
 }

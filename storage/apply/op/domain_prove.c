@@ -1,11 +1,14 @@
 /* OpDomainProve: a pending domain is proven for its owner, or begins to yield to a claimant (directory/pending.h).
- * Either may be repeated. ERR_NOTFOUND, ERR_STALE, ERR_LOCKED, ERR_NOPARENT, ERR_QUOTA, ERR_EXISTS, ERR_INVAL. */
+ * Either may be repeated. With `routing` the operation only sets whether mail follows the domain's MX records.
+ * ERR_NOTFOUND, ERR_STALE, ERR_LOCKED, ERR_NOPARENT, ERR_QUOTA, ERR_EXISTS, ERR_INVAL. */
 #include "storage/apply/context/webhook_event.h"
 #include "storage/apply/directory/dir_op.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"
 #include "storage/directory/revocations.h"
 #include "storage/directory/tokens.h"
+
+#define ROUTING_FIELD 5
 
 static const struct dir_usage one_domain = {.of[DIR_DOMAINS] = 1};
 
@@ -15,6 +18,7 @@ struct domain_prove_plan {
     struct dir_ledger ledger;
     char *aside;
     bool adds_aside;
+    bool sets_routing;
 };
 
 static enum err claimant_check(struct op_context *ox, uint64_t id)
@@ -72,6 +76,10 @@ static enum err domain_prove_prepare(struct op_context *ox, const void *request,
     TRY(dir_domain_get(&ox->store, p->name, &p->row));
     if (p->row.generation != req->generation) {
         return ERR_STALE;
+    }
+    p->sets_routing = req->routing != PB__OP_DOMAIN_PROVE__ROUTING__UNCHANGED && ox->head.level >= LEVEL_MOVED_DOMAINS;
+    if (p->sets_routing) {
+        return OK;
     }
     if (p->row.proof.state == PB__DOMAIN_STATE__DOMAIN_ASIDE ||
         (p->row.proof.state == PB__DOMAIN_STATE__DOMAIN_YIELDING && p->row.proof.claimant != req->claimant)) {
@@ -134,6 +142,11 @@ static enum err domain_prove_commit(struct op_context *ox, const void *request, 
 {
     const Pb__OpDomainProve *req = request;
     struct domain_prove_plan *p = plan;
+    if (p->sets_routing) {
+        ox->changed = true;
+        p->row.follows_mx = req->routing == PB__OP_DOMAIN_PROVE__ROUTING__BY_MX;
+        return dir_domain_put(&ox->store, p->name, &p->row);
+    }
     if (req->claimant != 0) {
         return yielding_commit(ox, req->claimant, p, result);
     }
@@ -146,10 +159,15 @@ static enum err domain_prove_commit(struct op_context *ox, const void *request, 
     return dir_domain_put(&ox->store, p->name, &p->row);
 }
 
+static uint8_t domain_prove_level(struct slice request)
+{
+    return op_highest_field(request) >= ROUTING_FIELD ? LEVEL_MOVED_DOMAINS : LEVEL_PENDING_DOMAINS;
+}
+
 STORAGE_OP(domain_prove) = {
     .method = METHOD_DOMAIN_PROVE,
     .grows = true,
-    .level = LEVEL_PENDING_DOMAINS,
+    .level_of = domain_prove_level,
     .plan_bytes = sizeof(struct domain_prove_plan),
     .prepare = domain_prove_prepare,
     .commit = domain_prove_commit,

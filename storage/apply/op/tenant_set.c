@@ -40,6 +40,7 @@ static enum err tenant_settings_del(struct op_context *ox, uint64_t id)
     char name[24];
     snprintf(name, sizeof(name), "%" PRIu64, id);
     TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_BRAND, slice_str(name)));
+    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_TENANT_HOLD, slice_str(name)));
     return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_CLAIMS, slice_str(name));
 }
 

@@ -54,6 +54,7 @@ static enum err hosted_add(struct domain_listing *l, struct slice name, const st
     m->state = d->proof.state;
     m->token = arena_strdup(l->arena, d->proof.token);
     m->claimant = d->proof.claimant;
+    m->follows_mx = d->follows_mx;
     if (m->name == NULL || m->tenant_name == NULL || m->token == NULL) {
         return ERR_NOMEM;
     }

@@ -2,7 +2,9 @@
  * for a filter that names an account also ERR_NOTFOUND and ERR_MOVED. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/mailbox/email.h"
 #include "storage/method/handoff_list.h"
+#include "storage/method/queue_subject.h"
 #include "storage/method/read.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/parcel.h"
@@ -23,6 +25,7 @@ struct queue_list_page {
     struct store store;
     const Pb__QueueFilter *filter;
     bool count_only;
+    bool inspect;
     struct buf *meta;
     struct parcel_id at; /* the first that has not been looked at */
     struct hold hold;    /* of its account */
@@ -80,6 +83,11 @@ static enum err item_pack(struct queue_list_page *p, const struct parcel *parcel
     item.expires_ms = parcel->row.expires_ms;
     item.message->prefix.len = 0;
     item.message->signing = NULL;
+    item.message->list_origin = NULL;
+    if (item.message->author != NULL) {
+        item.client = p->inspect ? item.message->author->client : NULL;
+        item.message->author->client = NULL;
+    }
     if (item.state == PB__QUEUE_ITEM__STATE__HELD) {
         explain_hold(p, &parcel->row, &item);
     } else if (item.state == PB__QUEUE_ITEM__STATE__READY && p->stop.on) {
@@ -164,6 +172,11 @@ static enum err check_parcel(struct queue_list_page *p, const struct parcel *par
         return OK;
     }
     item.size = queued.size;
+    if (p->inspect) {
+        struct email_row email;
+        TRY(store_required(email_get(&p->store, parcel->id.account, parcel->id.email, &email)));
+        TRY(queue_subject_read(&p->store, email_body(&email), &scratch, &item.subject));
+    }
     return item_pack(p, parcel, item);
 }
 
@@ -261,6 +274,12 @@ static enum err page_answer(struct queue_list_page *p)
     return pb_pack(&result.base, p->meta);
 }
 
+static bool selects_one_held_item(const Pb__ReadQueueList *req)
+{
+    return req->limit == 1 && req->filter != NULL && req->filter->id[0] != '\0' &&
+           req->filter->state == PB__QUEUE_ITEM__STATE__HELD;
+}
+
 static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                                struct buf *attach)
 {
@@ -269,12 +288,16 @@ static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *
     struct queue_list_page p = {.store = method_store(rc),
                                 .filter = &all,
                                 .count_only = req->count_only,
+                                .inspect = req->inspect,
                                 .meta = meta,
                                 .oldest_ms = UINT64_MAX,
                                 .items_max = ITEMS_MAX,
                                 .arena = rc->arena};
     Pb__QueueDestination *destinations[DESTINATIONS_MAX];
     (void)attach;
+    if (req->inspect && !selects_one_held_item(req)) {
+        return ERR_INVAL;
+    }
     if (req->handoffs) {
         return handoff_list_page(rc, req, meta);
     }

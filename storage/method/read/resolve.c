@@ -15,7 +15,8 @@ static enum err fill_owner(struct arena *a, const struct dir_resolved *found, Pb
 {
     const struct dir_proof *proof = &found->row.proof;
     out->tenant = found->row.tenant;
-    out->pending = dir_state_is_unproven(proof->state);
+    out->follows_mx = dir_domain_follows_mx(&found->row);
+    out->pending = dir_state_is_unproven(proof->state) || out->follows_mx;
     out->yielding = proof->state == PB__DOMAIN_STATE__DOMAIN_YIELDING;
     out->yielded_ms = proof->yielded_ms;
     if (proof->aside != 0) {

@@ -7,6 +7,7 @@
 #include "storage/directory/renamed.h"
 #include "storage/directory/setting_grant.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/tenant_holds.h"
 #include "storage/method/read.h"
 
 #define PAGE_SETTINGS_MAX 500
@@ -57,6 +58,9 @@ static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadS
     struct dir_setting_name name;
     if (req->kind == PB__SETTING_KIND__SETTING_BRAND && req->name[0] == '@') {
         return dir_brand_of_domain(s, a, slice_str(req->name + 1), out);
+    }
+    if (req->kind == PB__SETTING_KIND__SETTING_TENANT_HOLD && req->name[0] == '@') {
+        return dir_tenant_hold_of_domain(s, a, slice_str(req->name + 1), out);
     }
     TRY(dir_setting_name_parse(a, req->kind, req->name, &name));
     if (name.form == DIR_SETTING_DOMAIN || name.form == DIR_SETTING_USER) {

@@ -1,5 +1,7 @@
 /* ReadTenants: one tenant, or a page of them. ERR_INVAL, ERR_EXPIRED. */
+#include "proto/base/scope.h"
 #include "storage/directory/revocations.h"
+#include "storage/directory/tenant_holds.h"
 #include "storage/directory/tenants.h"
 #include "storage/method/name_page.h"
 
@@ -8,6 +10,7 @@ struct tenant_listing {
     struct store store;
     const char *search;
     Pb__ReadTenantsResult answer;
+    struct dir_spellings spellings; /* Of `search`, if that is a valid domain. */
 };
 
 static enum err tenant_add(struct tenant_listing *l, const struct dir_tenant *t)
@@ -34,8 +37,36 @@ static enum err tenant_add(struct tenant_listing *l, const struct dir_tenant *t)
     if (m->name == NULL || m->external_id == NULL || m->counts == NULL) {
         return ERR_NOMEM;
     }
+    Pb__Setting *hold = NULL;
+    TRY(store_optional(dir_tenant_hold_get(&l->store, l->arena, t->id, &hold)));
+    m->held = hold != NULL;
     l->answer.tenants[l->answer.n_tenants++] = m;
     return OK;
+}
+
+static bool tenant_domain_matches(const struct tenant_listing *l, struct slice domain)
+{
+    for (size_t i = 0; i < l->spellings.n; i++) {
+        if (slice_eq(domain, l->spellings.list[i])) {
+            return true;
+        }
+    }
+    return name_page_matches(domain, l->search);
+}
+
+/* ERR_NOTFOUND: none of the tenant's domains matches the search. */
+static enum err tenant_add_by_domain(struct tenant_listing *l, const struct dir_tenant *t)
+{
+    struct key prefix;
+    struct slice domain;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    dir_tenant_domains_key(&prefix, &l->store, t->id);
+    TRY(scan_open(&sc, &l->store, &prefix));
+    do {
+        TRY(scan_next(&sc, &domain, &value));
+    } while (!tenant_domain_matches(l, domain));
+    return tenant_add(l, t);
 }
 
 static enum err tenant_visit(void *ctx, struct slice name)
@@ -44,7 +75,7 @@ static enum err tenant_visit(void *ctx, struct slice name)
     struct dir_tenant t;
     TRY(store_required(dir_tenant_find(&l->store, name, &t)));
     if (!name_page_matches(name, l->search) && !name_page_matches(slice_str(t.external_id), l->search)) {
-        return OK;
+        return store_optional(tenant_add_by_domain(l, &t));
     }
     return tenant_add(l, &t);
 }
@@ -74,6 +105,10 @@ static enum err tenants_list(struct read_context *rc, const Pb__ReadTenants *req
     } else {
         dir_key(&page.prefix, &l->store, DIRECTORY_TENANT_NAMES);
     }
+    const enum err e = dir_domain_spellings(l->arena, slice_str(l->search), &l->spellings);
+    if (e != ERR_INVAL) {
+        TRY(e);
+    }
     return name_page_walk(rc, &page, &l->answer.next);
 }
 
@@ -81,7 +116,7 @@ static enum err tenants_run(struct read_context *rc, const ProtobufCMessage *req
                             struct buf *attach)
 {
     const Pb__ReadTenants *req = (const Pb__ReadTenants *)request;
-    struct tenant_listing l = {rc->arena, method_store(rc), req->search, PB__READ_TENANTS_RESULT__INIT};
+    struct tenant_listing l = {rc->arena, method_store(rc), req->search, PB__READ_TENANTS_RESULT__INIT, {.n = 0}};
     (void)attach;
     l.answer.tenants = arena_calloc(rc->arena, NAME_PAGE_MAX, sizeof(*l.answer.tenants));
     TRY_ALLOC(l.answer.tenants);

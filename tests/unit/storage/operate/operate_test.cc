@@ -508,6 +508,22 @@ TEST_F(Lists, mail_that_a_user_forwards_is_not_from_him)
     EXPECT_EQ(3u, listed("author@other.test"));
 }
 
+TEST_F(Lists, only_one_held_message_can_be_inspected)
+{
+    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
+    Pb__ReadQueueList q = PB__READ_QUEUE_LIST__INIT;
+    q.inspect = true;
+    q.limit = 1;
+    EXPECT_EQ(ERR_INVAL, s.read(METHOD_QUEUE_LIST, &q.base).status);
+    q.filter = &filter;
+    filter.id = text("0123456789abcdef");
+    EXPECT_EQ(ERR_INVAL, s.read(METHOD_QUEUE_LIST, &q.base).status);
+    filter.state = PB__QUEUE_ITEM__STATE__HELD;
+    EXPECT_EQ(OK, s.read(METHOD_QUEUE_LIST, &q.base).status);
+    filter.id = text("");
+    EXPECT_EQ(ERR_INVAL, s.read(METHOD_QUEUE_LIST, &q.base).status);
+}
+
 TEST_F(Lists, held_accounts_come_in_pages)
 {
     Pb__OpQueueSwitch op = PB__OP_QUEUE_SWITCH__INIT;

@@ -1,0 +1,35 @@
+#include "frontend/backend/tenant_hold.h"
+
+#include "frontend/backend/settings.h"
+#include "proto/base/scope.h"
+#include "proto/mail/queue.h"
+#include "proto/message/mail_address.h"
+
+#define ARENA_BYTES (64 * 1024)
+
+enum err tenant_hold_find(struct backend *b, const char *address, bool *out)
+{
+    const Pb__Setting *hold = NULL;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    if (mail_address_has_at(slice_str(address)) && backend_has(b, FEATURE_TENANT_HOLD)) {
+        const char *name = arena_printf(&arena, "@%s", mail_address_domain(address));
+        TRY_ALLOC(name);
+        TRY(settings_get(b, PB__SETTING_KIND__SETTING_TENANT_HOLD, name, &arena, &hold));
+    }
+    *out = hold != NULL;
+    return OK;
+}
+
+enum err tenant_hold_apply(struct backend *b, Pb__QueueMail *io)
+{
+    bool held;
+    if (io->n_parcels == 0 || io->hold[0] != '\0' ||
+        (io->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) != 0) {
+        return OK;
+    }
+    TRY(tenant_hold_find(b, io->message->originator, &held));
+    if (held) {
+        io->hold = (char *)(uintptr_t)TENANT_HOLD_REASON;
+    }
+    return OK;
+}
