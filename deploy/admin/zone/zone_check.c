@@ -39,25 +39,6 @@ static enum err check_address(struct check *c)
     return OK;
 }
 
-/* Sets *io_same if the names are equal or share an address. */
-static enum err same_host(const struct check *c, struct slice published, const char *ours, bool *io_same)
-{
-    struct zone_addresses a;
-    struct zone_addresses b;
-    *io_same |= slice_ieq_str(published, ours);
-    if (*io_same) {
-        return OK;
-    }
-    TRY(zone_dns_addresses(c->dns, published, &a));
-    TRY(zone_dns_addresses(c->dns, slice_str(ours), &b));
-    for (size_t i = 0; i < a.n; i++) {
-        for (size_t k = 0; k < b.n; k++) {
-            *io_same |= memcmp(&a.list[i], &b.list[k], sizeof(a.list[i])) == 0;
-        }
-    }
-    return OK;
-}
-
 /* An MX or SRV record names our host, and our port. */
 static enum err check_target(struct check *c, struct dns_answer *out)
 {
@@ -68,7 +49,7 @@ static enum err check_target(struct check *c, struct dns_answer *out)
     }
     for (size_t i = 0; i < out->n_records; i++) {
         if (out->records[i].port == c->record->port) {
-            TRY(same_host(c, out->records[i].data, c->record->value, &ours));
+            TRY(zone_dns_same_host(c->dns, out->records[i].data, c->record->value, &ours));
         }
     }
     if (!ours && c->record->type == DNS_SRV) {
@@ -84,7 +65,7 @@ static enum err check_cname(struct check *c)
 {
     bool ours = false;
     TRY(check_address(c));
-    TRY(same_host(c, slice_str(c->record->name), c->record->value, &ours));
+    TRY(zone_dns_same_host(c->dns, slice_str(c->record->name), c->record->value, &ours));
     if (!ours) {
         found(c, ZONE_WRONG, "it does not lead to %s", c->record->value);
     }
@@ -142,7 +123,7 @@ static enum err check_mx(struct check *c)
         const bool further = mx.records[i].preference > first;
         bool fine = false;
         for (size_t k = 0; k < c->facts->n_mx; k++) {
-            const enum err e = same_host(c, mx.records[i].data, c->facts->mx[k], &fine);
+            const enum err e = zone_dns_same_host(c->dns, mx.records[i].data, c->facts->mx[k], &fine);
             if (!further) { /* a backup's name server may be silent */
                 TRY(e);
             }
@@ -367,7 +348,7 @@ static enum err check_sts_id(struct check *c, struct slice text)
     bool ours = false;
     const char *policy_host = c->record->name + strlen("_");
     TRY(zone_dns_addresses(c->dns, slice_str(policy_host), &addresses));
-    TRY(same_host(c, slice_str(policy_host), c->facts->host, &ours));
+    TRY(zone_dns_same_host(c->dns, slice_str(policy_host), c->facts->host, &ours));
     if (addresses.n == 0) {
         found(c, ZONE_WRONG, "it announces a policy, but %s has no address", policy_host);
     } else if (!ours) {

@@ -75,3 +75,21 @@ enum err zone_dns_has_text(const struct zone_dns *dns, const char *name, const c
     }
     return OK;
 }
+
+enum err zone_dns_same_host(const struct zone_dns *dns, struct slice published, const char *ours, bool *io_same)
+{
+    struct zone_addresses a;
+    struct zone_addresses b;
+    *io_same |= slice_ieq_str(published, ours);
+    if (*io_same) {
+        return OK;
+    }
+    TRY(zone_dns_addresses(dns, published, &a));
+    TRY(zone_dns_addresses(dns, slice_str(ours), &b));
+    for (size_t i = 0; i < a.n; i++) {
+        for (size_t k = 0; k < b.n; k++) {
+            *io_same |= memcmp(&a.list[i], &b.list[k], sizeof(a.list[i])) == 0;
+        }
+    }
+    return OK;
+}

@@ -26,3 +26,6 @@ MUST_CHECK enum err zone_dns_text(const struct zone_dns *dns, struct slice name,
                                   struct slice *out);
 /* Whether one of the name's TXT records is this text. */
 MUST_CHECK enum err zone_dns_has_text(const struct zone_dns *dns, const char *name, const char *text, bool *out);
+/* Sets *io_same if the names are equal or share an address. */
+MUST_CHECK enum err zone_dns_same_host(const struct zone_dns *dns, struct slice published, const char *ours,
+                                       bool *io_same);

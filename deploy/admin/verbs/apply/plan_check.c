@@ -53,6 +53,9 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
     if (s->present == NULL) {
         return new_domain_check(v, p, s);
     }
+    if (json_is_true(json_object_get(s->wanted, "pending")) && json_object_get(s->present, "pending") == NULL) {
+        verb_proven_warn(v, s->name);
+    }
     return OK;
 }
 

@@ -87,6 +87,9 @@ static enum err present_domain_add(struct verb *v, const Pb__HostedDomain *domai
     if (json_is_false(json_object_get(entry, "pending"))) {
         json_object_del(entry, "pending");
     }
+    if (!domain->follows_mx) { /* A saved state must not make a domain catch mail after it has moved away. */
+        json_object_del(entry, "follow_mx");
+    }
     if (keyless && json_object_set_new(entry, "no_dkim", json_true()) != 0) {
         return ERR_NOMEM;
     }

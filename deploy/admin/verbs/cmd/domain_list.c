@@ -24,11 +24,13 @@ static const struct verb_cell domain_list_rows[] = {
     {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
     {"relayed", CELL_TEXT, "all or listed", .optional = true, .only = WIDE},
     {"catch_all", CELL_TEXTS, "who gets mail for unknown addresses", .optional = true, .only = WIDE},
-    {"note", CELL_TEXT, "that it is pending, or is stored in both spellings", .optional = true, .only = FORMS_TEXT},
+    {"note", CELL_TEXT, "that it is pending, follows its MX, or is stored in both spellings", .optional = true,
+     .only = FORMS_TEXT},
     {"tenant", CELL_TEXT, "its owner", .optional = true, .only = WIDE},
     {"users", CELL_NUMBER, "how many it has; no value if they were too many to count", .only = FORM_DATA},
     {"aliases", CELL_NUMBER, "the same, without users' forwards", .only = FORM_DATA},
     {"pending", CELL_BOOL, "whether DNS has yet to prove it", .only = FORM_JSON},
+    {"follow_mx", CELL_BOOL, "whether other domains' mail for it follows its MX records", .only = FORM_JSON},
     {NULL},
 };
 
@@ -65,6 +67,8 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
     TRY(other_spelling_find(v, d->name, &other, &note));
     if (pending) {
         note = "pending";
+    } else if (d->follows_mx) {
+        note = "follows its MX";
     }
     if (d->counts != NULL) {
         counts = *d->counts;
@@ -76,7 +80,8 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
              {"note", .text = note}, {"tenant", .text = d->tenant_name, .none = d->tenant == 0},
              {"users", .number = counts.users, .none = d->counts == NULL},
              {"aliases", .number = counts.aliases, .none = d->counts == NULL},
-             {"pending", .flag = pending, .hidden = pending ? 0 : FORM_JSON});
+             {"pending", .flag = pending, .hidden = pending ? 0 : FORM_JSON},
+             {"follow_mx", .flag = d->follows_mx, .hidden = d->follows_mx ? 0 : FORM_JSON});
     return OK;
 }
 

@@ -14,6 +14,7 @@
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/tenants/owner.h"
+#include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
@@ -183,6 +184,9 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     }
     if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */
         return ERR_NOTFOUND;
+    }
+    if (verb_given(v, "pending") && !r->arrival.pending) {
+        verb_proven_warn(v, r->arrival.domain);
     }
     if (old.from != 0 && !r->arrival.exists) {
         TRY(verb_transfer_plan(v, old.from_name, &r->arrival));

@@ -1,5 +1,5 @@
-/* `tenant`, `relayed` and `pending` stay as they are unless they are given, also in a PUT: leaving one out must not
- * hand the domain over, stop its mail, or prove it. Anybody may give them with the values that they have. */
+/* `tenant`, `relayed`, `pending` and `follow_mx` stay as they are unless they are given, also in a PUT: leaving one out
+ * must not hand the domain over, stop its mail, or prove it. Anybody may give them with the values that they have. */
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/audit.h"
@@ -27,6 +27,8 @@ static const struct verb_param domain_set_params[] = {
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys for a new domain"},
     {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
      "a new domain waits until DNS proves it, and one that exists stays as it is; a provider's no declares it proven"},
+    {"follow_mx", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
+     "send other domains' mail for it to its MX hosts, because it has moved away; only a provider changes it"},
     {NULL},
 };
 
@@ -35,6 +37,7 @@ struct domain_change {
     struct verb_domain_state old;
     struct verb_domain_state now; /* only its settings */
     bool proves;
+    bool reroutes;
 };
 
 /* --- checks --- */
@@ -151,6 +154,18 @@ static enum err pending_plan(struct verb *v, struct domain_change *c)
     return OK;
 }
 
+static enum err routing_plan(struct verb *v, struct domain_change *c)
+{
+    c->reroutes = verb_given(v, "follow_mx") && (verb_number(v, "follow_mx") != 0) != (c->old.hosted.follows_mx != 0);
+    if (!c->reroutes) {
+        return OK;
+    }
+    if (verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, "follow_mx", "this needs the role provider");
+    }
+    return verb_require(v, FEATURE_MOVED_DOMAINS);
+}
+
 static enum err change_plan(struct verb *v, struct domain_change *c)
 {
     if (verb_cleared(v, "tenant") && verb_is_scoped(v)) {
@@ -158,6 +173,7 @@ static enum err change_plan(struct verb *v, struct domain_change *c)
     }
     TRY(relayed_plan(v, c));
     TRY(pending_plan(v, c));
+    TRY(routing_plan(v, c));
     if ((verb_given(v, "tenant") || verb_cleared(v, "tenant")) && !verb_is_scoped(v)) {
         TRY(verb_transfer_plan(v, verb_text(v, "tenant"), &c->transfer));
     }
@@ -224,6 +240,26 @@ static enum err proof_write(struct verb *v, const struct domain_change *c)
     return s.hosted.tenant == c->transfer.to ? verb_pending_prove(v, &s.hosted) : ERR_STALE;
 }
 
+static enum err routing_write(struct verb *v, const struct domain_change *c)
+{
+    static const char *const words[] = {"follow_mx=no", "follow_mx=yes"};
+    const bool follows = !c->old.hosted.follows_mx;
+    const Pb__HostedDomain *d;
+    Pb__OpDomainProve op = PB__OP_DOMAIN_PROVE__INIT;
+    if (!c->reroutes) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, c->transfer.domain, &d));
+    op.name = d->name;
+    op.generation = d->generation;
+    op.routing = PB__OP_DOMAIN_PROVE__ROUTING__LOCAL;
+    if (follows) {
+        op.routing = PB__OP_DOMAIN_PROVE__ROUTING__BY_MX;
+    }
+    verb_audit(v, d->name, words[!follows], words[follows]);
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_PROVE, &op.base, NULL);
+}
+
 /* An alias domain that ends does so before the domain changes hands. */
 static enum err change_write(struct verb *v, const struct domain_change *c)
 {
@@ -236,6 +272,7 @@ static enum err change_write(struct verb *v, const struct domain_change *c)
         verb_created(v);
         verb_advise(v, "the domain %s is new", t->domain);
     }
+    TRY(routing_write(v, c));
     TRY(proof_write(v, c));
     TRY(first_keys_write(v, c));
     TRY(settings_write(v, t->domain, c));
@@ -252,6 +289,9 @@ static enum err domain_set_run(struct verb *v)
     TRY(change_plan(v, &c));
     TRY(change_write(v, &c));
     TRY(verb_domain_state_read(v, c.transfer.domain, &c.now));
+    if (orders_as_pending(v) && !c.transfer.pending) {
+        verb_proven_warn(v, c.transfer.domain);
+    }
     return verb_domain_give(v, &c.now);
 }
 

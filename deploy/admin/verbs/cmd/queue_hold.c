@@ -5,7 +5,7 @@
 static const struct verb_param queue_hold_params[] = {
     VERB_QUEUE_CHANGE_PARAMS,
     {"account", PARAM_USER, PARAM_OPTION, "all of this user's mail, also what is sent later",
-     .excludes = "id|from|to|domain|site|state|older|accepted_before|all"},
+     .excludes = "id|from|to|domain|site|state|older|accepted_before|tenant|all"},
     {NULL},
 };
 
@@ -40,8 +40,8 @@ static enum err queue_hold_run(struct verb *v)
 VERB(queue_hold) = {
     .name = "queue hold",
     .group = GROUP_SENDING,
-    .help =
-        "keep queued mail from leaving; with --account also all that the user sends later (filters: see `queue list`)",
+    .help = "keep queued mail from leaving; with --account, or only --tenant, also all that is sent later (filters: "
+            "see `queue list`)",
     .params = queue_hold_params,
     .usage = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
     .fields = verb_queue_change_fields,

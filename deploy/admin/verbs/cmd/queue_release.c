@@ -9,9 +9,11 @@ static enum err queue_release_run(struct verb *v)
 VERB(queue_release) = {
     .name = "queue release",
     .group = GROUP_SENDING,
-    .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
+    .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts, and with "
+            "only --tenant the tenant (filters: "
             "see `queue list`)",
-    .summary = "let held mail leave; with only `from` or `all`, also release held accounts",
+    .summary =
+        "let held mail leave; with only `from` or `all`, also release held accounts, and with only `tenant` the tenant",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

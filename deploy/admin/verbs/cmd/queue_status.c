@@ -42,6 +42,7 @@ static const struct verb_cell destination_cells[] = {
 
 static const struct verb_cell queue_status_fields[] = {
     {"held_accounts", CELL_LIST, "those whose mail does not leave", held_cells},
+    {"held_tenants", CELL_LIST, "the tenants that are on hold", verb_queue_held_tenant_cells},
     {"stopped_shards", CELL_LIST, "those that send nothing; none for a customer", stopped_cells},
     {"destinations", CELL_LIST, "the 100 with the most recipients", destination_cells, .only = FORM_JSON},
     {"ready", CELL_NUMBER, "recipients that are due"},
@@ -270,6 +271,10 @@ static enum err queue_status_run(struct verb *v)
     }
     verb_list(v, "held_accounts");
     enum err e = verb_queue_shards(v, verb_queue_read_shard, &s.read);
+    verb_list(v, "held_tenants");
+    if (e == OK && (s.read.missing[0] || verb_queue_held_tenants_emit(v) != OK)) {
+        verb_warn(v, "the directory does not answer, so held tenants are not listed");
+    }
     summary_give(v, &s);
     if (verb_form(v) == FORM_LINES) {
         stopped_say(v, &s);
@@ -283,7 +288,7 @@ static enum err queue_status_run(struct verb *v)
 VERB(queue_status) = {
     .name = "queue status",
     .group = GROUP_SENDING,
-    .help = "count the queued recipients by state, and name held accounts and stopped shards",
+    .help = "count the queued recipients by state, and name held accounts, held tenants and stopped shards",
     .fields = queue_status_fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_status_run,

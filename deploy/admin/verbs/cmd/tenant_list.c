@@ -5,19 +5,33 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param tenant_list_params[] = {
-    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose name or external id has this",
-     .label = "TEXT"},
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
+     "only those with this text in their name, external id or a domain", .label = "TEXT"},
     {"external_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only those with this external id", .label = "ID"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
+static enum err domain_match_note(struct verb *v, const Pb__ReadDomainsResult *page, void *matches)
+{
+    (void)v;
+    *(bool *)matches |= page->n_domains > 0;
+    return OK;
+}
+
 static enum err own_tenant_give(struct verb *v, const Pb__ReadTenants *req)
 {
     const Pb__Tenant *t;
+    Pb__ReadDomains domains = PB__READ_DOMAINS__INIT;
+    bool by_domain = false;
+    domains.tenant = verb_principal(v)->tenant_id;
+    domains.search = req->search;
+    if (req->search[0] != '\0') {
+        TRY(verb_domains_pages(v, domains, domain_match_note, &by_domain));
+    }
     TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &t));
     if (strcmp(t->name, req->after) > 0 &&
-        (strcasestr(t->name, req->search) != NULL || strcasestr(t->external_id, req->search) != NULL) &&
+        (by_domain || strcasestr(t->name, req->search) != NULL || strcasestr(t->external_id, req->search) != NULL) &&
         (req->external_id[0] == '\0' || strcmp(t->external_id, req->external_id) == 0)) {
         verb_tenant_give(v, t, verb_row);
     }

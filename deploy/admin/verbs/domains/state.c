@@ -134,7 +134,8 @@ uint64_t verb_domain_version(const struct verb_domain_state *s)
 {
     const uint64_t members[] = {s->hosted.generation, s->quota.bytes, (uint64_t)s->dmarc, (uint64_t)s->relayed,
                                 hash_stable(s->alias_of, strlen(s->alias_of))};
-    return hash_stable(members, sizeof(members)) + verb_domain_is_pending(&s->hosted);
+    return hash_stable(members, sizeof(members)) + verb_domain_is_pending(&s->hosted) +
+           2 * (uint64_t)s->hosted.follows_mx;
 }
 
 enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain, bool *out)
@@ -164,6 +165,7 @@ const struct verb_cell verb_domain_cells[] = {
     {"pending", CELL_BOOL, "whether DNS has yet to prove it"},
     {"record_name", CELL_TEXT, "while it is pending: the name of the TXT record that proves it", .optional = true},
     {"record_value", CELL_TEXT, "its text", .optional = true},
+    {"follow_mx", CELL_BOOL, "whether other domains' mail for it follows its MX records"},
     {NULL},
 };
 
@@ -186,6 +188,7 @@ enum err verb_domain_give(struct verb *v, const struct verb_domain_state *s)
                 {"aliases", .number = s->counts.aliases, .none = uncounted},
                 {"pending", .flag = pending, .hidden = unless_pending},
                 {"record_name", .text = proof.name, .hidden = unless_pending},
-                {"record_value", .text = proof.value, .hidden = unless_pending});
+                {"record_value", .text = proof.value, .hidden = unless_pending},
+                {"follow_mx", .flag = s->hosted.follows_mx, .hidden = s->hosted.follows_mx ? 0 : FORMS_TEXT});
     return OK;
 }

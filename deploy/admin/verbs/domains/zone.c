@@ -6,6 +6,7 @@
 #include "deploy/admin/zone/zone_summary.h"
 #include "deploy/config/connections/routing.h"
 #include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
 #define STRING_BYTES_MAX 255  /* of each string of a TXT record */
@@ -112,7 +113,7 @@ static enum err resolver_lookup(void *user, const char *name, enum dns_type type
 enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out)
 {
     struct dns_config cfg = routing_dns_config(config);
-    struct timed_resolver *r = arena_zalloc(&v->arena, sizeof(*r));
+    struct timed_resolver *r = mem_zalloc(sizeof(*r));
     SCOPED_BUF(why, 4096);
     if (r == NULL) {
         return verb_report(v, ERR_NOMEM, NULL);
@@ -124,6 +125,7 @@ enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct 
     enum err e = dns_open(&cfg, &r->client, &why);
     if (e != OK) {
         const struct slice text = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
+        mem_free(r);
         return verb_fail_plain(v, e, NULL, "DNS: %.*s", (int)text.n, (const char *)text.p);
     }
     *out = (struct zone_dns){.lookup = resolver_lookup, .user = r, .arena = &v->arena};
@@ -132,8 +134,9 @@ enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct 
 
 void verb_zone_dns_close(struct zone_dns *dns)
 {
-    const struct timed_resolver *r = dns->user;
+    struct timed_resolver *r = dns->user;
     if (r != NULL) {
         dns_close(r->client);
+        mem_free(r);
     }
 }

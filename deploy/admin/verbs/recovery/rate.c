@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "frontend/auth/credentials_token.h"
+#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/send_limits.h"
 #include "proto/base/clock.h"
 #include "proto/base/hex.h"
@@ -61,9 +62,14 @@ static enum err sending_limits_take(struct verb *v, const struct verb_user_row *
 {
     struct account_ref account = {.id = user->account, .shard = user->shard};
     struct backend *backend;
+    bool held;
     snprintf(account.name, sizeof(account.name), "%s", user->name);
     TRY(verb_backend(v, &backend));
-    const enum err e = send_limits_take_one(backend, &account);
+    TRY(tenant_hold_find(backend, user->name, &held));
+    enum err e = ERR_THROTTLED;
+    if (!held) {
+        e = send_limits_take_one(backend, &account);
+    }
     if (e == ERR_THROTTLED) {
         verb_code(v, "sending_limit");
         return verb_fail(v, e, NULL, "the user's outgoing mail is held, or a sending limit is reached");

@@ -28,7 +28,8 @@ verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check
     {"state", PARAM_CHOICE, PARAM_OPTION, "the parcel's state", .label = "STATE", \
      .choices = "ready|waiting|sending|held|notice|handoff|scheduled|quota", .check = verb_queue_state_check}, \
     {"older", PARAM_TIME, PARAM_OPTION, "accepted at least this long ago", .label = "AGE"}, \
-    {"accepted_before", PARAM_TIME, PARAM_OPTION, "accepted before this time", .label = "TIME"}
+    {"accepted_before", PARAM_TIME, PARAM_OPTION, "accepted before this time", .label = "TIME"}, \
+    {"tenant", PARAM_TENANT, PARAM_OPTION, "sent by this tenant's users", .label = "TENANT", .role = ROLE_PROVIDER}
 #define VERB_QUEUE_REASON_PARAM \
     {"reason", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "one line for the history", .label = "TEXT", \
      .check = verb_queue_reason_check}
@@ -48,6 +49,8 @@ const char *verb_queue_state_name(Pb__QueueItem__State state);
 
 /* In the arena; NULL for a caller without one. */
 MUST_CHECK enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out);
+/* The domains of the tenant with this name, in the arena. */
+MUST_CHECK enum err verb_queue_tenant_scope(struct verb *v, const char *tenant, Pb__QueueScope **out);
 
 /* --- all shards (queue_shards.c) --- */
 
@@ -148,6 +151,12 @@ struct verb_queue_stolen {
  * starts anew. */
 MUST_CHECK enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run,
                                            struct verb_queue_stolen *out);
+
+/* --- held tenants (queue_tenant.c) --- */
+
+extern const struct verb_cell verb_queue_held_tenant_cells[];
+/* Emits a row for each held tenant within the caller's scope. */
+MUST_CHECK enum err verb_queue_held_tenants_emit(struct verb *v);
 
 /* --- held accounts (queue_release.c) --- */
 

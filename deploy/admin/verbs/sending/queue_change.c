@@ -5,10 +5,17 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/tenant.h"
+#include "frontend/backend/settings.h"
+#include "frontend/backend/tenant_hold.h"
 #include "proto/mail/queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))
+
+/* After this time, frontends have seen a tenant's hold or release, and have committed the mail that they checked before
+ * it. */
+#define TENANT_SETTLE_MS (SETTINGS_KEEP_MS + 1000)
 
 const struct verb_param verb_queue_change_params[] = {
     VERB_QUEUE_CHANGE_PARAMS,
@@ -50,7 +57,7 @@ static bool is_held_as_stolen(const Pb__QueueItem *item)
 
 static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
 {
-    if (item->account_held && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
+    if (item->account_held && !ch->whole_tenant && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
         return false;
     }
     if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD && !is_held_as_stolen(item)) {
@@ -98,14 +105,16 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
     for (size_t i = 0; i < r->n_items; i++) {
         const Pb__QueueItem *item = r->items[i];
         char *recipient = item->parcel->rcpts[0]->address;
+        bool blocked;
         ch->found = true;
-        ch->met_held_account = ch->met_held_account || item->account_held;
+        ch->met_held_account = ch->met_held_account || (item->account_held && !ch->whole_tenant);
         /* The filter knows both spellings of a domain, and an operation only the one that it names. */
         if (ch->filter.to[0] != '\0' && !slice_ieq_str(slice_str(op.recipient), recipient)) {
             TRY(verb_queue_change_commit(v, shard, ch, &op));
             op.recipient = recipient;
         }
-        if (change_takes(ch, item)) {
+        TRY(verb_queue_tenant_blocks(v, ch, item, &blocked));
+        if (!blocked && change_takes(ch, item)) {
             op.refs[op.n_refs++] = item->ref;
             ch->chosen += item->parcel->n_rcpts;
         }
@@ -136,7 +145,9 @@ enum err verb_queue_change_handoffs(struct verb *v, struct shard_id shard, const
     op.script_owner = (char *)(uintptr_t)ch->script_owner;
     for (size_t i = 0; i < r->n_items; i++) {
         const Pb__QueueItem *item = r->items[i];
-        if (!change_takes_handoff(ch, item)) {
+        bool blocked;
+        TRY(verb_queue_tenant_blocks(v, ch, item, &blocked));
+        if (blocked || !change_takes_handoff(ch, item)) {
             continue;
         }
         if (op.n_handoffs == 0 || entries[op.n_handoffs - 1] != item->entry) {
@@ -201,10 +212,26 @@ static enum err change_shard(struct verb *v, struct shard_id shard, void *user)
         return handoffs_visit(v, shard, ch, ch->filter.state, verb_queue_change_handoffs, ch);
     }
     TRY(handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__HELD, verb_queue_change_handoffs, ch));
-    if (ch->filter.id[0] != '\0') {
+    if (ch->filter.id[0] != '\0' || ch->whole_tenant) {
         return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, verb_queue_change_handoffs, ch);
     }
     return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, recipients_count, &ch->left);
+}
+
+/* A hold sweeps the queue twice: at once to stop the backlog, and again when frontends hold all new mail. */
+static enum err tenant_change_begin(struct verb *v, struct queue_change *ch)
+{
+    const char *tenant = verb_text(v, "tenant");
+    ch->whole_tenant = true;
+    TRY(verb_missing(v, verb_queue_tenant_store(v, tenant, ch), tenant, VERB_NO_TENANT));
+    verb_say(v, "tenant %s: %s", actions[ch->how].done, tenant);
+    if (ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD) {
+        ch->reason = TENANT_HOLD_REASON;
+        TRY(verb_queue_shards(v, change_shard, ch));
+        ch->busy = 0;
+    }
+    backend_pause(TENANT_SETTLE_MS);
+    return OK;
 }
 
 /* Releasing an account lets all its mail leave, so only a command that selects all of that does it. */
@@ -273,12 +300,15 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         verb_warn(v, "a held account stays held, and sends nothing until `pillarbox ctl queue release --from USER` "
                      "(`pillarbox ctl queue status` names it)");
     }
+    if (ch->met_held_tenant) {
+        verb_warn(v, "the mail of a held tenant stays held: release the tenant, or single messages by their ids");
+    }
     if (ch->busy > 0) {
         return verb_fail(v, ERR_LOCKED, NULL,
                          "%" PRIu64 " parcels are being sent or moved, and were not changed: repeat the command",
                          ch->busy);
     }
-    if (ch->met_held_account && wants_sending) {
+    if ((ch->met_held_account || ch->met_held_tenant) && wants_sending) {
         return verb_end_unhealthy(v, ERR_LOCKED);
     }
     return OK;
@@ -333,6 +363,9 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     TRY(state_check(v, &ch));
     if (releases_accounts(&ch)) {
         released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);
+    }
+    if (verb_queue_changes_tenant(&ch)) {
+        TRY(tenant_change_begin(v, &ch));
     }
     const enum err changed = verb_queue_shards(v, change_shard, &ch);
     change_give(v, &ch);

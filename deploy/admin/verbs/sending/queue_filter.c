@@ -145,6 +145,9 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
     if (out->scope != NULL && out->scope->account != 0) {
         out->scope->n_domains = 0; /* only the trace can be narrowed to one user */
     }
+    if (verb_given(v, "tenant")) {
+        TRY(verb_queue_tenant_scope(v, verb_text(v, "tenant"), &out->senders));
+    }
     return domains_spell(v, out);
 }
 

@@ -73,9 +73,8 @@ static enum err scope_add_user(struct verb *v, const struct verb_principal *who,
     return scope_add_named(v, mail_address_domain(who->scope), scope);
 }
 
-static enum err scope_fill(struct verb *v, Pb__QueueScope *scope)
+static enum err scope_fill(struct verb *v, const struct verb_principal *who, Pb__QueueScope *scope)
 {
-    const struct verb_principal *who = verb_principal(v);
     if (who->role == ROLE_USER) {
         return scope_add_user(v, who, scope);
     }
@@ -93,13 +92,8 @@ static int scope_domains_compare(const void *a, const void *b)
     return strcmp((*(Pb__ScopeDomain *const *)a)->name, (*(Pb__ScopeDomain *const *)b)->name);
 }
 
-enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
+static enum err scope_new(struct verb *v, const struct verb_principal *who, Pb__QueueScope **out)
 {
-    if (!verb_is_scoped(v)) {
-        *out = NULL;
-        return OK;
-    }
-    TRY(verb_require(v, FEATURE_TRACE)); /* an older node would give everybody's mail */
     Pb__QueueScope *scope = arena_alloc(&v->arena, sizeof(*scope));
     Pb__ScopeDomain **domains = arena_calloc(&v->arena, SCOPE_NAMES_MAX, sizeof(Pb__ScopeDomain *));
     if (scope == NULL || domains == NULL) {
@@ -107,7 +101,7 @@ enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
     }
     pb__queue_scope__init(scope);
     scope->domains = domains;
-    enum err e = scope_fill(v, scope);
+    enum err e = scope_fill(v, who, scope);
     if (e == ERR_LIMIT) {
         return verb_fail(v, ERR_LIMIT, NULL,
                          "the tenant has too many domains for this; ask with a token of one domain");
@@ -116,4 +110,22 @@ enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
     qsort(domains, scope->n_domains, sizeof(Pb__ScopeDomain *), scope_domains_compare);
     *out = scope;
     return OK;
+}
+
+enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
+{
+    if (!verb_is_scoped(v)) {
+        *out = NULL;
+        return OK;
+    }
+    TRY(verb_require(v, FEATURE_TRACE)); /* an older node would give everybody's mail */
+    return scope_new(v, verb_principal(v), out);
+}
+
+enum err verb_queue_tenant_scope(struct verb *v, const char *tenant, Pb__QueueScope **out)
+{
+    const Pb__Tenant *t;
+    TRY(verb_require(v, FEATURE_TENANT_HOLD)); /* An older node would ignore the filter, and select all mail. */
+    TRY(verb_missing(v, verb_tenant_get(v, tenant, &t), tenant, VERB_NO_TENANT));
+    return scope_new(v, &(struct verb_principal){.role = ROLE_TENANT, .tenant_id = t->id}, out);
 }

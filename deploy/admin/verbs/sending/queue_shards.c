@@ -65,6 +65,7 @@ static bool leaderless_mark(struct verb *v, const Pb__ReadMapResult *map, struct
 {
     const bool any_down = verb_nodes_down(map) > 0;
     struct shard_id first = {0};
+    r->missing[0] = any_down && map->n_leaders > 0 && map->leaders[0] == 0;
     for (uint32_t shard = 1; shard <= r->shards; shard++) {
         r->missing[shard] = any_down && shard < map->n_leaders && map->leaders[shard] == 0;
         if (r->missing[shard] && first.v == 0) {

@@ -18,6 +18,7 @@ const struct verb_cell verb_tenant_cells[] = {
      .title = "max_quota"},
     {"created", CELL_TIME, "when it was made", .only = FORM_JSON},
     {"tenant_id", CELL_NUMBER, "is never given to another tenant", .only = FORM_JSON},
+    {"held", CELL_BOOL, "whether its outgoing mail is on hold", .only = FORM_JSON},
     {NULL},
 };
 
@@ -32,5 +33,5 @@ void verb_tenant_give(struct verb *v, const Pb__Tenant *t, void (*give)(struct v
                         {"limits.domains", .number = t->limits->domains}, {"limits.users", .number = t->limits->users},
                         {"limits.aliases", .number = t->limits->aliases},
                         {"limits.quota_bytes", .number = t->limits->quota_bytes}, {"created", .seconds = t->created_s},
-                        {"tenant_id", .number = t->id}));
+                        {"tenant_id", .number = t->id}, {"held", .flag = t->held}));
 }

@@ -102,3 +102,11 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
                         "it when DNS has the TXT record %s with the text %s",
                         r.name, r.value);
 }
+
+void verb_proven_warn(struct verb *v, const char *domain)
+{
+    verb_warn_on(v, domain,
+                 "the domain is proven, and does not become pending again. If its mail has moved to another server, a "
+                 "provider can set %s",
+                 verb_form(v) == FORM_DATA ? "follow_mx" : "--follow-mx");
+}

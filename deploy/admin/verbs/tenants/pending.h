@@ -18,3 +18,6 @@ MUST_CHECK enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d
  * code domain_taken. If it is pending, the order rules out a proof by MX, and the tenant gets a claim of it if its
  * limits allow. */
 enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenant);
+
+/* Warns that the option `pending` has no effect on this proven domain. */
+void verb_proven_warn(struct verb *v, const char *domain);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/domains/public.h"
+#include "deploy/admin/verbs/domains/own_mx.h"
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/tenants/claims.h"
@@ -15,7 +15,6 @@
 #include "storage/method/name_page.h"
 
 #define TEXTS_BYTES_MAX (256 * 1024 * 1024)
-#define WHY_BYTES_MAX 4096
 #define LOOKUPS_AT_ONCE 32 /* a name server that does not answer takes one of them for dns.timeout */
 #define PAUSES_IN_AGE 60   /* a domain waits for at most this part of its age */
 #define PAUSE_FACTOR_MAX 128
@@ -53,8 +52,7 @@ struct proof_round {
     const struct verb_proofs *given;
     struct open_claims claims;
     struct arena texts;
-    const char *hosts[ZONE_MX_MAX + 2]; /* the names by which an MX record names us */
-    size_t n_hosts;
+    struct verb_own_mx own;
     struct proof_verdict due[NAME_PAGE_MAX]; /* of one page */
 };
 
@@ -158,48 +156,10 @@ static bool is_due(const struct proof_round *r, const Pb__HostedDomain *d)
 
 /* --- DNS --- */
 
-static enum err host_add(struct proof_round *r, const char *name)
-{
-    enum err e = zone_host_parse(name, &r->texts, &r->hosts[r->n_hosts]);
-    if (e == ERR_INVAL) {
-        return OK;
-    }
-    TRY(e);
-    r->n_hosts++;
-    return OK;
-}
-
-static enum err hosts_read(struct verb *v, struct proof_round *r)
-{
-    struct public_values profile;
-    struct zone_hosts mx;
-    SCOPED_BUF(why, WHY_BYTES_MAX);
-    TRY(verb_fail_why(v, verb_public_get(v, r->given->config, &profile, &why), &why));
-    TRY(verb_fail_why(v, zone_mx_parse(profile.mx.text, &v->arena, &mx, &why), &why));
-    for (size_t i = 0; i < mx.n; i++) {
-        TRY(host_add(r, mx.list[i]));
-    }
-    TRY(host_add(r, profile.hostname.text));
-    return host_add(r, r->given->config->hostname);
-}
-
 static enum err client_lookup(void *dns, const char *name, enum dns_type type, struct arena *arena,
                               struct dns_answer *out)
 {
     return dns_lookup(dns, name, type, arena, out);
-}
-
-/* Names are compared, and no addresses: other servers may share ours. */
-static bool mx_names_us(const struct proof_round *r, const struct dns_answer *mx)
-{
-    for (size_t i = 0; i < mx->n_records; i++) {
-        for (size_t k = 0; k < r->n_hosts; k++) {
-            if (slice_ieq_str(mx->records[i].data, r->hosts[k])) {
-                return true;
-            }
-        }
-    }
-    return false;
 }
 
 /* Whether another customer has a domain above this one. The search ends at a proven one of the same tenant's. */
@@ -230,7 +190,7 @@ static enum err mx_is_borrowed(const struct proof_round *r, const struct zone_dn
     const char *name = arena_printf(dns->arena, WILDCARD_PROBE "%s", strchr(domain, '.'));
     TRY_ALLOC(name);
     TRY(zone_dns_lookup(dns, slice_str(name), DNS_MX, &beside));
-    *out = mx_names_us(r, &beside);
+    *out = verb_own_mx_is_named(&r->own, &beside);
     return OK;
 }
 
@@ -241,7 +201,7 @@ static enum err mx_look_up(struct verb *v, const struct proof_round *r, const st
     struct dns_answer mx;
     bool doubtful;
     TRY(zone_dns_lookup(dns, slice_str(io->domain->name), DNS_MX, &mx));
-    if (!mx_names_us(r, &mx)) {
+    if (!verb_own_mx_is_named(&r->own, &mx)) {
         return OK;
     }
     TRY(is_below_other_customer(v, io->domain, &doubtful));
@@ -376,7 +336,7 @@ enum err verb_proofs_round(struct verb_quiet *q, const struct verb_proofs *p)
 {
     SCOPED(proof_round_fini) struct proof_round r = {.quiet = q, .given = p};
     arena_init(&r.texts, TEXTS_BYTES_MAX);
-    TRY(hosts_read(&q->verb, &r));
+    TRY(verb_own_mx_read(&q->verb, p->config, &r.texts, &r.own));
     TRY(open_claims_read(&q->verb, &r.claims));
     return verb_pending_pages(&q->verb, 0, page_settle, &r);
 }

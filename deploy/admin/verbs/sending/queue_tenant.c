@@ -1,0 +1,151 @@
+/* Holds and releases a tenant. A setting in the directory makes frontends queue the tenant's new mail as held
+ * (frontend/backend/tenant_hold.h), and queue_change.c sweeps all shards for the mail that is queued already. Repeating
+ * an interrupted command completes it. */
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/sending/queue_change.h"
+#include "frontend/backend/tenant_hold.h"
+#include "proto/base/clock.h"
+#include "proto/mail/queue.h"
+
+static bool is_release(const struct queue_change *ch)
+{
+    return ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE;
+}
+
+bool verb_queue_changes_tenant(const struct queue_change *ch)
+{
+    Pb__QueueFilter rest = ch->filter;
+    rest.senders = NULL;
+    return ch->filter.senders != NULL && verb_queue_filter_is_empty(&rest) &&
+           (is_release(ch) || ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD);
+}
+
+/* A release ends only the tenant's hold, and leaves mail alone that is held for another reason. A hold also covers the
+ * parcels of held accounts, which would otherwise leave when their account is released. */
+static bool tenant_sweep_selects(const struct queue_change *ch, const Pb__QueueItem *item)
+{
+    const bool leased = item->state == PB__QUEUE_ITEM__STATE__SENDING;
+    const char *last_reply = verb_queue_reply_or_empty(item->parcel->reply)->text;
+    const bool marked =
+        strcmp(item->held, TENANT_HOLD_REASON) == 0 || (leased && strcmp(last_reply, TENANT_HOLD_REASON) == 0);
+    if (is_release(ch)) {
+        return marked;
+    }
+    return !marked && item->state != PB__QUEUE_ITEM__STATE__NOTICE &&
+           (item->state != PB__QUEUE_ITEM__STATE__HELD || item->account_held);
+}
+
+enum err verb_queue_tenant_blocks(struct verb *v, struct queue_change *ch, const Pb__QueueItem *item, bool *out)
+{
+    struct backend *backend;
+    *out = ch->whole_tenant && !tenant_sweep_selects(ch, item);
+    if (!is_release(ch) || ch->filter.id[0] != '\0' || ch->filter.senders != NULL ||
+        item->state == PB__QUEUE_ITEM__STATE__NOTICE ||
+        (item->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0) {
+        return OK;
+    }
+    TRY(verb_backend(v, &backend));
+    TRY(tenant_hold_find(backend, item->message->originator, out));
+    ch->met_held_tenant = ch->met_held_tenant || *out;
+    return OK;
+}
+
+/* --- the setting --- */
+
+struct tenant_hold_change {
+    const char *tenant;
+    const struct queue_change *command;
+    Pb__TenantHold value;
+};
+
+static const char *tenant_hold_words(struct verb *v, const Pb__TenantHold *hold)
+{
+    if (hold == NULL) {
+        return "held=no";
+    }
+    return arena_printf(&v->arena, "held=yes reason=%s", hold->reason);
+}
+
+/* ERR_EXISTS: the tenant is released already. */
+static enum err tenant_hold_edit(struct verb *v, Pb__OpSettingSet *op, void *change)
+{
+    struct tenant_hold_change *c = change;
+    const Pb__TenantHold *old = op->setting->tenant_hold;
+    op->remove = is_release(c->command);
+    op->setting->tenant_hold = NULL;
+    if (op->remove && old == NULL) {
+        return ERR_EXISTS;
+    }
+    if (!op->remove) {
+        if (old != NULL) {
+            c->value = *old;
+        }
+        c->value.reason = (char *)(uintptr_t)verb_text_or(v, "reason", c->value.reason);
+        op->setting->tenant_hold = &c->value;
+    }
+    verb_audit(v, c->tenant, tenant_hold_words(v, old), tenant_hold_words(v, op->setting->tenant_hold));
+    verb_audit_scope(v, c->tenant, NULL);
+    return OK;
+}
+
+enum err verb_queue_tenant_store(struct verb *v, const char *tenant, const struct queue_change *ch)
+{
+    struct tenant_hold_change c = {tenant, ch, PB__TENANT_HOLD__INIT};
+    const Pb__Tenant *t;
+    c.value.reason = (char *)(uintptr_t) "held by the operator";
+    c.value.since_ms = clock_wall_ms(clock_system());
+    TRY(verb_tenant_get(v, tenant, &t));
+    const char *name = arena_printf(&v->arena, "%" PRIu64, t->id);
+    TRY_ALLOC(name);
+    const enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_TENANT_HOLD, name, tenant_hold_edit, &c);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
+/* --- the list --- */
+
+const struct verb_cell verb_queue_held_tenant_cells[] = {
+    {"tenant", CELL_TEXT, "its name", .title = "held tenant"},
+    {"since", CELL_TIME_MS, "when the hold began"},
+    {"reason", CELL_TEXT, "the provider's reason"},
+    {NULL},
+};
+
+static enum err held_tenant_emit(struct verb *v, const Pb__Setting *setting, void *unused)
+{
+    const Pb__TenantHold *hold = setting->tenant_hold;
+    const Pb__Tenant *t = NULL;
+    uint64_t id;
+    char since[32];
+    (void)unused;
+    TRY(slice_u64(slice_str(setting->name), &id));
+    if (!verb_is_scoped(v) || verb_principal(v)->tenant_id == id) {
+        TRY(store_optional(verb_tenant_by_id(v, id, &t)));
+    }
+    if (t == NULL) {
+        return OK;
+    }
+    VERB_ROW(v, {"tenant", .text = t->name}, {"since", .number = hold->since_ms}, {"reason", .text = hold->reason});
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "held tenant: %s since %s: %s", t->name, verb_queue_time(hold->since_ms, since),
+                 verb_safe(&v->arena, hold->reason));
+    }
+    return OK;
+}
+
+enum err verb_queue_held_tenants_emit(struct verb *v)
+{
+    const enum err e = verb_require(v, FEATURE_TENANT_HOLD);
+    if (e == ERR_UNSUPPORTED) { /* Such a cluster has no held tenants. */
+        return OK;
+    }
+    TRY(e);
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_TENANT_HOLD, held_tenant_emit, NULL);
+}

@@ -1,0 +1,183 @@
+#!/usr/bin/env python3
+"""The provider's desk: domains that have moved away, held tenants, and the inspection of held mail."""
+# Covers: deploy/admin/verbs/sending deploy/admin/verbs/domains frontend/backend frontend/mail storage/method storage/directory
+
+import json
+import smtplib
+
+import case
+from pending_e2e import HOST, Pending
+from polling import eventually
+from sending import make_message, transact
+from tenants_e2e import PASSWORD
+
+LATER = "HOLDFOR=86400"
+
+
+class Desk(Pending):
+    def second_domain(self, tenant):
+        self.provider.put(f"/domains/{tenant}-two.test", {"tenant": tenant, "no_dkim": True})
+        return self.user(f"u@{tenant}-two.test")
+
+    def submit(self, sender, to, message, *options):
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], "client.example.test", source_address=("127.0.0.9", 0)) as c:
+            c.login(sender, PASSWORD)
+            return transact(c, sender, [to], message, *options)
+
+    def id_of(self, to):
+        return self.provider.items(f"/queue?to={to}")[0]["id"]
+
+
+class MovedDomains(Desk):
+    def test_other_domains_mail_follows_the_mx_until_the_option_is_cleared(self):
+        old, other = self.tenant("old"), self.tenant("other")
+        sibling = self.second_domain("old")
+        self.dns.publish("old.test MX 10 mx.real.test")
+        self.assertTrue(self.provider.patch("/domains/old.test", {"follow_mx": True})["follow_mx"])
+        old.patch("/domains/old.test", {"follow_mx": False}, 403)
+        self.assertTrue(old.put("/domains/old.test", {})["follow_mx"])
+
+        self.send("u@other.test", "u@old.test")
+        self.send("u@other.test", "new@old.test")
+        self.send(sibling, "sibling@old.test")
+        for client, domain in (other, "other.test"), (old, "old-two.test"):
+            client.put(f"/aliases/list@{domain}", {"targets": ["u@old.test"]})
+            self.assertRegex(self.arrive(f"list@{domain}"), "^250 ")
+        for name, count in ("u", 3), ("new", 1), ("sibling", 1):
+            self.real.wait_messages(count, to=f"{name}@old.test")
+        self.assertEqual(self.count("u@old.test"), 0)
+        self.assertRegex(self.submit("u@other.test", "x@outside.test", make_message("u@old.test")), "^55")
+
+        self.send("u@old.test", "u@old.test")
+        self.assertRegex(self.arrive("u@old.test"), "^250 ")
+        self.server.ctl("domain", "set", "old.test", "--follow-mx", "no")
+        self.send("u@other.test", "u@old.test")
+        eventually(lambda: self.count("u@old.test") == 3, "local deliveries")
+
+    def test_the_option_outlasts_a_proof_and_mail_arrives_while_the_mx_is_ours(self):
+        self.tenant("comes")
+        self.dns.publish(f"coming.test MX 10 {HOST}")
+        self.order("coming.test", "comes", follow_mx=True)
+        self.await_state("coming.test", "comes")
+        self.assertTrue(self.provider.get("/domains/coming.test")["follow_mx"])
+        self.send("u@comes.test", self.user("ann@coming.test"))
+        eventually(lambda: self.count("ann@coming.test") == 1, "the delivery through port 25")
+
+    def test_pending_on_a_proven_domain_changes_nothing_and_warns(self):
+        self.tenant("proven")
+        for answer in (self.provider.patch("/domains/proven.test", {"pending": True}),
+                       self.provider.post("/apply", {"tenant": "proven", "domains": [{"domain": "proven.test", "pending": True}]})):
+            self.assertEqual(json.dumps(answer.get("warnings")).count("follow_mx"), 1)
+        self.assertIn("--follow-mx", self.server.ctl("domain", "set", "proven.test", "--pending").stderr)
+        self.assertEqual(self.state("proven.test"), ("proven", False))
+        for status in 201, 200:
+            self.assertNotIn("warnings", self.order("unproven.test", "proven", status))
+
+    def test_the_report_names_domains_whose_first_mx_is_not_ours(self):
+        self.dns.publish(f"named.r.test MX 10 {HOST}\nvanity.r.test MX 10 other-name.test\nimplicit.r.test A 127.0.0.1\nnull.r.test MX 0 .\n"
+                         f"backup.r.test MX 20 {HOST}\n" + "\n".join(f"{name}.r.test MX 10 mx.real.test" for name in ("gone", "backup", "relayed", "pending")))
+        members = {"relayed": {"relayed": "all"}, "pending": {"pending": True}}
+        for name in "named", "vanity", "implicit", "null", "expired", "gone", "backup", *members:
+            self.operator.put(f"/domains/{name}.r.test", {"no_dkim": True, **members.get(name, {})})
+        rows = [(d["domain"], d["status"], d["mx"]) for d in self.provider.items("/moved-domains?limit=2") if d["domain"].endswith(".r.test")]
+        self.assertEqual(rows, [("backup.r.test", "elsewhere", "mx.real.test"), ("expired.r.test", "nowhere", None),
+                                ("gone.r.test", "elsewhere", "mx.real.test"), ("null.r.test", "nowhere", None)])
+
+    def test_a_tenant_is_found_by_its_domain(self):
+        own = self.tenant("c1001")
+        self.provider.put("/domains/b%C3%BCcher.shop.test", {"tenant": "c1001", "no_dkim": True})
+        for client in self.provider, own:
+            for text in "SHOP.test", "b%C3%BCcher.shop.test":
+                self.assertEqual([t["tenant"] for t in client.items(f"/tenants?search={text}")], ["c1001"])
+            for text in "nobody.test", "a%20%40b", "x" * 300:
+                self.assertEqual(client.items(f"/tenants?search={text}"), [])
+
+
+class Holds(Desk):
+    api_settings = {"api.url": "https://mail.example.test"}
+
+    def states(self, tenant):
+        return {item["to"][0].split("@")[0]: item["state"] for item in self.provider.items(f"/queue?tenant={tenant}")}
+
+    def test_a_hold_covers_queued_scheduled_and_future_mail_and_a_release_ends_no_other_hold(self):
+        spam, calm = self.tenant("spam"), self.tenant("calm")
+        limited, locked = self.user("limited@spam.test"), self.user("locked@spam.test")
+        for user in limited, locked:
+            self.provider.post("/queue/hold", {"account": user})
+            self.send(user, user.replace("spam", "outside"))
+        for to in "scheduled@outside.test", "suspect@outside.test", "u@calm.test":
+            self.send("u@spam.test", to, LATER)
+        self.send("u@calm.test", "bystander@outside.test", LATER)
+        self.provider.post("/queue/hold", {"id": self.id_of("suspect@outside.test")})
+
+        self.assertEqual(self.provider.post("/queue/hold", {"tenant": "spam", "reason": "complaints"})["recipients"], 4)
+        spam.post("/queue/release", {"tenant": "spam"}, 403)
+        self.assertTrue(self.provider.put("/tenants/spam", {})["held"])
+        self.assertEqual([[t["reason"] for t in c.get("/queue/status")["held_tenants"]] for c in (self.provider, spam, calm)], [["complaints"]] * 2 + [[]])
+        self.send(self.second_domain("spam"), "future@outside.test")
+        self.send("u@spam.test", "harmless@outside.test")
+        self.server.ctl("sieve", "put", self.user("script@spam.test"), "--activate", stdin='redirect "redirected@outside.test";')
+        self.send("u@spam.test", "script@spam.test")
+        spam.put("/aliases/list@spam.test", {"targets": ["listed@outside.test"]})
+        self.send("u@spam.test", "list@spam.test")
+        self.assertIn("held tenant", json.dumps(self.provider.post("/queue/release", {"from": limited})["warnings"]))
+        held = dict.fromkeys("limited locked scheduled suspect u future harmless redirected listed".split(), "held")
+        eventually(lambda: self.states("spam") == held, "all of the tenant's mail to be held")
+        self.assertEqual(self.states("calm"), {"bystander": "waiting"})
+        self.assertEqual(spam.post("/users/u@spam.test/invitation", {"to": "invited@outside.test"}, 429)["code"], "sending_limit")
+
+        self.send("u@calm.test", "list@spam.test")
+        self.assertRegex(self.arrive("list@spam.test"), "^250 ")
+        self.real.wait_messages(2, to="listed@outside.test")
+        self.provider.post("/queue/release", {"id": self.id_of("harmless@outside.test")})
+        self.real.wait_messages(1, to="harmless@outside.test")
+
+        self.server.ctl("queue", "release", "--tenant", "spam")
+        self.send("u@spam.test", "afterwards@outside.test")
+        for name in "limited", "future", "redirected", "afterwards":
+            self.real.wait_messages(1, to=f"{name}@outside.test")
+        eventually(lambda: self.states("spam") == {"locked": "held", "suspect": "held", "scheduled": "waiting", "u": "scheduled"}, "the other holds to stay")
+        self.provider.post("/queue/release", {"from": locked})
+        self.real.wait_messages(1, to="locked@outside.test")
+        self.assertIn("held=yes reason=complaints", json.dumps(spam.items("/audit")))
+
+    def test_a_held_tenant_sends_nothing_through_lists_or_vacation_replies(self):
+        bulk, friend = self.tenant("bulk"), self.tenant("friend")
+        bulk.put("/aliases/all@bulk.test", {"targets": [f"m{n}@members.test" for n in range(1200)]})
+        friend.put("/aliases/list@friend.test", {"targets": ["borrowed@outside.test"]})
+        self.server.ctl("sieve", "put", "u@bulk.test", "--activate", stdin='require "vacation"; vacation "Buy now.";')
+        self.provider.post("/queue/hold", {"tenant": "bulk"})
+        self.submit("u@bulk.test", "all@bulk.test", make_message("u@bulk.test"))
+        self.send("u@bulk.test", "list@friend.test")
+        self.deliver("u@bulk.test", make_message("asks@outside.test", "To: u@bulk.test\r\n"), "asks@outside.test")
+        eventually(lambda: sum(len(item["to"]) for item in self.provider.items("/queue?tenant=bulk&state=held")) == 1202, "all recipients to be held")
+        self.assertEqual(self.provider.get(f"/queue/held/{self.id_of('m7@members.test')}")["client"], "127.0.0.9")
+        self.provider.delete("/tenants/bulk?recursive=true", (200, 204))
+        self.assertFalse(self.provider.put("/tenants/bulk", {})["held"])
+
+    def test_an_unknown_or_empty_tenant_selects_no_mail(self):
+        self.tenant("kept")
+        self.send("u@kept.test", "kept@outside.test", LATER)
+        self.provider.put("/tenants/empty", {})
+        self.provider.post("/queue/drop", {"tenant": "unknown"}, 404)
+        self.assertEqual(self.provider.post("/queue/drop", {"tenant": "empty"})["recipients"], 0)
+        self.assertEqual(self.provider.post("/queue/drop", {"tenant": "kept"})["recipients"], 1)
+
+    def test_only_held_mail_shows_its_subject_and_client_and_that_is_audited(self):
+        own = self.tenant("seen")
+        cases = (("encoded@outside.test", "Subject: =?iso-8859-1?q?Gr=FC=DFe=0A?=\r\n folded\r\n", "Grüße  folded"),
+                 (self.user("local@seen.test"), "Subject: x" + "ä" * 400 + "\r\n", "x" + "ä" * 249), ("none@outside.test", "", ""))
+        for to, field, subject in cases:
+            self.assertRegex(self.submit("u@seen.test", to, f"From: u@seen.test\r\n{field}\r\nSubject: in the body\r\n".encode(), LATER), "^250 ")
+            queued = self.id_of(to)
+            self.provider.get(f"/queue/held/{queued}", 404)
+            self.provider.post("/queue/hold", {"id": queued})
+            own.get(f"/queue/held/{queued}", 403)
+            shown = self.provider.get(f"/queue/held/{queued}")
+            self.assertEqual((shown["subject"], shown["client"], shown["user"]), (subject, "127.0.0.9", "u@seen.test"))
+            eventually(lambda queued=queued: json.dumps(self.provider.items("/audit")).count(f"read=subject,client id={queued}") == 1, "the audit line")
+        self.assertNotIn("127.0.0.9", json.dumps(self.provider.items("/queue")))
+
+
+if __name__ == "__main__":
+    case.main()
