@@ -25,6 +25,7 @@ foreach(part 1 2 3)
   pb_row_options(console_tasks_long_${part} FALSE TRUE) # REAL_HASH: one task needs an import that outlasts a request
 endforeach()
 pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py
+  providerHoldsATenantAndInspectsItsMail providerLetsAMovedDomainFollowItsMx
   userWritesARuleAndMailObeysIt
   anOfficeMovesInFromItsList anAdministratorSkipsRowsAndColumns aNewUserGetsAPasswordOrAnInvitation anEmployeeLeaves invitationsShowTheirState
   everyScreenIsAccessibleAndFits userForgetsThePassword userFindsALostOrder)

@@ -188,6 +188,11 @@ class World:
         for to in recipients:
             eventually(lambda: len(self.get(f"/trace?from={user}&to={to}")["items"]) > 1, f"an attempt for {to}")
 
+    def deliver_to_all(self, sender: str, recipients: list[str]) -> None:
+        """Delivers one message to all recipients in one transaction."""
+        with smtplib.SMTP("127.0.0.1", self.server.ports["smtp"], local_hostname="client.example.net", timeout=60) as c:
+            c.sendmail(sender, recipients, letter(sender, recipients[0], "Hello", 0))
+
     def send_until_failed(self, user: str, to: str) -> None:
         with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
             client.login(user, PASSWORD)

@@ -13,6 +13,7 @@ import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
 import { dnsRecords } from './dns.js';
 import { limitsCards } from './limits.js';
+import { routingButton } from './moved_domains.js';
 
 /** @typedef {import('./domains.js').DomainRow & {suspended: boolean, default_quota_bytes: number | null, dmarc: string,
  *   record_name?: string}} Domain */
@@ -107,13 +108,15 @@ export async function domainScreen({ params: [name, part], reload }) {
   const href = path`#/domains/${domain.domain}`;
   /** @type {[href: string, title: string, content: () => import('../lib/dom.js').Child][]} */
   const parts = [[href, t('domain.dns'), () => dnsRecords(domain.domain)], [`${href}/limits`, t('limits.title'), () => limitsCards(domain.domain)]];
-  if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), removalCard(domain)]]);
+  const routing = () => may('provider') &&
+    card({}, setting(t('moved.routing'), domain.follow_mx ? t('moved.follows') : t('moved.local'), routingButton(domain, reload)));
+  if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), routing(), removalCard(domain)]]);
   const [current, , content] = parts.find(([to]) => to === `${href}/${part}`) ?? parts[0];
   const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
   const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
   return page({
     title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', t('common.suspended')),
-      domain.pending && badge('warn', t('common.pending'))),
+      domain.pending && badge('warn', t('common.pending')), domain.follow_mx && badge('info', t('moved.follows'))),
     back: may('tenant') ? { href: '#/domains', label: t('nav.domains') } : undefined,
     lead: domain.alias_of && rich('common.alias_of', { domain: text(domain.alias_of) }),
     actions: [

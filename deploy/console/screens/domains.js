@@ -11,10 +11,11 @@ import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, facts, muted, page, row } from '../lib/ui.js';
 import { domainScreen } from './domain.js';
+import { movedDomainsScreen } from './moved_domains.js';
 import { tenantStats } from './tenant_stats.js';
 
 /** @typedef {{domain: string, tenant: string | null, users: number | null, aliases: number | null, alias_of: string | null, relayed: string | null,
- *   pending: boolean, other_spelling?: string | null}} DomainRow */
+ *   pending: boolean, follow_mx: boolean, other_spelling?: string | null}} DomainRow */
 /** @typedef {{domain: string, record_name: string, record_value: string, granted: boolean, pending: boolean}} Claim */
 
 /** @param {string} domain */
@@ -75,7 +76,7 @@ export function domainList(tenant) {
     { title: t('common.domain'), value: (d) => d.domain,
       cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
         d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
-        d.pending && badge('warn', t('common.pending'))] },
+        d.pending && badge('warn', t('common.pending')), d.follow_mx && badge('info', t('moved.follows'))] },
     { title: t('common.tenant'), value: (d) => d.tenant,
       cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
     { title: t('nav.users'), kind: 'number', value: (d) => d.users, cell: (d) => d.users !== null && link(d, 'users') },
@@ -93,12 +94,14 @@ export function domainList(tenant) {
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   if (view.params[0]) return domainScreen(view);
+  if (view.query.get('moved') && may('provider')) return movedDomainsScreen();
   if (me.role === 'domain') return domainScreen({ ...view, params: [me.scope ?? ''] });
   /** @type {import('../lib/live.js').Live | false} */
   const claims = me.role === 'tenant' && live(async () =>
     (await api.all('/domain-claims')).filter((claim) => !claim.granted && !claim.pending).map((claim) => claimCard(claim, view.reload)));
   const add = () => (claims ? claimDomain(claims.reload) : addDomain(null));
-  return page({ title: t('nav.domains'), actions: button(t('common.add_domain'), add, { icon: 'plus', kind: 'primary' }) },
+  const moved = may('provider') && h('a', { class: 'button', href: '#/domains?moved=1' }, t('moved.title'));
+  return page({ title: t('nav.domains'), actions: [moved, button(t('common.add_domain'), add, { icon: 'plus', kind: 'primary' })] },
     me.role === 'tenant' && tenantStats(await api.get(path`/tenants/${me.scope ?? ''}`)),
     claims,
     card({}, domainList(null)));

@@ -1,7 +1,7 @@
-// The queue of outgoing mail: by destination and reason, held accounts, and with ?domain=, ?from= or ?state= single messages.
-import { button, toast } from '../lib/actions.js';
-import { api, withQuery } from '../lib/api.js';
-import { formDialog } from '../lib/dialog.js';
+// The queue of outgoing mail: by destination and reason, held accounts and tenants, and with ?domain=, ?from=, ?tenant= or ?state= single messages.
+import { button, onThisScreen, toast } from '../lib/actions.js';
+import { api, path, withQuery } from '../lib/api.js';
+import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, field } from '../lib/form.js';
 import { duration, number } from '../lib/format.js';
@@ -9,7 +9,8 @@ import { live } from '../lib/live.js';
 import { inEnglish } from '../lib/server_texts.js';
 import { pagedTable, table } from '../lib/table.js';
 import { language, rich, t } from '../lib/texts.js';
-import { badge, card, empty, figureIn, notice, page, row, stats, when } from '../lib/ui.js';
+import { badge, card, empty, facts, figureIn, muted, notice, page, row, stats, when } from '../lib/ui.js';
+import { releaseTenantButton } from './tenant_hold.js';
 
 /** @typedef {{domain: string, state: string, reason: string | null, recipients: number, oldest: number}} Destination */
 /** @typedef {Destination & {reasons: Destination[]}} Group */
@@ -55,12 +56,25 @@ const dropButton = (s) => button('', () => formDialog(
   { title: t('queue.drop_question'), submit: t('queue.drop'), danger: true, save: () => apply('drop', s) },
   h('p', {}, rich('queue.drop_effect', { what: text(s.what) }))), { icon: 'trash', kind: 'quiet', name: t('queue.drop_named', { what: s.what }) });
 
+/** Each request leaves an audit line, so the subject is fetched only on demand. @param {string} id */
+function inspectButton(id) {
+  /** @param {{user: string, client: string | null, subject: string}} m */
+  const show = (m) => dialog(t('queue.inspected'), (close) => [
+    facts([[t('common.subject'), text(m.subject || '–')], [t('queue.client'), m.client ? h('code', {}, m.client) : t('queue.client_unknown')],
+      [t('common.account'), text(m.user)], [t('find.queue_id'), h('code', {}, id)]]),
+    muted(t('queue.inspect_audited')),
+    row(button(t('common.close'), close, { kind: 'primary', reads: true })),
+  ]);
+  return button(t('queue.inspect'), () => api.get(path`/queue/held/${id}`).then(onThisScreen(show)), { reads: true, name: t('queue.inspect_named', { id }) });
+}
+
 /** @param {string} state @param {Selection} s */
 function actions(state, s) {
   const hold = () => formDialog(
     { title: t('queue.hold_question'), submit: t('queue.hold'), save: (values) => apply('hold', s, values.text('reason')) },
     h('p', {}, rich(state === 'scheduled' ? 'queue.hold_scheduled_effect' : 'queue.hold_effect', { what: text(s.what) })), reasonField());
   return state !== 'notice' && row(
+    state === 'held' && Boolean(s.filter.id) && inspectButton(s.filter.id),
     state === 'waiting' && button(t('queue.retry'), () => apply('retry', s), { name: t('queue.retry_named', { what: s.what }) }),
     state === 'held' ? button(t('queue.release'), () => apply('release', s), { name: t('queue.release_named', { what: s.what }) })
       : button(t('queue.hold'), hold, { name: t('queue.hold_named', { what: s.what }) }),
@@ -119,9 +133,22 @@ function heldCard(accounts, reload) {
     { title: t('queue.reason'), cell: (a) => h('span', { class: 'reasons' }, text(a.reason)) },
     { title: t('queue.since'), cell: (a) => when(a.since) },
     { title: t('common.actions'), kind: 'actions', cell: ({ user, recipients }) => row(
+      h('a', { class: 'button', href: path`#/users/${user}`, 'aria-label': t('queue.open_user_named', { user }) }, t('queue.open_user')),
       button(t('queue.release'), () => release(user), { name: t('queue.release_named', { what: user }) }),
       recipients > 0 && dropButton({ filter: { from: user }, what: t('queue.all_from', { user }), reload })) },
   ], accounts));
+}
+
+/** @param {{tenant: string, since: number, reason: string}[]} tenants @param {() => unknown} reload */
+function heldTenantsCard(tenants, reload) {
+  return tenants.length > 0 && card({ title: t('queue.held_tenants') }, table([
+    { title: t('common.tenant'), cell: ({ tenant }) => h('a', { href: withQuery('#/queue', { tenant }) }, text(tenant)) },
+    { title: t('queue.reason'), cell: (held) => h('span', { class: 'reasons' }, text(held.reason)) },
+    { title: t('queue.since'), cell: (held) => when(held.since) },
+    { title: t('common.actions'), kind: 'actions', cell: ({ tenant }) => row(
+      h('a', { class: 'button', href: path`#/tenants/${tenant}`, 'aria-label': t('queue.open_tenant_named', { tenant }) }, t('queue.open_tenant')),
+      releaseTenantButton(tenant, reload), dropButton({ filter: { tenant }, what: t('queue.all_from', { user: tenant }), reload })) },
+  ], tenants));
 }
 
 /** @param {any} q the queue's status */
@@ -157,6 +184,7 @@ function overview() {
           note: q.held_accounts.length ? t('queue.held_count', { count: q.held_accounts.length }) : t('queue.none_held') },
         { label: t('queue.oldest'), value: q.oldest ? age(q.oldest) : '–', note: t('queue.oldest_note') },
       ]),
+      heldTenantsCard(q.held_tenants, body.reload),
       heldCard(q.held_accounts, body.reload),
       localCard(q),
       destinationsCard(q.destinations, body.reload),
@@ -170,7 +198,7 @@ function overview() {
   return page({ title: t('nav.queue'), lead: t('queue.lead'), actions: hold }, body);
 }
 
-/** @param {'domain' | 'from' | 'state'} by @param {string} name */
+/** @param {'domain' | 'from' | 'tenant' | 'state'} by @param {string} name */
 function messages(by, name) {
   /** @param {any} m */
   function why(m) {
@@ -204,6 +232,6 @@ function messages(by, name) {
 
 /** @param {import('../screens.js').View} view */
 export default async function ({ query }) {
-  const by = /** @type {const} */ (['domain', 'from', 'state']).find((name) => query.get(name));
+  const by = /** @type {const} */ (['domain', 'from', 'tenant', 'state']).find((name) => query.get(name));
   return by ? messages(by, query.get(by) ?? '') : overview();
 }

@@ -3,7 +3,7 @@ import { t } from '../lib/texts.js';
 import { meter, stats } from '../lib/ui.js';
 
 /** @typedef {{domains: number, users: number, aliases: number, quota_bytes: number}} Amounts */
-/** @typedef {{tenant: string, suspended: boolean, external_id: string | null, limits: Amounts, counts: Amounts & {unlimited_users: number},
+/** @typedef {{tenant: string, suspended: boolean, held: boolean, external_id: string | null, limits: Amounts, counts: Amounts & {unlimited_users: number},
  *   created: number}} Tenant */
 
 /** What a tenant uses of its limits. @param {Tenant} tenant */

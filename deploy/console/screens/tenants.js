@@ -11,6 +11,7 @@ import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, notice, page, row, setting, usage } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { addDomain, domainList } from './domains.js';
+import { holdTenantButton, releaseTenantButton } from './tenant_hold.js';
 import { tenantStats } from './tenant_stats.js';
 import { usageCard } from './tenant_usage.js';
 
@@ -88,7 +89,7 @@ async function tenantScreen({ params: [name], reload }) {
     return t('tenants.stored_amount', { size: bytes(used_bytes), count: used_messages });
   });
   return page({
-    title: row(text(tenant.tenant), tenant.suspended && badge('warn', t('common.suspended'))),
+    title: row(text(tenant.tenant), tenant.suspended && badge('warn', t('common.suspended')), tenant.held && badge('bad', t('common.held'))),
     lead: rich(tenant.external_id ? 'tenants.since_with_number' : 'tenants.since', { date: date(tenant.created), id: text(tenant.external_id ?? '') }),
     back: { href: '#/tenants', label: t('nav.tenants') },
     actions: [button(t('common.sign_in_as'), () => signInAs('tenant', tenant.tenant)), button(t('tenants.change_limits'), change.edit, { kind: 'primary' })],
@@ -99,6 +100,9 @@ async function tenantScreen({ params: [name], reload }) {
   card({ title: t('common.account') }, h('div', {},
     setting(t('tenants.stored'), stored, null),
     setting(t('nav.brand'), t('brand.tenant_setting'), h('a', { class: 'button', href: path`#/brand/${tenant.tenant}` }, t('brand.change'))),
+    setting(t('tenants.outgoing'), tenant.held ? t('tenants.held') : t('tenants.outgoing_hint'), row(
+      h('a', { class: 'button', href: path`#/queue?tenant=${tenant.tenant}` }, t('queue.queued')),
+      (tenant.held ? releaseTenantButton : holdTenantButton)(tenant.tenant, reload))),
     setting(t('tenants.suspension'), t('tenants.suspension_hint'), button(tenant.suspended ? t('tenants.resume') : t('tenants.suspend'), change.toggle)),
     setting(t('common.removal'), t('tenants.removal_hint'), button(t('common.remove'), change.remove, { kind: 'danger' })))),
   usageCard(tenant.tenant));
@@ -117,7 +121,7 @@ export default async function (view) {
     /** @type {import('../lib/table.js').Column<Tenant>[]} */
     columns: [
       { title: t('common.tenant'), cell: (item) => [h('a', { href: path`#/tenants/${item.tenant}` }, text(item.tenant)),
-        item.suspended && badge('warn', t('common.suspended')), item.external_id && muted(text(item.external_id))] },
+        item.suspended && badge('warn', t('common.suspended')), item.held && badge('bad', t('common.held')), item.external_id && muted(text(item.external_id))] },
       { title: t('nav.domains'), cell: (item) => usage(item.counts.domains, item.limits.domains, number, 'info') },
       { title: t('nav.users'), cell: (item) => usage(item.counts.users, item.limits.users, number, 'info') },
       { title: t('common.space_given'), cell: (item) => usage(item.counts.quota_bytes, item.limits.quota_bytes, bytes, 'info') },

@@ -6,7 +6,7 @@ import { field, fieldError, fieldRow, form, select } from '../lib/form.js';
 import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { may } from '../lib/session.js';
-import { t } from '../lib/texts.js';
+import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, facts, muted, notice, row, stack, when } from '../lib/ui.js';
 import { inFull, inShort, OUTCOMES } from './trace_words.js';
 
@@ -14,6 +14,7 @@ import { inFull, inShort, OUTCOMES } from './trace_words.js';
 /** @typedef {{since: number | null, refusals_since: number, header_from_since: number, incomplete?: boolean}} Period */
 
 const PAGE_EVENTS = 100;
+const RECIPIENTS_SHOWN = 3;
 const STORED = ['delivered', 'junk'];
 const FAILED = ['failed', 'expired', 'dropped', 'bounced'];
 const ADDRESS_OR_DOMAIN = /^(?:(?:".+"|[^\s@]+)@|(?=.*\.))[\p{L}\p{M}\p{N}_-]+(?:\.[\p{L}\p{M}\p{N}_-]+)*$/u;
@@ -41,6 +42,12 @@ function badges(states) {
   return [...new Map(states.map((state) => OUTCOMES[state]).map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
 }
 
+/** The opened message lists all recipients with their events. @param {string[]} to */
+function firstRecipients(to) {
+  const names = h('strong', {}, texts(to.slice(0, RECIPIENTS_SHOWN)));
+  return to.length > RECIPIENTS_SHOWN ? rich('common.and_more', { names, count: to.length - RECIPIENTS_SHOWN }) : names;
+}
+
 /** @param {TraceEvent[]} events @param {string} [own] */
 function messageItem(events, own) {
   const { from, id, time } = events[0];
@@ -55,7 +62,7 @@ function messageItem(events, own) {
     h('summary', {},
       h('span', { class: 'message-title' },
         h('strong', {}, shownFrom ? text(shownFrom) : t('find.mail_system')),
-        to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), h('strong', {}, texts(to))],
+        to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), firstRecipients(to)],
         h('span', { class: 'message-last muted' }, partly ? t('trace.partly') : inShort(latest))),
       h('span', { class: 'row' }, badges(states), h('span', { class: 'muted' }, when(time)))),
     h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },

@@ -5,6 +5,7 @@ import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes, duration } from '../lib/format.js';
+import { may } from '../lib/session.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
@@ -95,6 +96,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   /** @type {User} */
   const user = await api.get(path`/users/${name}`);
   const address = user.user;
+  const tenant = may('provider') && (await api.get(path`/domains/${address.slice(address.lastIndexOf('@') + 1)}`)).tenant;
   /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
     ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address),
@@ -113,6 +115,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   return page({
     title: row(text(address), user.disabled && badge('warn', t('common.disabled'))),
     back: { href: '#/users', label: t('nav.users') },
+    lead: tenant && rich('tenants.owner', { tenant: h('a', { href: path`#/tenants/${tenant}` }, text(tenant)) }),
     actions: button(t('common.sign_in_as'), () => signInAs('user', address)),
   }, tabs(parts.map(([key, title]) => [href(key), title]), href(current)), await content());
 }

@@ -11,7 +11,7 @@ import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, when } from '../lib/ui.js';
 
-/** @typedef {{name: string, url: string, events: string[], waiting: number, failed: number, dropped: number, failing: boolean}} Webhook */
+/** @typedef {{name: string, url: string, events: string[], waiting: number, failed: number, dropped: number, failing: boolean, paused_until?: number}} Webhook */
 /**
  * @typedef {{id: string, time: number, type: string, subject: string | null, state: keyof typeof STATES,
  *   next_attempt: number | null, status: number | null, error: string | null}} Delivery
@@ -31,8 +31,9 @@ const urlField = (value) => field('url', t('webhooks.url'), { value, required: t
 const showSecret = ({ secret }) => secretDialog(t('webhooks.secret'), secret, t('webhooks.secret_hint'));
 
 /** @param {Webhook} hook */
-function state({ waiting, failed, dropped, failing }) {
+function state({ waiting, failed, dropped, failing, paused_until }) {
   return row(
+    Boolean(paused_until) && badge('warn', t('webhooks.paused')),
     waiting > 0 && badge(failing ? 'warn' : 'info', t('webhooks.n_waiting', { count: waiting })),
     failed > 0 && badge('bad', t('webhooks.n_failed', { count: failed })),
     dropped > 0 && badge(failing ? 'bad' : 'plain', t('webhooks.n_dropped', { count: dropped })),
