@@ -5,6 +5,7 @@
 import json
 import smtplib
 
+import api
 import case
 from pending_e2e import HOST, Pending
 from polling import eventually
@@ -177,6 +178,19 @@ class Holds(Desk):
             self.assertEqual((shown["subject"], shown["client"], shown["user"]), (subject, "127.0.0.9", "u@seen.test"))
             eventually(lambda queued=queued: json.dumps(self.provider.items("/audit")).count(f"read=subject,client id={queued}") == 1, "the audit line")
         self.assertNotIn("127.0.0.9", json.dumps(self.provider.items("/queue")))
+
+
+class Level10(api.ApiCase):
+    settings = {"cluster.level_max": "10"}
+
+    def test_the_new_options_are_refused_and_change_nothing(self):
+        self.provider.put("/tenants/early", {})
+        for answer in (self.provider.put("/domains/early.test", {"follow_mx": True}, 409), self.provider.get("/queue/held/0123456789abcdef", 409),
+                       *(self.provider.post(f"/queue/{change}", {"tenant": "early"}, 409) for change in ("hold", "drop"))):
+            self.assertEqual(answer["code"], "unsupported")
+        self.provider.get("/domains/early.test", 404)
+        status = self.provider.get("/queue/status")
+        self.assertEqual((status["held_tenants"], status.get("warnings")), ([], None))
 
 
 if __name__ == "__main__":
