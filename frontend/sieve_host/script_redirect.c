@@ -5,14 +5,16 @@
 #include "frontend/sieve_host/script_author.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_queue.h"
+#include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 
 #define ID_BYTES_MAX 1000
+#define ADDRESS_ARENA_BYTES 8192
 #define REDIRECTED_S (24 * 3600)
 
-/* The duplicate record that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored
- * one. */
+/* The duplicate record that a redirect of this message leaves. ERR_NOTFOUND: the message is a stored one. */
 static enum err redirect_dup_record_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
 {
     struct slice rest = p->job->message->header;
@@ -25,8 +27,11 @@ static enum err redirect_dup_record_of(struct script_plan *p, struct slice *out_
             id = slice_sub(slice_trim(value), 0, ID_BYTES_MAX);
         }
     }
-    if (id.n == 0 || p->skips_copies) {
+    if (p->skips_copies) {
         return ERR_NOTFOUND;
+    }
+    if (id.n == 0) { /* The id in the mail log stays the same through local redirects. */
+        id = slice_str(p->mail->id);
     }
     const char *key = arena_printf(p->host->arena, "redirected %.*s", (int)id.n, (const char *)id.p);
     TRY_ALLOC(key);
@@ -81,10 +86,19 @@ enum err script_redirect_dup_record(struct script_plan *p)
     return OK;
 }
 
+/* The members of the alias that the message came through have it already. */
+static bool returns_to_alias(const struct script_plan *p, const char *to)
+{
+    SCOPED_ARENA(arena, ADDRESS_ARENA_BYTES);
+    return !p->skips_copies && !slice_ieq_str(slice_str(to), p->host->account->name) &&
+           mail_address_same(&arena, slice_str(to), slice_str(p->recipient->address));
+}
+
 enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
 {
     TRY(find_earlier_redirect(p));
-    if (p->redirected_before || screen_keeps(p->mail->cfg->submit, p->recipient->junk, p->recipient->blocked)) {
+    if (p->redirected_before || returns_to_alias(p, action->to.address) ||
+        screen_keeps(p->mail->cfg->submit, p->recipient->junk, p->recipient->blocked)) {
         p->must_keep = true;
         return OK;
     }

@@ -103,8 +103,12 @@ class Colleagues(LocalCase):
         self.server.ctl("alias", "add", "team@example.test", *team)
         self.deliver("team", b"Message-ID: <once@far.test>\r\nSubject: hello\r\n\r\nHello.\r\n", STRANGER)
         self.wait_queued([])
-        for member in team:  # the message and each member's redirect; more only if a redirect overtakes the message
-            self.assertIn(len(self.stored(member)), range(1 + 4, 16))
+        self.assertEqual([len(self.stored(member)) for member in team], [1] * 4)
+        self.server.ctl("alias", "add", "crew@example.test", *team)
+        self.deliver("crew", b"Subject: without an id\r\n\r\nHello.\r\n", STRANGER)
+        self.wait_queued([])
+        for member in team:  # both messages and each member's redirect; more only if a redirect overtakes the message
+            self.assertIn(len(self.stored(member)), range(2 + 4, 17))
 
     def test_a_colleague_gets_one_vacation_reply(self) -> None:
         correspondent = self.user("correspondent")
