@@ -282,12 +282,46 @@ static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail
     }
     row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
     TRY_ALLOC(row->mail.hold);
-    if (row->mail.hold[0] == '\0') {
-        row->mail.hold = row_text(mail->hold);
-    }
-    row->message.passed_on = mail->passed_on;
-    row->mail.uncounted = mail->uncounted;
     return OK;
+}
+
+/* Charges a domain for what its aliases pass on, and holds the row if that exceeds the domain's limit. */
+static enum err row_charge_domain(struct submit *s, const struct submit_mail *mail, struct send_passed_on charge,
+                                  struct row *row)
+{
+    const char *exceeded = NULL;
+    row->mail.uncounted += charge.recipients;
+    if (!mail->lists_charged && s->charged.id.v != 0) {
+        TRY(send_limits_take_passed_on(s->cfg->backend, &s->cfg->limits, charge, s->arena, &exceeded));
+    }
+    if (row->mail.hold[0] == '\0') {
+        row->mail.hold = row_text(exceeded);
+    }
+    return OK;
+}
+
+/* The sender neither sees nor pays for the recipients that other customers have chosen. */
+static enum err row_set_passed_on(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
+                                  size_t n, struct row *row)
+{
+    struct send_passed_on charge = {.domain = "", .sender = &s->charged};
+    char *forwarder = row_text(first->foreign_alias);
+    for (size_t i = 0; i < n; i++) {
+        const char *domain = mail_address_domain(row_text(first[i].foreign_alias));
+        if (!submit_rcpts_share_row(first, &first[i])) {
+            continue;
+        }
+        if (i > 0 && strcmp(domain, charge.domain) != 0) {
+            TRY(row_charge_domain(s, mail, charge, row));
+            charge.recipients = 0;
+            forwarder = row_text("*");
+        }
+        charge.domain = domain;
+        charge.recipients += first[i].uncounted;
+        row->message.passed_on = row->message.passed_on || first[i].foreign_alias != NULL;
+    }
+    row->message.forwarder = forwarder;
+    return row_charge_domain(s, mail, charge, row);
 }
 
 static void row_set_local(const struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -448,6 +482,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row_set_local(s, mail, row);
     } else {
         TRY(row_set_leaving(s, mail, row));
+        TRY(row_set_passed_on(s, mail, first, n, row));
     }
     TRY(row_set_sender(s, mail, first, row));
     if (!utf8_is_ascii(mail_address_split_str(row->message.reverse_path).local)) {

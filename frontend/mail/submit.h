@@ -72,9 +72,7 @@ struct submit_mail {
     size_t n_rcpts;
     const char *forwarded_for;   /* as in QueueMail; may be NULL */
     Pb__ListOrigin *list_origin; /* Set if an SMTP session has accepted the mail for large lists. */
-    bool passed_on;              /* As in QueueMessage. */
-    uint32_t uncounted;          /* As in QueueMail. */
-    const char *hold;            /* A reason to hold the mail. May be NULL. */
+    bool lists_charged;          /* The caller has charged the domains for the uncounted recipients. */
 };
 
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have

@@ -209,6 +209,47 @@ static enum err rcpts_follow(const struct submit_address *to, struct arena *aren
     return screen_forwards(to->screen, arena, io);
 }
 
+/* The first recipient that another customer has chosen costs the sender as much as an address at another server. */
+static enum err rcpt_set_foreign(struct submit_rcpt *rcpt, struct backend *b, const Pb__ResolvedTarget *t,
+                                 const char *originator, const char *domain, bool *io_counted)
+{
+    bool own = true;
+    if (mail_address_has_at(slice_str(originator)) && backend_has(b, FEATURE_PASSED_ON)) {
+        TRY(submit_target_is_own(b, originator, domain, t, &own));
+    }
+    if (!own) {
+        rcpt->foreign_alias = t->alias;
+        rcpt->uncounted = *io_counted;
+        *io_counted = true;
+    }
+    return OK;
+}
+
+/* named: the directory's answer without forwards. */
+static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, const Pb__ReadResolveResult *r,
+                                  const Pb__ReadResolveResult *named, const struct submit_address *to,
+                                  struct arena *arena)
+{
+    const bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
+    bool counted = false;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        const Pb__ResolvedTarget *t = r->targets[i];
+        const size_t next = list->n;
+        if (!only_local || t->account != 0) {
+            TRY(rcpts_add_target(list, b, t, to, arena));
+        }
+        if (list->n == next || t->account != 0) {
+            continue;
+        }
+        TRY(rcpt_set_foreign(&list->all[next], b, t, to->originator, named->domain, &counted));
+        if (t->forwarder != 0) {
+            TRY(rcpt_set_forwarder(&list->all[next], t, named, to->address, to->originator, arena));
+            list->all[next].owner = submit_owner_of(t, backend_has(b, FEATURE_PRIVATE_FORWARDS));
+        }
+    }
+    return OK;
+}
+
 static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                              struct arena *arena)
 {
@@ -239,19 +280,9 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     if (r->n_targets == 0) {
         return ERR_NOTFOUND;
     }
-    bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
-    for (size_t i = 0; i < r->n_targets; i++) {
-        const Pb__ResolvedTarget *t = r->targets[i];
-        const size_t next = list->n;
-        if (!only_local || t->account != 0) {
-            TRY(rcpts_add_target(list, b, t, to, arena));
-        }
-        if (list->n > next && t->account == 0 && t->forwarder != 0) {
-            TRY(rcpt_set_forwarder(&list->all[next], t, named, address, to->originator, arena));
-            list->all[next].owner = submit_owner_of(t, backend_has(b, FEATURE_PRIVATE_FORWARDS));
-        }
-    }
-    return OK;
+    struct submit_address followed = *to;
+    followed.address = address;
+    return rcpts_add_targets(list, b, r, named, &followed, arena);
 }
 
 enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,

@@ -18,7 +18,7 @@ struct submit_owner {
 static inline struct submit_owner submit_owner_of(const Pb__ResolvedTarget *t, bool supported)
 {
     struct submit_owner owner = {PB__FORWARD_PRIVACY__FORWARD_OPEN, 0, 0};
-    if (supported && t->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN) {
+    if (supported && t->account == 0 && t->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN) {
         owner.privacy = t->privacy;
         owner.account = t->forwarder;
         owner.shard = t->shard;
@@ -36,6 +36,8 @@ struct submit_rcpt {
     bool local;                /* one of our users, whose scripts run when a relay delivers it */
     bool list;                 /* With `local`: the address is a large list, which a relay expands. */
     struct submit_owner owner;
+    char *foreign_alias; /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
+    bool uncounted;      /* The domain of that alias is charged for the recipient, instead of the sender. */
 };
 
 /* Sets address and domain, and clears the rest. ERR_INVAL: no mail can be sent to such an address. ERR_NOMEM. */

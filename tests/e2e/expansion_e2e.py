@@ -2,6 +2,7 @@
 """Lists that do not fit into one log entry: each member gets the message once, as if it had been sent to that member alone."""
 # Covers: frontend/relay/lists frontend/smtp/envelope storage/directory
 
+import api
 import case
 from dkim_verify import chains, verify
 from list_case import PROVEN, ListCase, far
@@ -137,6 +138,33 @@ class Charges(ListCase):
         self.drain()
         self.assertEqual(self.left("held"), sorted(far("held", LARGE) * 3))
 
+    def test_a_colleagues_redirect_to_another_customers_alias_costs_one_recipient(self):
+        writer, colleague = self.people("redirected", 2)
+        address = self.alias(f"all@{self.customer('choir')}", *far("singer", 20))
+        self.script(colleague, f'redirect "{address}";')
+        self.send("song", colleague, sender=writer)
+        self.drain()
+        self.assertEqual(self.left("song"), sorted(far("singer", 20)))
+
+    def test_a_domain_does_not_pay_for_the_lists_behind_its_aliases(self):
+        thrifty, partner = self.customer("thrifty"), self.customer("partner")
+        self.server.ctl("limit", "set", thrifty, "--total", "--recipients-day", "5")
+        writer = self.new_user("visitor")
+        for name, count in ("few", 20), ("many", LARGE):
+            self.send(name, self.alias(f"{name}@{thrifty}", self.alias(f"{name}@{partner}", *far("behind", count))), sender=writer)
+        self.drain()
+        self.assertEqual([len(self.left(name)) for name in ("few", "many")], [20, LARGE])
+
+    def test_a_writer_who_is_renamed_before_the_expansion_keeps_the_limits(self):
+        writer = self.new_user("before")
+        self.server.ctl("queue", "stop")
+        self.send("renamed", self.alias("waiting", *far("renamed", LARGE)), sender=writer)
+        self.server.ctl("user", "rename", writer, self.address("after"), "--no-alias")
+        self.server.ctl("queue", "start")
+        self.wait_queued(far("renamed", LARGE))
+        self.assertIn(self.address("after"), self.held_accounts())
+        self.server.ctl("queue", "drop", "--from", self.address("after"))
+
     def test_members_forwards_do_not_get_a_colleague_held(self):
         writer, *members = self.people("firm", LARGE + 1)
         for member, target in zip(members, far("home", 5)):
@@ -170,6 +198,37 @@ class Charges(ListCase):
         self.server.ctl("limit", "set", shop, "--total", "--recipients-day", "none")
         self.drain()
         self.assertEqual((self.left("offer"), self.counts([owner])), (sorted([*members, "newcomer@far.test"]), {1: 1}))
+
+
+class Privacy(api.ApiCase, ListCase):
+    def test_a_tenants_trace_shows_no_member_of_another_customers_list(self):
+        own, other = self.customer("curious"), self.customer("discreet")
+        writer, colleague = self.people("person", 2, own)
+        self.script(colleague, f'redirect "{self.alias(f"few@{other}", "secret@far.test")}";')
+        self.send("traced", colleague, self.alias(f"many@{other}", *far("secret", LARGE)), "known@far.test", sender=writer)
+        self.drain()
+        self.assertEqual(len(self.left("traced")), LARGE + 2)
+        events = str(self.api.token("tenant", "curious", name="curious").items("/trace"))
+        self.assertIn(f"many@{other}", events)
+        self.assertNotIn("secret", events)
+
+
+class WithoutRelaying(ListCase):
+    settings = {"relay.accept": "false"}
+
+    def test_the_writer_gets_one_bounce_for_all_outside_members(self):
+        writer, member = self.people("inside", 2)
+        self.send("inside", self.alias("mixed", member, *far("outside", LARGE)), sender=writer)
+        self.drain()
+        self.assertEqual(self.counts([writer, member]), {1: 2})
+
+    def test_lmtp_recipients_get_no_second_copy_from_a_list(self):
+        users = self.people("lmtp", LARGE)
+        client = self.lmtp()
+        transact(client, PROVEN, [*users[:6], self.alias("everybody", *users)], b"Subject: once\r\n\r\nHello.\r\n")
+        self.assertEqual([client.getreply()[0] for _ in range(6)], [250] * 6)
+        self.drain()
+        self.assertEqual(self.counts(users), {1: LARGE})
 
 
 if __name__ == "__main__":

@@ -22,7 +22,6 @@ struct list_member {
     uint64_t account; /* The account in whose queue its mail waits. 0: the shard's own queue. */
     uint32_t shard;
     const char *originator;
-    bool passed_on; /* The list's domain is charged for it, instead of the sender. */
 };
 
 struct list_expansion {

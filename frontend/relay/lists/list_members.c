@@ -147,7 +147,7 @@ static enum err list_member_of_target(const struct list_expansion *x, Pb__Resolv
     }
     const enum err e = submit_rcpt_remote(t->remote_address, x->arena, &out->rcpt);
     if (e == ERR_INVAL || !x->mail.cfg->relay_accept) {
-        return list_member_fail(x, t->remote_address, "5.4.4", "no mail can be sent to a member of this list", out);
+        return list_member_fail(x, x->address, "5.4.4", "no mail can be sent to some members of this list", out);
     }
     TRY(e);
     out->key = queue_member_of(out->rcpt.address);
@@ -158,13 +158,17 @@ static enum err list_members_collect(struct list_expansion *x, struct slice serv
 {
     const Pb__ReadResolveResult *r = x->answer;
     struct list_member m;
+    bool failed = false;
     x->mailboxes = arena_calloc(x->arena, r->n_targets + r->n_nobody, sizeof(m));
     x->remotes = arena_calloc(x->arena, r->n_targets, sizeof(m));
     TRY_ALLOC(x->mailboxes);
     TRY_ALLOC(x->remotes);
     for (size_t i = 0; i < r->n_targets; i++) {
         TRY(list_member_of_target(x, r->targets[i], &m));
-        list_member_add(x, &m, served);
+        if (m.failure == NULL || !failed) { /* A failure names only the list, so one stands for all. */
+            list_member_add(x, &m, served);
+        }
+        failed = failed || m.failure != NULL;
         if (i % MEMBERS_PER_YIELD == 0) {
             fiber_yield();
         }

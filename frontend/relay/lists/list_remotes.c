@@ -3,6 +3,7 @@
 
 #include "frontend/relay/lists/list_expansion.h"
 #include "proto/base/compare.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
@@ -11,10 +12,10 @@
 #define MAIL_BYTES_MAX (MAIL_RCPT_BYTES_MAX + QUEUE_PREFIX_BYTES_MAX)
 #define RCPT_BYTES 48 /* What a recipient takes beside its texts, if it needs a parcel of its own. */
 
-struct remote_cursor {
-    size_t next;
-    size_t members_max;  /* The limit for the next step. It shrinks when the domain's limit is near. */
-    bool sender_counted; /* The sender has been charged one recipient for all that the list passes on. */
+/* Members that have been charged for, and wait for their step. */
+struct remote_batch {
+    const struct list_member *members;
+    size_t n;
 };
 
 /* --- the order --- */
@@ -43,25 +44,31 @@ static enum err remote_classify(const struct list_expansion *x, struct list_memb
     if (user->id.v != 0 && t->forwarder == 0) {
         TRY(submit_target_is_own(x->backend, user->name, x->domain, t, &own));
     }
-    m->passed_on = !own;
+    if (!own) {
+        m->rcpt.foreign_alias = t->alias;
+        m->rcpt.uncounted = true;
+    }
     return OK;
+}
+
+static const char *remote_payer(const struct list_member *m)
+{
+    return mail_address_domain(m->target->alias);
 }
 
 /* Returns 0 for members that can share a mail. */
 static int remote_compare_mails(const struct list_member *a, const struct list_member *b)
 {
-    const uint64_t x[] = {a->passed_on, a->shard, a->account, (uint64_t)a->target->relayed};
-    const uint64_t y[] = {b->passed_on, b->shard, b->account, (uint64_t)b->target->relayed};
-    for (size_t i = 0; i < sizeof(x) / sizeof(x[0]); i++) {
-        if (x[i] != y[i]) {
-            return compare_u64s(&x[i], &y[i]);
-        }
+    const uint64_t x[] = {a->rcpt.foreign_alias != NULL, a->shard, a->account, (uint64_t)a->target->relayed};
+    const uint64_t y[] = {b->rcpt.foreign_alias != NULL, b->shard, b->account, (uint64_t)b->target->relayed};
+    int order = strcmp(remote_payer(a), remote_payer(b));
+    for (size_t i = 0; i < sizeof(x) / sizeof(x[0]) && order == 0; i++) {
+        order = compare_u64s(&x[i], &y[i]);
     }
-    const int order = strcmp(a->originator, b->originator);
     if (order != 0) {
         return order;
     }
-    return strcmp(mail_address_domain(a->target->alias), mail_address_domain(b->target->alias));
+    return strcmp(a->originator, b->originator);
 }
 
 static int remote_compare(const void *a, const void *b)
@@ -89,43 +96,98 @@ static void remotes_drop_duplicates(struct list_expansion *x)
     x->n_remotes = n;
 }
 
+/* --- charges --- */
+
+/* The sender pays for one of the members that the list passes on. A parcel that has a reply was tried before, and that
+ * attempt has charged the sender. */
+static void remotes_charge_sender(const struct list_expansion *x)
+{
+    for (size_t i = 0; i < x->n_remotes && x->submit.charged.id.v != 0 && x->work->parcel->reply == NULL; i++) {
+        if (x->remotes[i].rcpt.uncounted) {
+            x->remotes[i].rcpt.uncounted = false;
+            return;
+        }
+    }
+}
+
+/* Charges the domain for up to *io_n members, and sets *io_n to the number that its limit allows. The other members
+ * wait until the counter has fallen. */
+static enum err remotes_charge_domain(struct list_expansion *x, const char *domain, size_t *io_n)
+{
+    size_t paid = 0;
+    for (size_t portion = *io_n; portion > 0; portion = size_min(portion, *io_n - paid)) {
+        const struct send_passed_on charge = {domain, &x->submit.charged, (uint32_t)portion};
+        const char *exceeded = NULL;
+        SCOPED_ARENA(arena, LIST_STEP_ARENA_BYTES);
+        TRY(send_limits_take_passed_on(x->backend, &x->submit.cfg->limits, charge, &arena, &exceeded));
+        if (exceeded == NULL) {
+            paid += portion;
+            continue;
+        }
+        portion /= 2;
+        if (portion == 0 && x->status == NULL) {
+            x->reason = arena_strdup(&x->parcel->arena, exceeded);
+            TRY_ALLOC(x->reason);
+            x->status = "4.7.1";
+            x->deferred = ERR_THROTTLED;
+        }
+    }
+    *io_n = paid;
+    return OK;
+}
+
+/* Charges for the members, and moves those that may be served now to the front. */
+static enum err remote_batch_charge(struct list_expansion *x, struct list_member *members, size_t n,
+                                    struct remote_batch *out)
+{
+    *out = (struct remote_batch){members, 0};
+    for (size_t at = 0, end = 0; at < n; at = end) {
+        const struct list_member *first = &members[at];
+        while (end < n && members[end].rcpt.uncounted == first->rcpt.uncounted &&
+               strcmp(remote_payer(&members[end]), remote_payer(first)) == 0) {
+            end++;
+        }
+        size_t allowed = end - at;
+        if (first->rcpt.uncounted) {
+            TRY(remotes_charge_domain(x, remote_payer(first), &allowed));
+        }
+        memmove(&members[out->n], first, allowed * sizeof(*first));
+        out->n += allowed;
+    }
+    return OK;
+}
+
 /* --- steps --- */
 
-/* Takes the next members that share a mail, and returns their number. */
-static size_t remote_mail_take(const struct list_expansion *x, struct list_step *step, struct remote_cursor *at,
-                               struct submit_rcpt *out)
+/* Takes the batch's first members that share a mail, and returns their number. */
+static size_t remote_mail_take(struct list_step *step, struct remote_batch *batch, struct submit_rcpt *out)
 {
-    const struct list_member *first = &x->remotes[at->next];
+    const struct list_member *first = batch->members;
     size_t n = 0;
-    for (size_t bytes = 0; at->next < x->n_remotes && step->served.n_members < at->members_max &&
-                           bytes < MAIL_RCPT_BYTES_MAX && remote_compare_mails(first, &first[n]) == 0;
-         at->next++, n++) {
+    for (size_t bytes = 0; n < batch->n && bytes < MAIL_RCPT_BYTES_MAX && remote_compare_mails(first, &first[n]) == 0;
+         n++) {
         out[n] = first[n].rcpt;
         step->members[step->served.n_members++] = first[n].key;
         bytes += strlen(out[n].address) + strlen(out[n].domain) + strlen(out[n].orcpt) + RCPT_BYTES;
     }
+    batch->members += n;
+    batch->n -= n;
     return n;
 }
 
-/* rcpts is scratch space for a whole step. Adds the recipients that the list's domain is charged for to *io_passed_on.
- */
-static enum err remote_mail_add(const struct list_expansion *x, struct list_step *step, struct remote_cursor *at,
-                                struct submit_rcpt *rcpts, uint32_t *io_passed_on)
+/* rcpts is scratch space for the whole batch. */
+static enum err remote_mail_add(const struct list_expansion *x, struct list_step *step, struct remote_batch *batch,
+                                struct submit_rcpt *rcpts)
 {
-    const struct list_member *first = &x->remotes[at->next];
+    const struct list_member *first = batch->members;
     struct submit_mail mail = {.originator = first->originator,
                                .account = {first->account},
                                .shard = {first->shard},
                                .delivered_to = x->address,
                                .rcpts = rcpts,
-                               .passed_on = first->passed_on,
+                               .lists_charged = true,
                                .relayed = first->target->relayed && x->submit.kind != SUBMIT_USER};
-    mail.n_rcpts = remote_mail_take(x, step, at, rcpts);
-    if (mail.passed_on) {
-        mail.uncounted = (uint32_t)mail.n_rcpts - !at->sender_counted;
-        at->sender_counted = true;
-    }
-    *io_passed_on += mail.uncounted;
+    mail.n_rcpts = remote_mail_take(step, batch, rcpts);
     step->submit.kept = x->submit.kind != SUBMIT_USER && first->target->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
     TRY(submit_add(&step->submit, &mail));
     Pb__QueueMail *row = step->submit.mails[step->submit.n_mails - 1];
@@ -135,52 +197,21 @@ static enum err remote_mail_add(const struct list_expansion *x, struct list_step
     return OK;
 }
 
-static bool remote_step_is_full(const struct list_step *step, const struct remote_cursor *at)
+static enum err remote_step_run(struct list_expansion *x, struct remote_batch *batch)
 {
-    return step->served.n_members == at->members_max || step->submit.n_mails == STEP_MAILS_MAX ||
-           step->bytes + MAIL_BYTES_MAX > LIST_STEP_BYTES_MAX;
-}
-
-/* A smaller step may still fit into the limit. The other members wait until the counter has fallen. */
-static enum err remote_step_shrink(struct list_expansion *x, size_t members, const char *exceeded,
-                                   struct remote_cursor *io)
-{
-    io->members_max = members / 2;
-    if (io->members_max > 0) {
-        return OK;
-    }
-    x->reason = arena_strdup(&x->parcel->arena, exceeded);
-    TRY_ALLOC(x->reason);
-    x->status = "4.7.1";
-    return ERR_THROTTLED;
-}
-
-static enum err remote_step_run(struct list_expansion *x, struct remote_cursor *io)
-{
-    struct remote_cursor at = *io;
-    struct send_passed_on passed_on = {.domain = x->domain, .sender = &x->submit.charged};
-    const char *exceeded = NULL;
     struct list_step step;
     SCOPED_ARENA(arena, LIST_STEP_ARENA_BYTES);
-    struct submit_rcpt *rcpts = arena_alloc(&arena, at.members_max * sizeof(*rcpts));
+    struct submit_rcpt *rcpts = arena_alloc(&arena, batch->n * sizeof(*rcpts));
     TRY_ALLOC(rcpts);
     TRY(list_step_begin(x, &arena, &step));
-    while (at.next < x->n_remotes && !remote_step_is_full(&step, &at)) {
-        TRY(remote_mail_add(x, &step, &at, rcpts, &passed_on.recipients));
+    while (batch->n > 0 && step.submit.n_mails < STEP_MAILS_MAX && step.bytes + MAIL_BYTES_MAX <= LIST_STEP_BYTES_MAX) {
+        TRY(remote_mail_add(x, &step, batch, rcpts));
     }
-    TRY(send_limits_take_passed_on(x->backend, &x->submit.cfg->limits, passed_on, &arena, &exceeded));
-    if (exceeded != NULL) {
-        return remote_step_shrink(x, step.served.n_members, exceeded, io);
-    }
-    *io = at;
     return list_step_commit(x, &step);
 }
 
 enum err list_remotes_serve(struct list_expansion *x)
 {
-    /* A parcel that has a reply was tried before, and that attempt has charged the sender. */
-    struct remote_cursor at = {.members_max = LIST_STEP_MEMBERS_MAX,
-                               .sender_counted = x->submit.charged.id.v == 0 || x->work->parcel->reply != NULL};
     if (x->n_remotes == 0) {
         return OK;
     }
@@ -189,9 +220,14 @@ enum err list_remotes_serve(struct list_expansion *x)
         TRY(remote_classify(x, &x->remotes[i]));
     }
     qsort(x->remotes, x->n_remotes, sizeof(*x->remotes), remote_compare);
+    remotes_charge_sender(x);
     TRY(submit_content_of_list(x->content, x->mail.content, x->mail.id, x->mail.cfg->hostname));
-    while (at.next < x->n_remotes) {
-        TRY(remote_step_run(x, &at));
+    for (size_t at = 0; at < x->n_remotes; at += LIST_STEP_MEMBERS_MAX) {
+        struct remote_batch batch;
+        TRY(remote_batch_charge(x, &x->remotes[at], size_min(x->n_remotes - at, LIST_STEP_MEMBERS_MAX), &batch));
+        while (batch.n > 0) {
+            TRY(remote_step_run(x, &batch));
+        }
     }
     return OK;
 }

@@ -13,6 +13,25 @@
     (QUEUE_FLAG_UTF8 | QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_BY_RETURN | \
      QUEUE_FLAG_BY_TRACE | QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_MX | QUEUE_FLAG_PENDING)
 
+/* The submitter's address is gone or belongs to somebody else, because that user was renamed or removed. */
+static enum err list_find_renamed_submitter(struct list_expansion *x, uint64_t account)
+{
+    struct account_ref user = {.id = {account}, .shard = {x->work->shard}};
+    Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
+    SCOPED_REPLY(reply);
+    read.account = account;
+    const enum err e =
+        backend_account_call(x->backend, &user, METHOD_ACCOUNT, &read.base, slice_str(""), x->arena, &reply);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    const Pb__ReadAccountResult *found = (const void *)reply.message;
+    (void)snprintf(user.name, sizeof(user.name), "%s", found->name);
+    x->submit.charged = user;
+    return OK;
+}
+
 /* Finds the user whose limits and hold apply. Another customer's redirect must not get that user held. */
 static enum err list_find_submitter(struct list_expansion *x)
 {
@@ -24,13 +43,15 @@ static enum err list_find_submitter(struct list_expansion *x)
     }
     TRY(backend_same_customer(x->backend, m->submitter, m->originator, &same_customer));
     TRY(backend_resolve_queued(x->backend, m->submitter, x->work->accepted_ms, x->arena, &r));
-    if (!same_customer || r->n_targets != 1 || r->targets[0]->account == 0) {
+    const bool is_user = r->n_targets == 1 && r->targets[0]->account != 0;
+    if (same_customer && m->author != NULL && m->author->account != 0 &&
+        (!is_user || r->targets[0]->account != m->author->account)) {
+        return list_find_renamed_submitter(x, m->author->account);
+    }
+    if (!same_customer || !is_user) {
         return OK;
     }
     const Pb__ResolvedTarget *user = r->targets[0];
-    if (m->author != NULL && m->author->account != 0 && m->author->account != user->account) {
-        return OK; /* The user was removed, and somebody else has the address. */
-    }
     x->submit.charged = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     (void)snprintf(x->submit.charged.name, sizeof(x->submit.charged.name), "%s", user->name);
     return OK;

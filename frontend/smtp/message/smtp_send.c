@@ -131,43 +131,37 @@ static enum err describe_list_origin(const struct submit *m, const struct smtp_s
     return OK;
 }
 
-/* The request's own recipients must not get a second copy as members of its large lists. */
-static enum err name_served(const struct smtp_envelope *e, uint32_t commit_shard, struct arena *arena, Pb__ListStep *io)
+/* The transaction's other recipients must not get a second copy as members of its large lists. If the separate commit
+ * for an LMTP recipient fails, the client retries that recipient. */
+static enum err name_served(const struct smtp_envelope *e, struct arena *arena, Pb__ListStep *io)
 {
     io->members = arena_calloc(arena, e->n_targets + e->n_remotes, sizeof(*io->members));
     TRY_ALLOC(io->members);
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].commit_shard == commit_shard) {
-            io->members[io->n_members++] = e->targets[i].account.v;
-        }
+        io->members[io->n_members++] = e->targets[i].account.v;
     }
     for (uint32_t i = 0; i < e->n_remotes; i++) {
         const struct smtp_mail *mail = &e->mails[e->remotes[i].mail];
-        if (mail_leaves_from(mail, commit_shard) && !mail->list) {
+        if (!mail->loops && !mail->list) {
             io->members[io->n_members++] = queue_member_of(e->remotes[i].address);
         }
     }
     return OK;
 }
 
-/* Another customer's alias costs its writer one recipient, as an address at another server would. The alias's domain
- * is charged for the others. */
-static enum err charge_passed_on(const struct submit *m, const struct smtp_envelope *e, uint32_t index,
-                                 struct submit_mail *io)
+/* Another customer's alias costs its writer one recipient, as an address at another server would. `io` has the mail's
+ * recipients in the order of the envelope's remotes. */
+static void mark_passed_on(const struct smtp_envelope *e, uint32_t index, struct submit_rcpt *io)
 {
-    io->passed_on = true;
-    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
-        uint32_t n = 0;
-        for (uint32_t i = 0; i < r->n_remotes; i++) {
-            n += e->remotes[r->remotes[i]].mail == index && e->remotes[r->remotes[i]].rcpt == r->position;
+    const struct smtp_remote *previous = NULL;
+    for (const struct smtp_remote *r = e->remotes; r < e->remotes + e->n_remotes; r++) {
+        if (r->mail == index) {
+            io->foreign_alias = r->alias;
+            io->uncounted = previous != NULL && previous->rcpt == r->rcpt;
+            io++;
+            previous = r;
         }
-        const struct send_passed_on others = {r->domain, &m->charged, (uint32_t)u64_minus(n, 1)};
-        TRY(send_limits_take_passed_on(m->cfg->backend, &m->cfg->limits, others, m->arena, &io->hold));
-        io->uncounted += others.recipients;
     }
-    io->uncounted =
-        u32_min(io->uncounted, (uint32_t)io->n_rcpts - 1); /* An alias may have two spellings of an address. */
-    return OK;
 }
 
 /* --- mails --- */
@@ -207,7 +201,7 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
         TRY(describe_list_origin(m, s, &mail));
     }
     if (from->passed_on) {
-        TRY(charge_passed_on(m, e, index, &mail));
+        mark_passed_on(e, index, rcpts);
     }
     TRY(submit_add(m, &mail));
     rows_set_forwarder(m, first, e, index);
@@ -268,7 +262,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     Pb__ListStep named = PB__LIST_STEP__INIT;
     TRY(add_mails(&m, s, commit_shard));
     if (s->envelope.n_lists > 0) {
-        TRY(name_served(&s->envelope, commit_shard, arena, &named));
+        TRY(name_served(&s->envelope, arena, &named));
         op.list_step = &named;
     }
     take_delivery(delivery, &op);
