@@ -46,6 +46,7 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
     out->detail = detail;
     out->delimiter = t->detail.n > 0 ? t->detail.p[0] : 0;
     out->alias = alias;
+    out->privacy = t->privacy;
     if (out->account != 0) {
         out->name = name;
         out->has_senders = t->has_senders;
@@ -60,7 +61,6 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->remote_address = name;
         out->forwarder = t->forwarder.account.v;
         out->shard = t->forwarder.shard.v;
-        out->privacy = t->privacy;
     }
     return fill_via(a, t->via, out);
 }

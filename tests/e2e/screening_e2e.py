@@ -85,6 +85,19 @@ class Defaults(ForwardCase):
         self.drain()
         self.assertEqual((self.remote.messages_to("behind@proven.test"), self.counts([writer]), self.counts([manager, assistant])), ([], {0: 1}, {2: 2}))
 
+    def test_a_shared_target_fails_for_the_forward_that_depends_on_it(self):
+        keeper, passer = self.people("sharing", 2)
+        self.alias(keeper, keeper, "gone-shared@far.test")
+        self.alias(passer, "gone-shared@far.test")
+        self.send("shared", self.alias("pair", keeper, passer), sender="told@proven.test")
+        self.server.ctl("sender", "block", passer, "blocked@proven.test")
+        self.send("shared", passer, keeper, author="blocked@proven.test", sender="untold@proven.test")
+        for name, others in ("few", []), ("many", far("sharing", 410)):
+            self.send("shared", self.alias(f"open-{name}", keeper, passer, *others), sender="told@proven.test")
+            self.send("shared", self.alias(f"private-{name}", passer, keeper, *others), sender="blocked@proven.test")
+        self.drain()
+        self.assertEqual([len(self.remote.messages_to(f"{name}@proven.test")) for name in ("told", "blocked", "untold")], [3, 0, 0])
+
     def test_a_notice_of_success_comes_from_the_copy(self):
         user, writer = self.people("success", 2)
         self.alias(user, "a-secret@far.test", user)

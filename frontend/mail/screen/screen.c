@@ -109,6 +109,55 @@ static bool walk_retains(const struct forward_walk *w, const Pb__ResolvedTarget 
     return reached && bsearch(&t->account, w->stopped, w->n_stopped, sizeof(*w->stopped), compare_u64s) == NULL;
 }
 
+/* If several forwards lead to one remote target, one that passes the message on must own it. A forward without a copy
+ * comes first, because its failure loses the message. Returns NULL if the directory's choice stands. */
+static const Pb__ResolvedTarget *walk_find_other_owner(const struct forward_walk *w, const Pb__ResolvedTarget *t)
+{
+    const Pb__ResolvedTarget *best = NULL;
+    int best_rank = -1;
+    for (size_t i = 0; i < t->n_via && t->account == 0; i++) {
+        if (!walk_has_position(w, t->via[i]) || !w->nodes[t->via[i] - 1].passes) {
+            continue;
+        }
+        const Pb__ResolvedTarget *f = w->answer->forwarders[t->via[i] - 1];
+        const int rank = 2 * (f->privacy == PB__FORWARD_PRIVACY__FORWARD_OPEN) + (f->account == t->forwarder);
+        if (rank > best_rank) {
+            best = f;
+            best_rank = rank;
+        }
+    }
+    if (best != NULL && best->account == t->forwarder) {
+        return NULL;
+    }
+    return best;
+}
+
+static enum err walk_set_owner(const struct forward_walk *w, Pb__ResolvedTarget **io)
+{
+    const Pb__ResolvedTarget *owner = walk_find_other_owner(w, *io);
+    if (owner == NULL) {
+        return OK;
+    }
+    Pb__ResolvedTarget *t = arena_dup(w->arena, *io, sizeof(*t));
+    TRY_ALLOC(t);
+    t->forwarder = owner->account;
+    t->shard = owner->shard;
+    t->alias = owner->name;
+    t->privacy = owner->privacy;
+    *io = t;
+    return OK;
+}
+
+static bool walk_changes_answer(const struct forward_walk *w)
+{
+    for (size_t i = 0; i < w->answer->n_targets; i++) {
+        if (walk_find_other_owner(w, w->answer->targets[i]) != NULL) {
+            return true;
+        }
+    }
+    return w->n_stopped > 0;
+}
+
 /* Replaces the array by a filtered copy, which has room for the stopped forwarders. */
 static enum err walk_filter(const struct forward_walk *w, Pb__ResolvedTarget ***io_targets, size_t *io_n)
 {
@@ -117,7 +166,8 @@ static enum err walk_filter(const struct forward_walk *w, Pb__ResolvedTarget ***
     TRY_ALLOC(retained);
     for (size_t i = 0; i < *io_n; i++) {
         if (walk_retains(w, (*io_targets)[i])) {
-            retained[n++] = (*io_targets)[i];
+            retained[n] = (*io_targets)[i];
+            TRY(walk_set_owner(w, &retained[n++]));
         }
     }
     *io_targets = retained;
@@ -155,7 +205,7 @@ enum err screen_forwards(const struct screen *s, struct arena *arena, const Pb__
         TRY(walk_link(&w, i));
     }
     TRY(walk_forwards(&w, s));
-    if (w.n_stopped == 0) {
+    if (!walk_changes_answer(&w)) {
         return OK;
     }
     return walk_answer(&w, io);

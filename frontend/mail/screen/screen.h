@@ -28,5 +28,6 @@ static inline bool screen_keeps(const struct submit_config *cfg, bool junk, bool
 MUST_CHECK enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out);
 
 /* *io is an answer of the directory with forwards followed. If some forwarders must keep the message, it is replaced
- * by an answer in the arena, which has those users as targets and lacks what only their forwards lead to. */
+ * by an answer in the arena, which has those users as targets and lacks what only their forwards lead to.
+ * It is also replaced if a target that several forwards share needs another of them as its forwarder. */
 MUST_CHECK enum err screen_forwards(const struct screen *s, struct arena *arena, const Pb__ReadResolveResult **io);

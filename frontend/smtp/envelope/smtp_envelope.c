@@ -371,6 +371,18 @@ static void drop_answering_of(struct smtp_envelope *e, const struct smtp_rcpt *r
     e->n_answering = n;
 }
 
+void smtp_envelope_forget_owners(struct smtp_envelope *e)
+{
+    for (uint32_t i = 0; i < e->n_remotes; i++) {
+        e->remotes[i].owner_unknown = true;
+    }
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        for (uint32_t i = 0; i < r->n_remotes && !r->forwards; i++) {
+            e->remotes[r->remotes[i]].owner_unknown = false;
+        }
+    }
+}
+
 /* RCPT has reserved the room for the new targets, so the limits do not count them again. */
 enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to)
 {

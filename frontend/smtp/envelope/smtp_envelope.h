@@ -89,10 +89,11 @@ struct smtp_mail {
 struct smtp_remote {
     struct smtp_dsn dsn;
     char *address;
-    char *domain;  /* the end of the address, as DNS spells it */
-    char *alias;   /* that names it, "" without */
-    uint32_t mail; /* index into mails */
-    uint32_t rcpt; /* The index of the first RCPT that leads here. */
+    char *domain;       /* the end of the address, as DNS spells it */
+    char *alias;        /* that names it, "" without */
+    uint32_t mail;      /* index into mails */
+    uint32_t rcpt;      /* The index of the first RCPT that leads here. */
+    bool owner_unknown; /* The next path that leads here sets `owner`. */
     struct submit_owner owner;
     bool logged;
 };
@@ -158,6 +159,7 @@ struct smtp_envelope {
     bool large_lists;           /* The cluster has FEATURE_LARGE_LISTS. */
     bool private_forwards;      /* The cluster has FEATURE_PRIVATE_FORWARDS. */
     bool forwarder_has_senders; /* A user whose forward is followed has lists of senders. */
+    bool shares_remotes;        /* Several paths lead to one remote, and at least one of them is a forward. */
     uint32_t n_lists;
     uint32_t n_reserved; /* Rows for users who forward without a copy. They become targets if the message is junk. */
     uint32_t targets_max;
@@ -189,6 +191,9 @@ MUST_CHECK enum err smtp_envelope_add(struct smtp_envelope *e, const char *addre
 /* The same for an address that a relay is to expand. name: the address as the directory takes it. */
 MUST_CHECK enum err smtp_envelope_add_list(struct smtp_envelope *e, const char *address, const char *name,
                                            const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to);
+/* Call this before all RCPTs with forwards are replaced, so that the remaining paths decide which remotes are private.
+ */
+void smtp_envelope_forget_owners(struct smtp_envelope *e);
 /* Gives a RCPT the targets that screen_forwards has left. After an error the envelope must not be committed. */
 MUST_CHECK enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to);
 /* Call this after the last replacement. It removes what no RCPT leads to any more. ERR_NOMEM. */

@@ -151,12 +151,15 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
     struct smtp_remote remote = {.dsn = r->dsn, .rcpt = r->position, .owner = submit_owner_of(t, e->private_forwards)};
     TRY(remote_parse(e->arena, t->remote_address, &remote));
     *out = find_address(e, r->commit_shard, slice_str(remote.address));
+    e->shares_remotes = e->shares_remotes || t->n_via > 1 || (t->n_via > 0 && *out < e->n_remotes);
     if (*out < e->n_remotes) {
-        if (remote.owner.account ==
-            0) { /* No mailbox has a copy for this path, so the sender must hear of a failure. */
-            e->remotes[*out].owner = remote.owner;
+        struct smtp_remote *known = &e->remotes[*out];
+        /* If no mailbox has a copy for some path, the sender must hear of a failure. */
+        if (known->owner_unknown || remote.owner.account == 0) {
+            known->owner = remote.owner;
+            known->owner_unknown = false;
         }
-        return smtp_envelope_merge_dsn(e, &e->remotes[*out].dsn, r);
+        return smtp_envelope_merge_dsn(e, &known->dsn, r);
     }
     if (e->n_targets + e->n_remotes >= e->targets_max) {
         return ERR_LIMIT;

@@ -13,7 +13,7 @@ bool smtp_inspect_has_sender_lists(const struct smtp_envelope *e)
             return true;
         }
     }
-    return e->forwarder_has_senders;
+    return e->forwarder_has_senders || e->shares_remotes;
 }
 
 bool smtp_inspect_wanted(const struct smtp_session *s)

@@ -111,7 +111,7 @@ static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, u
     const Pb__ReadResolveResult *screened = followed;
     screen.address = s->envelope.rcpts[rcpt].address;
     TRY(screen_forwards(&screen, &arena, &screened));
-    if (screened == followed) {
+    if (screened == followed && !s->envelope.shares_remotes) {
         return OK;
     }
     *io_stopped = true;
@@ -131,7 +131,9 @@ static enum err stop_forwards(struct decision *j)
     if (j->verdicts != NULL) {
         screen.asked = dmarc_disposition_of(j->verdicts, j->s->cfg->trusted_sealers).policy;
     }
-    if (!screen_keeps(screen.cfg, screen.spam || screen.asked != DMARC_POLICY_NONE, e->forwarder_has_senders)) {
+    if (e->shares_remotes) {
+        smtp_envelope_forget_owners(e);
+    } else if (!screen_keeps(screen.cfg, screen.spam || screen.asked != DMARC_POLICY_NONE, e->forwarder_has_senders)) {
         return OK;
     }
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
