@@ -361,7 +361,7 @@ static enum err write_spooled(struct smtp_content *c)
 static enum err check_spooled(struct smtp_content *c)
 {
     if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies &&
-        !smtp_inspect_has_sender_lists(&c->session->envelope)) {
+        !smtp_inspect_needs_screening(&c->session->envelope)) {
         return write_spooled(c);
     }
     TRY(smtp_inspect_finish(&c->inspect));

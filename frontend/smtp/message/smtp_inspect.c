@@ -6,7 +6,7 @@
 
 #define CHECKS_BYTES_MAX (4 * 1024 * 1024)
 
-bool smtp_inspect_has_sender_lists(const struct smtp_envelope *e)
+bool smtp_inspect_needs_screening(const struct smtp_envelope *e)
 {
     for (uint32_t i = 0; i < e->n_targets; i++) {
         if (e->targets[i].has_senders) {
@@ -20,7 +20,7 @@ bool smtp_inspect_wanted(const struct smtp_session *s)
 {
     const bool checked = s->role != SMTP_ROLE_SUBMISSION && (s->cfg->verify_dns != NULL || s->cfg->filters != NULL) &&
                          smtp_session_from_outside(s);
-    return s->cfg->spool != NULL && (checked || smtp_inspect_has_sender_lists(&s->envelope));
+    return s->cfg->spool != NULL && (checked || smtp_inspect_needs_screening(&s->envelope));
 }
 
 bool smtp_inspect_may_verify_submission(const struct smtp_session *s)

@@ -31,5 +31,5 @@ size_t smtp_inspect_memory(const struct smtp_inspect *in);
 MUST_CHECK enum err smtp_inspect_finish(struct smtp_inspect *in);
 /* After that. NULL: it is not verified. */
 const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *in);
-/* Whether a user who gets or forwards the message has lists of senders. */
-bool smtp_inspect_has_sender_lists(const struct smtp_envelope *e);
+/* Whether a user who gets or forwards the message has lists of senders, or several forwards share a target. */
+bool smtp_inspect_needs_screening(const struct smtp_envelope *e);
