@@ -231,6 +231,24 @@ class OtherPeople(Case):
         self.assertEqual(re.findall(r"mailbox (\w+)@", self.server.ctl("user", "remove", self.ann).stderr), ["invoices"])
         self.assertIn("has no other reader", self.server.ctl("team", "remove", f"sales@{self.domain}", self.bob).stderr)
 
+    def test_a_forward_or_catch_all_whose_other_targets_are_closed_is_announced(self):
+        closed, cy, dan = self.colleagues("closed", "cy", "dan")
+        self.admin.patch(f"/users/{closed}", {"disabled": True})
+        self.forward(cy, self.ann, closed)
+        self.forward(dan, self.ann, closed, keep_copy=True)
+        self.alias("", self.ann, closed)
+        self.assertEqual(self.warned(forward=[self.bob]), ["", "cy"])
+
+    def test_other_ways_to_lose_a_teams_last_reader_are_announced(self):
+        team = f"invoices@{self.domain}"
+        self.server.ctl("team", "add", team, self.ann, self.bob)
+        self.assertNotIn(team, self.server.ctl("user", "disable", self.bob).stderr)
+        request = {"file": f"E-mail;Status\n{self.ann};inaktiv\n", "staff": True, "update": True, "dry_run": True}
+        self.assertIn(team, str(self.admin.post("/user-imports", request)))
+        for words in ("user", "disable", self.ann), ("user", "set", self.ann, "--disabled", "yes"), ("share", "remove", team, self.ann):
+            self.assertIn(team, self.server.ctl(*words).stderr)
+            self.admin.patch(self.at, {"disabled": False})
+
     def test_a_removal_counts_what_it_deletes(self):
         self.fill(self.ann, "INBOX")
         shown = self.leave(remove=True, dry_run=True)

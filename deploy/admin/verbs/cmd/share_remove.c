@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/users/readers.h"
 
 static const struct verb_param share_remove_params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
@@ -15,7 +16,11 @@ static enum err share_remove_run(struct verb *v)
                                   .subtree = !verb_given(v, "folder") || verb_given(v, "recursive")};
     TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
     TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
-    return verb_share_set(v, &owner, &change);
+    TRY(verb_share_set(v, &owner, &change));
+    if (verb_mailbox_is_unread(v, owner.name, "")) {
+        verb_unread_warn(v, owner.name);
+    }
+    return OK;
 }
 
 VERB(share_remove) = {

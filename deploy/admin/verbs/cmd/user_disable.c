@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param user_disable_params[] = {
@@ -12,6 +13,7 @@ static enum err user_disable_run(struct verb *v)
     struct verb_user_row user;
     TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
     verb_invitations_end_warn(v, user.name);
+    verb_unread_teams_warn(v, user.name);
     return verb_user_disabled_set(v, &user, true);
 }
 

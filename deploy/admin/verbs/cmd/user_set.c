@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/change.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "deploy/admin/verbs/users/properties.h"
 #include "proto/message/mail_address.h"
@@ -93,6 +94,16 @@ static enum err new_user_make(struct verb *v, const char *address, const struct 
     return verb_properties_write(v, name, changes, w->values);
 }
 
+static void access_end_warn(struct verb *v, const char *user, bool new_password, bool disables)
+{
+    if (new_password || disables) {
+        verb_invitations_end_warn(v, user);
+    }
+    if (disables) {
+        verb_unread_teams_warn(v, user);
+    }
+}
+
 /* The guard comes before the password is compared, or the answer would tell whether a guess is right. The quota is
  * written first, since only it can be refused. */
 static enum err user_change(struct verb *v, const struct verb_user_row *user, const struct wanted *w)
@@ -121,9 +132,7 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
     if (verb_sets(v, "quota") || verb_sets(v, "quota_messages")) {
         TRY(verb_user_quota_set(v, user, quota));
     }
-    if (!same_password || (switches && !user->row->disabled)) {
-        verb_invitations_end_warn(v, user->name);
-    }
+    access_end_warn(v, user->name, !same_password, switches && !user->row->disabled);
     if (!same_password) {
         TRY(verb_user_credentials_set(v, user, &made));
         TRY(verb_recovery_warn(v, user->name));

@@ -386,17 +386,32 @@ static bool membership_stays(const struct membership *m, struct verb_memberships
            (m->kind == MEMBERSHIP_CATCH_ALL && !m->has_others && how.mailbox_stays);
 }
 
+/* Reports whether none of the targets that remain of a colleague's forward or a catch-all has a reader. */
+static bool forward_rest_is_unread(struct verb *v, const struct membership *m)
+{
+    struct verb_targets targets = {.n = 0};
+    bool unread = verb_alias_get(v, m->alias, &targets) == OK;
+    for (size_t i = 0; unread && i < targets.n; i++) {
+        bool leaves;
+        unread = is_leaving(v, m->search, targets.list[i], &leaves) == OK &&
+                 (leaves || verb_address_is_unread(v, targets.list[i], m->search->user));
+    }
+    return unread;
+}
+
 static void membership_warn(struct verb *v, const struct membership *m, struct verb_memberships_leave how)
 {
     const char *leaver = m->search->user;
     bool unread = false;
-    if (m->kind == MEMBERSHIP_CATCH_ALL) {
+    if (m->kind == MEMBERSHIP_CATCH_ALL && !m->has_others) {
         unread = membership_stays(m, how) && verb_mailbox_is_unread(v, leaver, leaver);
     } else if (m->kind == MEMBERSHIP_LIST) {
         unread = verb_address_is_unread(v, m->alias, leaver);
-    } else if (!m->has_others && m->has_mailbox) {
+    } else if (m->has_others) {
+        unread = forward_rest_is_unread(v, m);
+    } else if (m->has_mailbox) {
         unread = verb_mailbox_is_unread(v, m->alias, leaver);
-    } else if (!m->has_others) {
+    } else {
         verb_warn(v, "%s has left before, and that address ends with its forward; add it again as an alias to keep it",
                   verb_safe(&v->arena, m->alias));
     }
