@@ -123,6 +123,56 @@ class Staff(recovery_e2e.Case):
         self.admin.post("/user-imports", {"file": renamed, **options})
         self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "meier": 1, "dora": 0})
 
+    def test_row_numbers_are_recognised_with_a_prefix_and_without_names(self):
+        def listed(id_format, *names):
+            return "ID,E-mail,Password\n" + "".join(f"{id_format % n},{name}@{self.domain},{{PLAIN}}{PASSWORD}\n" for n, name in enumerate(names, 1))
+        for id_format, *names in ("%d", "carl", "dora"), ("MA-%03d", "emil", "fay"):
+            self.admin.post("/user-imports", {"file": listed(id_format, *names)})
+            request = {"file": listed(id_format, "bea", *names), "update": True, "prune": True, "force": True}
+            self.assertEqual(self.admin.post("/user-imports", request, 422)["code"], "renumbered_rows")
+
+    def test_a_new_person_does_not_get_the_mail_of_a_reused_address(self):
+        user = f"am@{self.domain}"
+
+        def imported(name, password=""):
+            return self.admin.post("/user-imports", {"file": f"Name;E-mail;Password\n{name};{user};{password}\n", "invite": True, "update": True})
+        imported("Anna Meier")
+        self.deliver(user, b"Subject: for Anna\r\n\r\n")
+        for password in "", "{PLAIN}" + PASSWORD:
+            done = imported("Axel Mann", password)
+            self.assertEqual((done["invitations"], done["users_updated"]), ([], 0))
+            self.assertIn("a person with another name", str(done["notes"]))
+        self.assertEqual([i["name"] for i in imported("Anna Mann")["invitations"]], ["Anna Mann"])
+
+    def test_an_outdated_list_does_not_undo_a_departure(self):
+        d = self.domain
+
+        def imported(*rows):
+            text = "\n".join(["Name;E-mail;Status;Alias;Ziel", f"Bob;bob@{d};Active;info;", *rows, ""])
+            return self.admin.post("/user-imports", {"file": text, "invite": True, "update": True, "prune_aliases": True, "force": True})
+        ann = f"Ann;{self.ann};Active;info;"
+        imported(ann, f";{self.ann};;;bob@{d}")
+        self.admin.post(f"{self.at}/leave", {"forward": [f"bob@{d}"]})
+        for rows in [ann], [ann, f";{self.ann};;;{self.home}"], []:
+            self.assertEqual("has left" in str(imported(*rows)["notes"]), bool(rows))
+            user = self.admin.get(self.at)
+            self.assertEqual((user["disabled"], user["forward"], self.aliases()["info"]), (True, [f"bob@{d}"], ["bob"]))
+        self.admin.patch(self.at, {"disabled": False})
+        imported(ann)
+        self.assertCountEqual(self.aliases()["info"], ["ann", "bob"])
+        self.admin.post(f"{self.at}/leave", {"remove": True})
+        self.assertEqual(imported(ann)["users_added"], 1)
+
+    def test_cells_with_addresses_are_read_as_people_type_them(self):
+        d = self.domain
+        head = "Name;E-mail;Password;Alias 1;Alias 2;Private e-mail;Forward\n"
+        rows = f"Bob;bob@{d};(none);sales, info;shop;mailto:{self.home};\nCy;cy@{d};;Jobs <hr@{d}>;;;smtp:{self.ann}\nDi;di@{d};;k. A.;;;\n"
+        done = self.admin.post("/user-imports", {"file": head + rows, "invite": True})
+        self.assertEqual([i["to"] for i in done["invitations"]], [self.home, None, None])
+        self.assertEqual(self.aliases(), {"sales": ["bob"], "info": ["bob"], "shop": ["bob"], "hr": ["cy"], "cy": ["ann", "cy"]})
+        for cell in "#REF!", "see note", f"Smith, Eve <es@{d}>":
+            self.admin.post("/user-imports", {"file": f"{head}Eve;eve@{d};;{cell};;;\n", "invite": True}, 422)
+
     def test_the_aliases_of_a_row_with_a_problem_are_not_pruned(self):
         self.admin.post("/user-imports", {"file": self.numbered("carl", "dora"), "staff": True})
         text = self.numbered("carl", "dora").replace(f"carl.x@{self.domain}", f"carl.x@{self.domain};surplus")

@@ -10,6 +10,8 @@
 /* Entra writes a list as a JSON array, and PowerShell writes it in braces. */
 #define LIST_SEPARATORS " \t\n,;|\"[]{}"
 #define TYPE_BYTES_MAX 16
+/* Each short alias repeats the domain, so this bounds the cell of aliases and the domain together. */
+#define COMPLETED_BYTES_MAX 512
 
 static bool is_microsoft_address(struct slice address)
 {
@@ -37,6 +39,15 @@ static struct slice address_unwrap(struct slice text)
         return slice_sub(text, slice_find(text, ':') + 1, text.n);
     }
     return text;
+}
+
+/* Unwraps a text that has exactly one address, and returns any other text as it is. */
+static struct slice single_address_unwrap(struct slice text)
+{
+    if (!mail_address_has_at(text) || mail_address_has_at(mail_address_split(text).local)) {
+        return text;
+    }
+    return address_unwrap(text);
 }
 
 /* --- lists of addresses --- */
@@ -96,38 +107,57 @@ static enum err proxies_append(struct slice list, struct buf *out, struct slice 
     return OK;
 }
 
-/* Appends the cell of aliases. A name without a domain is no alias in two exports: beside proxy addresses it is
- * Exchange's nickname, and beside whole addresses a number is their count. */
-static enum err alias_cell_append(const struct import_row *r, struct buf *out)
+/* Returns the domain for an alias without one, such as "sales". It is empty if the row has a domain cell or the import
+ * has --domain, because that domain is appended later. */
+static struct slice alias_default_domain(const struct import_set *s, const struct import_row *r)
 {
-    struct slice list = r->cells[FIELD_ALIASES];
-    const bool has_addresses = mail_address_has_at(list);
-    while (list.n > 0) {
-        const struct slice item = list_item_cut(&list);
+    const struct mail_address own = mail_address_split(r->cells[FIELD_ADDRESS]);
+    if (!own.has_at || r->cells[FIELD_ALIASES].n + own.domain.n > COMPLETED_BYTES_MAX || s->options.domain != NULL ||
+        r->cells[FIELD_DOMAIN].n > 0) {
+        return slice_str("");
+    }
+    return own.domain;
+}
+
+/* Appends the aliases in one part of the cell. A name without a domain is no alias in two exports: beside proxy
+ * addresses it is Exchange's nickname, and beside whole addresses a number is their count. The words of a remark, and a
+ * spreadsheet's error such as "#REF!", get no domain, so that they are refused. */
+static enum err alias_part_append(const struct import_row *r, struct slice part, struct slice domain,
+                                  bool has_addresses, struct buf *out)
+{
+    const bool completes = domain.n > 0 && import_find_any(part, " @#") == part.n;
+    while (part.n > 0) {
+        const struct slice item = list_item_cut(&part);
         uint64_t count;
         const bool is_nickname = r->cells[FIELD_PROXIES].n > 0 && !mail_address_has_at(item);
         const bool is_count = has_addresses && slice_u64(item, &count) == OK;
-        if (!is_nickname && !is_count && !import_staff_says_none(item)) {
+        if (is_nickname || is_count || import_staff_says_none(item)) {
+            continue;
+        }
+        if (completes) {
+            TRY(buf_printf(out, "%.*s@%.*s ", (int)item.n, (const char *)item.p, (int)domain.n,
+                           (const char *)domain.p));
+        } else {
             TRY(alias_append(address_unwrap(item), out));
         }
     }
     return OK;
 }
 
-/* If the cell of aliases holds one bare name, such as "sales", this appends the domain of the row's address. It does
- * nothing if the row has a domain cell or the import has --domain, because that domain is appended later. */
-static enum err alias_complete(struct import_set *s, struct import_row *io)
+static enum err alias_cell_append(const struct import_set *s, const struct import_row *r, struct buf *out)
 {
-    struct slice *alias = &io->cells[FIELD_ALIASES];
-    const struct mail_address own = mail_address_split(io->cells[FIELD_ADDRESS]);
-    if (alias->n == 0 || mail_address_has_at(*alias) || slice_find(*alias, ' ') < alias->n || !own.has_at ||
-        s->options.domain != NULL || io->cells[FIELD_DOMAIN].n > 0) {
-        return OK;
+    struct slice list = r->cells[FIELD_ALIASES];
+    struct slice domain = alias_default_domain(s, r);
+    const bool has_addresses = mail_address_has_at(list);
+    if (slice_find(list, '<') < list.n) { /* In "Smith, Ann <ann@example.test>", the first word is no alias. */
+        domain.n = 0;
     }
-    const char *whole = arena_printf(&s->scratch, "%.*s@%.*s", (int)alias->n, (const char *)alias->p, (int)own.domain.n,
-                                     (const char *)own.domain.p);
-    TRY_ALLOC(whole);
-    *alias = slice_str(whole);
+    while (list.n > 0) {
+        const size_t n = import_find_any(list, "\t\n,;|");
+        const struct slice part = single_address_unwrap(import_trim(slice_sub(list, 0, n)));
+        TRY(alias_part_append(r, part, domain, has_addresses, out));
+        list = slice_sub(list, n + 1, list.n);
+    }
     return OK;
 }
 
@@ -177,10 +207,12 @@ enum err import_staff_addresses_choose(struct import_set *s, struct import_row *
     struct slice address = import_or(unless_microsoft(given), unless_microsoft(primary));
     address = import_or(address, import_or(unless_microsoft(login), list_item_cut(&proxies)));
     TRY(cell_keep(s, address, &cells[FIELD_ADDRESS]));
-    TRY(alias_cell_append(io, &aliases));
+    TRY(alias_cell_append(s, io, &aliases));
     TRY(login_append(login, cells[FIELD_ADDRESS], &aliases));
     TRY(cell_keep(s, buf_slice(&aliases), &cells[FIELD_ALIASES]));
-    TRY(alias_complete(s, io));
+    cells[FIELD_PRIVATE] = single_address_unwrap(cells[FIELD_PRIVATE]);
+    cells[FIELD_SECONDARY] = single_address_unwrap(cells[FIELD_SECONDARY]);
+    cells[FIELD_FORWARD] = single_address_unwrap(cells[FIELD_FORWARD]);
     *out_microsoft = slice_str("");
     if (cells[FIELD_ADDRESS].n == 0) {
         *out_microsoft = import_or(given, import_or(primary, login));

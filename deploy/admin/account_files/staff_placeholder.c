@@ -20,6 +20,9 @@ bool import_staff_is_placeholder(struct slice text)
 
 bool import_staff_says_none(struct slice text)
 {
+    if (text.n > 2 && text.p[0] == '(' && text.p[text.n - 1] == ')') {
+        text = slice_sub(text, 1, text.n - 1);
+    }
     return import_staff_is_placeholder(text) ||
            slice_iamong(text, "0 none no unknown tbd kein keine keins nein unbekannt ");
 }

@@ -71,7 +71,7 @@ static enum err alias_cells_join(struct import_set *s, const struct table *t, st
     for (size_t i = 0; i < t->record.n; i++) {
         if (t->columns[i].field == FIELD_ALIASES) {
             TRY(buf_append_slice(&joined, cell_value(FIELD_ALIASES, t->record.cells[i].text)));
-            TRY(buf_append_u8(&joined, ' '));
+            TRY(buf_append_u8(&joined, '\t'));
         }
     }
     const char *cell = arena_slice_str(&s->scratch, buf_slice(&joined));

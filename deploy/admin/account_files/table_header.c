@@ -234,6 +234,15 @@ static enum err columns_assign(struct import_set *s, struct table *t)
     return postal_columns_ignore(t);
 }
 
+/* The columns of a panel's database have no names such as "E-mail" or "Email address". */
+static bool is_office_column(enum import_field field, struct slice name)
+{
+    if (field == FIELD_ADDRESS) {
+        return import_find_any(name, "- ") < name.n;
+    }
+    return field == FIELD_IGNORED && import_staff_field(name) != FIELD_IGNORED;
+}
+
 static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
 {
     struct slice names[FIELD_N] = {{.n = 0}};
@@ -247,8 +256,7 @@ static enum err columns_take(struct import_set *s, uint32_t line, struct table *
             return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
                               import_shown(s, names[field]), import_shown(s, name));
         }
-        if (t->separator == ';' ||
-            (field == FIELD_IGNORED && import_staff_field(name) != FIELD_IGNORED && !t->skipped[i])) {
+        if (t->separator == ';' || (!t->skipped[i] && is_office_column(field, name))) {
             s->has_office_header = true;
         }
         names[field] = name;

@@ -56,6 +56,8 @@ struct verb_import_found {
     bool has_mail;     /* so it cannot get that */
     enum verb_import_former former;
     bool login_was_anothers;
+    bool has_left;                    /* A staff list names a leaver. */
+    bool is_other_person;             /* A staff list would let somebody else into the mailbox. */
     bool unrecognised;                /* the user was missing, and the entry's password is not known to be its own */
     const char *login_owner;          /* another user who has one of the entry's login names */
     struct verb_import_holder *comes; /* the user who is renamed to this address */
@@ -273,3 +275,14 @@ void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
 /* Refuses a staff list whose renumbered rows would move mailboxes. Call it before verb_import_holders_place. Reports
  * its failure. */
 MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, const struct verb_import *job);
+/* Reports whether the two names belong to different people. */
+bool verb_import_is_other_person(const char *name, const char *other);
+
+/* --- import_staff.c: these do nothing unless the file is a staff list --- */
+
+/* Keeps the list from changing leavers, and from putting them back on lists. Call it before the aliases are compared.
+ */
+MUST_CHECK enum err verb_import_leavers_find(struct verb *v, struct verb_import *job);
+/* Leaves a user unchanged whose mail the entry would open to another person, and warns of teams that lose their last
+ * reader. Call it after verb_import_invitee_decide. */
+MUST_CHECK enum err verb_import_person_check(struct verb *v, struct verb_import *job, const struct import_entry *e);

@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 #include "deploy/admin/verbs/aliases/list_limit.h"
@@ -160,6 +161,20 @@ static bool leads_to_bad_entry(struct verb *v, const struct verb_import *job, co
     return false;
 }
 
+/* A staff list no longer has a leaver, whose forward must go on. */
+static enum err missing_alias_end(struct verb *v, struct verb_import *job, const Pb__DirectoryItem *item)
+{
+    bool has_left = false;
+    if (job->set.options.staff && !mail_address_is_whole_domain(item->name)) {
+        TRY(verb_leaver_is_marked(v, item->name, &has_left));
+    }
+    if (has_left) {
+        return OK;
+    }
+    job->counts.aliases_missing++;
+    return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is not in the file");
+}
+
 /* e may be NULL. */
 static enum err alias_end(struct verb *v, struct verb_import *job, const struct import_entry *e,
                           const Pb__DirectoryItem *item)
@@ -177,8 +192,7 @@ static enum err alias_end(struct verb *v, struct verb_import *job, const struct 
         (e != NULL && e->named && item->account == 0) || (!job->follows && leads_to_bad_entry(v, job, item))) {
         return OK;
     }
-    job->counts.aliases_missing++;
-    return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is not in the file");
+    return missing_alias_end(v, job, item);
 }
 
 /* --- all --- */

@@ -267,6 +267,18 @@ static enum err difference_note(struct verb_import *job, const struct import_ent
                        job->update ? "the file's counts" : "only --update changes that");
 }
 
+static const char *staff_unchanged_reason(const struct verb_import_found *found)
+{
+    if (found->has_left) {
+        return "has left, and is not changed; if this person is back, enable or restore the user first";
+    }
+    if (found->is_other_person) {
+        return "holds the mail of a person with another name, and is not changed; give the new person another "
+               "address, or correct the user's name first";
+    }
+    return "has another id here, and is left alone; if the ids only number the rows, skip that column";
+}
+
 static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
 {
     const char *noted = "";
@@ -274,9 +286,7 @@ static enum err differences_note(struct verb_import *job, const struct import_en
         return import_note(&job->set, e->line, "%s " UNRECOGNISED, e->address);
     }
     if ((changes & CHANGE_HOLDER) != 0 && job->set.options.staff) {
-        return import_note(
-            &job->set, e->line,
-            "%s has another id here, and is left alone; if the ids only number the rows, skip that column", e->address);
+        return import_note(&job->set, e->line, "%s %s", e->address, staff_unchanged_reason(&job->found[e->index]));
     }
     if ((changes & CHANGE_HOLDER) != 0) {
         return import_note(&job->set, e->line,
@@ -372,6 +382,7 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
 {
     struct verb_import_found *found = &job->found[e->index];
     TRY(verb_import_invitee_decide(v, job, e));
+    TRY(verb_import_person_check(v, job, e));
     bool to_itself = verb_import_names_itself(v, e);
     const char *problem = entry_problem(v, e, found, to_itself);
     if (found->unrecognised && job->prune) {
@@ -437,6 +448,7 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     TRY(verb_import_users_find(v, job));
     TRY(verb_import_renumbering_check(v, job));
     TRY(verb_import_holders_place(v, job));
+    TRY(verb_import_leavers_find(v, job));
     TRY(verb_import_aliases_find(v, job));
     TRY(verb_import_settings_compare(v, job));
     TRY(verb_import_formers_find(v, job));

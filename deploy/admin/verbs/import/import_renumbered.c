@@ -6,9 +6,17 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
+#define DECIMAL_DIGITS "0123456789"
+
+/* Reports whether the id has exactly one number, as "7", "7." and "MA-007" do. */
 static bool id_is_number(const char *id, uint64_t *out)
 {
-    return id != NULL && slice_u64(slice_str(id), out) == OK;
+    if (id == NULL) {
+        return false;
+    }
+    const char *digits = id + strcspn(id, DECIMAL_DIGITS);
+    const size_t n = strspn(digits, DECIMAL_DIGITS);
+    return strpbrk(digits + n, DECIMAL_DIGITS) == NULL && slice_u64(slice_make(digits, n), out) == OK;
 }
 
 /* Reports whether the file's ids are consecutive numbers, in any order. */
@@ -54,7 +62,7 @@ static bool is_same_person(const char *name, const char *other)
 }
 
 /* A person who marries keeps a part of the name, so only names without a common word count as two people. */
-static bool is_other_person(const char *name, const char *other)
+bool verb_import_is_other_person(const char *name, const char *other)
 {
     for (struct slice words = slice_str(name); words.n > 0;) {
         const struct slice word = piece_take(&words, ' ');
@@ -84,7 +92,7 @@ static enum err holder_is_renumbered(struct verb *v, const struct verb_import *j
     const bool sheet_shifted = job->set.has_office_header && (h->successor != NULL || occupant != NULL);
     /* A panel may give a deleted user's id to a new one, who has another password and so gets an empty mailbox. */
     TRY(verb_import_password_match(v, job, h->moves_to, h->shard, h->account, &password));
-    const bool row_replaced = password == DIGEST_SAME && is_other_person(name, row_name);
+    const bool row_replaced = password == DIGEST_SAME && verb_import_is_other_person(name, row_name);
     *out = !is_same_person(name, row_name) && (stayed || (consecutive && (sheet_shifted || row_replaced)));
     return OK;
 }
