@@ -104,8 +104,8 @@ class Colleagues(LocalCase):
         self.deliver("team", b"Message-ID: <once@far.test>\r\nSubject: hello\r\n\r\nHello.\r\n", STRANGER)
         self.wait_queued([])
         self.assertEqual([len(self.stored(member)) for member in team], [1] * 4)
-        self.server.ctl("alias", "add", "crew@example.test", *team)
-        self.deliver("crew", b"Subject: without an id\r\n\r\nHello.\r\n", STRANGER)
+        self.server.ctl("alias", "add", "staff@example.test", *team)
+        self.deliver("staff", b"Subject: without an id\r\n\r\nHello.\r\n", STRANGER)
         self.wait_queued([])
         for member in team:  # both messages and each member's redirect; more only if a redirect overtakes the message
             self.assertIn(len(self.stored(member)), range(2 + 4, 17))

@@ -137,7 +137,7 @@ enum err read_body(void *user, uint64_t offset, struct buf *, struct slice *out)
 std::string run(Input input, size_t piece_bytes)
 {
     input.piece_bytes = piece_bytes;
-    const sieve_message message = {slice_of(input.header), input.body.size(), input.has_body, read_body, &input};
+    const sieve_message message = {slice_of(input.header), input.body.size(), input.has_body, read_body, &input, {}};
     const sieve_script script = {SIEVE_PERSONAL, "fuzz", slice_of(input.program)};
     const sieve_script scripts[] = {script, script};
     const sieve_facts facts = facts_of(input);

@@ -84,7 +84,7 @@ bool run(slice text, size_t piece, std::string *out_header)
 {
     std::string header = header_of(&text);
     Body body = {slice_sub(text, slice_find(text, '\n') + 1, text.n), piece};
-    sieve_message message = {slice_make(header.data(), header.size()), body.bytes.n, text.n > 0, read_body, &body};
+    sieve_message message = {slice_make(header.data(), header.size()), body.bytes.n, text.n > 0, read_body, &body, {}};
     sieve_facts facts = {
         SIEVE_AT_DELIVERY, "", "", nullptr, 0, "", "", "", "", "", "", "", 0, 0, false, "", "", "", ""};
     sieve_host host = {};
