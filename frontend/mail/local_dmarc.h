@@ -1,5 +1,5 @@
-/* DMARC for mail to our own users: how strictly a recipient's domain enforces it, and the check of a message that a
- * script has redirected to one of them. Only on a fiber; calls block, and fail as backend_call does. */
+/* Checks DMARC for a message that a script has redirected to one of our own users. Calls block the fiber, and fail as
+ * backend_call does. */
 #pragma once
 
 #include "frontend/backend/backend.h"
@@ -14,9 +14,6 @@ struct local_dmarc_config {
     const char *authserv_id;
     const char *trusted_sealers;
 };
-
-/* The most that the address's domain does to mail that fails. */
-MUST_CHECK enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_policy *out);
 
 struct local_dmarc_mail {
     struct spooled_message *content; /* it begins with its Return-Path */

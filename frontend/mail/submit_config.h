@@ -1,6 +1,7 @@
 /* The settings for sending mail, shared by all callers of submit.h. */
 #pragma once
 
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/send_limits.h"
 
 struct dkim_signer;
@@ -16,3 +17,9 @@ struct submit_config {
     bool of_mx;      /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
     bool keeps_junk; /* Mail for a user's Junk folder is neither forwarded nor redirected. */
 };
+
+static inline struct screen_config submit_screen_config(const struct submit_config *cfg)
+{
+    const struct screen_config screen = {cfg->backend, cfg->keeps_junk};
+    return screen;
+}

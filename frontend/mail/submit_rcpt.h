@@ -5,8 +5,6 @@
 
 #define SUBMIT_RCPTS_MAX 400 /* of a list: as many as one address can lead to */
 
-struct screen;
-
 /* The user whose forward or redirect has a recipient as its private target. All zero: the recipient is not private. */
 struct submit_owner {
     Pb__ForwardPrivacy privacy;

@@ -26,7 +26,8 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
                                      .originator = p->host->account->name,
                                      .notify = notify_bits(to->notify),
                                      .may_leave = p->mail->cfg->relay_accept};
-    struct screen screen = {.cfg = p->mail->cfg->submit, .from = {address.originator, slice_str(""), NULL}};
+    struct screen screen = {.cfg = submit_screen_config(p->mail->cfg->submit),
+                            .from = {address.originator, slice_str(""), NULL}};
     if (kind == SUBMIT_REDIRECT) {
         screen.from = (struct sender_claims){p->mail->reverse_path, p->job->message->header, NULL};
     }

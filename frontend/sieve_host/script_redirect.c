@@ -98,7 +98,7 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
 {
     TRY(find_earlier_redirect(p));
     if (p->redirected_before || returns_to_alias(p, action->to.address) ||
-        screen_keeps(p->mail->cfg->submit, p->recipient->junk, p->recipient->blocked)) {
+        screen_keeps(submit_screen_config(p->mail->cfg->submit), p->recipient->junk, p->recipient->blocked)) {
         p->must_keep = true;
         return OK;
     }

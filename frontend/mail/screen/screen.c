@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include "frontend/mail/local_dmarc.h"
+#include "frontend/mail/screen/dmarc_setting.h"
 #include "proto/base/compare.h"
 
 enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out)
 {
-    struct backend *b = s->cfg->backend;
+    struct backend *b = s->cfg.backend;
     enum sender_listed listed = SENDER_LISTED_NOT;
     enum dmarc_policy addressed = DMARC_POLICY_NONE;
     enum dmarc_policy own = DMARC_POLICY_NONE;
@@ -15,8 +15,8 @@ enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, str
         TRY(sender_lists_check(b, user->name, (struct account_id){user->account}, &s->from, &listed));
     }
     if (s->asked != DMARC_POLICY_NONE) {
-        TRY(local_dmarc_setting(b, s->address, &addressed));
-        TRY(local_dmarc_setting(b, user->name, &own));
+        TRY(dmarc_setting_get(b, s->address, &addressed));
+        TRY(dmarc_setting_get(b, user->name, &own));
     }
     out->blocked = listed == SENDER_LISTED_BLOCKED;
     out->junk = out->blocked || (s->spam && listed != SENDER_LISTED_ALLOWED) || addressed != DMARC_POLICY_NONE ||

@@ -3,10 +3,15 @@
 #pragma once
 
 #include "frontend/mail/screen/sender_lists.h"
-#include "frontend/mail/submit_config.h"
+#include "frontend/verify/dmarc/dmarc_disposition.h"
+
+struct screen_config {
+    struct backend *backend;
+    bool keeps_junk; /* Likely spam stays in Junk, instead of being forwarded or redirected. */
+};
 
 struct screen {
-    const struct submit_config *cfg;
+    struct screen_config cfg;
     struct sender_claims from;
     bool spam;               /* A filter has classified the message as likely spam. */
     enum dmarc_policy asked; /* What the author's domain requests for this message. */
@@ -20,9 +25,9 @@ struct screen_result {
 };
 
 /* Whether the message must be neither forwarded nor redirected. */
-static inline bool screen_keeps(const struct submit_config *cfg, bool junk, bool blocked)
+static inline bool screen_keeps(struct screen_config cfg, bool junk, bool blocked)
 {
-    return blocked || (junk && cfg->keeps_junk);
+    return blocked || (junk && cfg.keeps_junk);
 }
 
 MUST_CHECK enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out);

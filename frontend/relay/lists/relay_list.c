@@ -104,7 +104,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
     const struct relay_config *config = &x->parcel->relay->config;
     const Pb__QueueMessage *m = x->work->message;
     const bool proven = (m->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
-    x->screen = (struct screen){.cfg = config->submit, .address = x->address};
+    x->screen = (struct screen){.cfg = submit_screen_config(config->submit), .address = x->address};
     x->mail = (struct script_mail){.cfg = config->scripts,
                                    .content = mail,
                                    .id = m->id,

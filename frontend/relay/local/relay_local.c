@@ -186,11 +186,11 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
 
 static enum err check_blocklist(struct local_delivery *d, const struct spooled_message *content)
 {
-    const struct screen screen = {.cfg = d->parcel->relay->config.submit,
+    const struct screen screen = {.cfg = submit_screen_config(d->parcel->relay->config.submit),
                                   .from = {d->parcel->work->message->reverse_path, buf_slice(&content->header), NULL}};
     struct screen_result result;
-    if (!backend_has(screen.cfg->backend,
-                     FEATURE_LARGE_LISTS)) { /* Older nodes refuse the lists to a restricted relay. */
+    /* Older nodes refuse the lists to a restricted relay. */
+    if (!backend_has(screen.cfg.backend, FEATURE_LARGE_LISTS)) {
         return OK;
     }
     TRY(screen_user(&screen, d->target, &result));

@@ -1,6 +1,6 @@
 #include "frontend/smtp/message/smtp_policy.h"
 
-#include "frontend/mail/local_dmarc.h"
+#include "frontend/mail/screen/dmarc_setting.h"
 #include "proto/base/outage.h"
 
 static enum dmarc_policy harder(enum dmarc_policy a, enum dmarc_policy b)
@@ -24,14 +24,14 @@ static void range_add(struct range *r, enum dmarc_policy p)
 static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, enum dmarc_policy asked, struct range *io)
 {
     enum dmarc_policy addressed;
-    TRY(local_dmarc_setting(s->cfg->backend, r->address, &addressed));
+    TRY(dmarc_setting_get(s->cfg->backend, r->address, &addressed));
     if (r->n_remotes > 0) {
         range_add(io, addressed);
     }
     for (uint32_t i = 0; i < r->n; i++) {
         struct smtp_target *t = &s->envelope.targets[r->targets[i]];
         enum dmarc_policy own;
-        TRY(local_dmarc_setting(s->cfg->backend, t->name, &own));
+        TRY(dmarc_setting_get(s->cfg->backend, t->name, &own));
         range_add(io, harder(addressed, own));
         t->junk = t->junk || dmarc_milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE;
     }

@@ -124,7 +124,7 @@ static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, u
 static enum err stop_forwards(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
-    struct screen screen = {.cfg = &j->s->cfg->submit,
+    struct screen screen = {.cfg = submit_screen_config(&j->s->cfg->submit),
                             .from = {e->reverse_path, buf_slice(&j->mail->header), j->verdicts},
                             .spam = j->filtered.action == FILTER_JUNK};
     bool stopped = false;
